@@ -71,7 +71,8 @@ static struct partition_table *table_of(int32_t node)
 
 static void restart(int32_t node, bool is_clean)
 {
-    replicas_stop(rig.c, node, is_clean, false);
+    if (rig.c->nodes[node].up)
+        replicas_stop(rig.c, node, is_clean, false);
     rig.c->partitions = 1;
     rig.c->agreed[0] = (struct partition_assignment){
         .leader = node, .replica_count = 3, .replicas = {0, 1, 2}, .isr_count = 1, .isr = {node}};
@@ -241,6 +242,9 @@ static void compaction_retention_and_a_new_policy_are_no_difference(void **state
     expect_equal();
     configure(false);
     expect_equal();
+    assert_int_equal(log_directory_note_cleaned(rig.c->nodes[1].directory, "orders", 0, 0),
+                     ERROR_NONE);
+    expect_equal();
 }
 
 /* Without a cleaner's buffer, a node has room for 48 keys. */
@@ -360,6 +364,72 @@ static void a_silent_asker_does_not_hold_compaction_back(void **state)
                      ERROR_OFFSET_NOT_AVAILABLE);
 }
 
+static void a_lost_record_is_found_though_its_key_recurs(void **state)
+{
+    begin(state, false);
+    fill(60, 3);
+    replicas_stop(rig.c, 1, true, false);
+    struct log_open_options options = {.storage = rig.c->nodes[1].broker.storage,
+                                       .executor = rig.c->nodes[1].broker.executor,
+                                       .directory = "orders-0",
+                                       .config = rig.c->config.log,
+                                       .clean = true,
+                                       .recovery_point = 60};
+    struct batch_options empty = batch_options_default();
+    struct batch_builder builder;
+    struct batch_facts facts;
+    struct buffer *batch;
+    struct log *log;
+    int64_t offset;
+    empty.last_offset_delta = 0;
+    batch_builder_init(&builder, &empty);
+    assert_int_equal(batch_builder_finish(&builder, NULL, &batch), ERROR_NONE);
+    batch_builder_done(&builder);
+    assert_int_equal(
+        batch_validate_log(batch->data, batch->size, CODEC_DECOMPRESSED_BYTES_MAX, NULL, &facts),
+        ERROR_NONE);
+    assert_int_equal(log_open(&options, &log, NULL), ERROR_NONE);
+    assert_int_equal(log_append(log, batch->data, batch->size, &facts, 0, &offset), ERROR_NONE);
+    log_close(log, true);
+    buffer_unref(batch);
+    restart(1, true);
+    put("02", NO_PRODUCER, "key 1", "lost on node 1");
+    fill(10, 3);
+    expect_difference(60, "02", false);
+}
+
+static void a_transaction_below_the_start_gets_time_to_end(void **state)
+{
+    begin(state, false);
+    put("012", 7, "ann", "aborted");
+    fill(20, 5);
+    mark("12", 7, false);
+    mark("0", 8, false);
+    start_move(1, 10);
+    assert_false(compare());
+    replicas_run_exactly(rig.c, 3600000);
+    assert_true(rig.differs && rig.noted.is_open_transaction);
+    assert_int_equal(rig.noted.offset, 10);
+    assert_int_equal(rig.noted.having.nodes[0], 0);
+}
+
+static void compaction_goes_on_between_long_steps(void **state)
+{
+    begin(state, true);
+    fill(400, 400);
+    simulated_executor_work_takes(rig.c->nodes[1].events, 1000);
+    scrub_ask(table_of(0));
+    replicas_run_exactly(rig.c, 100);
+    uint32_t quiet_ms = 0;
+    for (int i = 0; i < 1000 && quiet_ms < 30000; i++) {
+        uint32_t questions = rig.questions;
+        replicas_run_exactly(rig.c, 1000);
+        quiet_ms = rig.questions == questions ? quiet_ms + 1000 : 0;
+    }
+    assert_int_equal(quiet_ms, 30000);
+    assert_int_equal(rig.results, 0);
+}
+
 #define AGREEMENT_TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
@@ -376,6 +446,9 @@ int main(void)
         AGREEMENT_TEST(a_comparison_stays_owed_until_all_can_answer),
         AGREEMENT_TEST(one_replica_compares_in_each_pass),
         AGREEMENT_TEST(a_silent_asker_does_not_hold_compaction_back),
+        AGREEMENT_TEST(a_lost_record_is_found_though_its_key_recurs),
+        AGREEMENT_TEST(a_transaction_below_the_start_gets_time_to_end),
+        AGREEMENT_TEST(compaction_goes_on_between_long_steps),
     };
     return cmocka_run_group_tests_name("agreement", tests, NULL, NULL);
 }

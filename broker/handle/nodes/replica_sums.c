@@ -51,6 +51,7 @@ void replica_sums_handle(struct request *request)
         .end_offset = answer->end_offset,
         .open_offset = answer->open_offset,
         .has_too_many_keys = answer->has_too_many_keys,
+        .was_cleaned = answer->was_cleaned,
         .has_gaps = answer->has_gaps,
         .parts = (int64_t *)answer->sums,
         .parts_count = question.step == SUMS_RANGE && !answer->is_pending ? DIGEST_PARTS : 0};
@@ -74,6 +75,7 @@ static enum error answer_read(const struct replica_fetch_response *response, enu
                                        .end_offset = said->end_offset,
                                        .open_offset = said->open_offset,
                                        .has_too_many_keys = said->has_too_many_keys,
+                                       .was_cleaned = said->was_cleaned,
                                        .has_gaps = said->has_gaps};
     if (has_sums)
         memcpy(ret_answer->sums, said->parts, sizeof ret_answer->sums);

@@ -125,6 +125,7 @@ static enum error key_add(struct digest *digest, const struct record *record)
     uint64_t term = slice_is_null(record->value) ? 0 : term_of(&digest->range, record);
     if (key->hash.low == 0 && term == 0)
         return ERROR_NONE;
+    digest->has_repeated_key |= key->hash.low != 0;
     digest->key_count += key->hash.low == 0;
     digest->sums[key->term % DIGEST_PARTS] -= key->term;
     digest->sums[term % DIGEST_PARTS] += term;
@@ -212,6 +213,9 @@ enum error digest_add(struct digest *digest, const struct digest_input *input)
             return at > 0 ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
         if (!is_in_place(digest, input, &header) || !batch_crc_valid(header.bytes, header.size))
             return ERROR_CORRUPT_MESSAGE;
+        digest->has_stray_gap |=
+            digest->has_repeated_key &&
+            (header.base_offset > digest->next_offset || header.record_count == 0);
         enum error error = batch_add(digest, &header, is_committed(input, &header));
         if (error != ERROR_NONE)
             return error;

@@ -26,6 +26,8 @@ struct digest {
     uint64_t sums[DIGEST_PARTS]; /* Each covers digest_part_size offsets. 0: no record. */
     int64_t next_offset;
     int64_t records; /* With markers and aborted records. */
+    /* By key. Compaction works from the start on, so it leaves no gap behind a repeated key. */
+    bool has_repeated_key, has_stray_gap;
     struct digest_key *keys;
     size_t key_count, key_capacity;
     uint64_t bytes_max;

@@ -12,6 +12,8 @@ enum {
     POLL_MS_MAX = 2000,
     CLEANING_WAIT_MS = 600000,
     COMMIT_WAIT_MS = 5000,
+    STUCK_MS = 3600000,
+    LONG_HOLD_MS = 1000,
 };
 
 struct agreement {
@@ -89,6 +91,7 @@ static struct sums_answer highest_of(const struct agreement *agreement)
             highest.stable_offset = answer->stable_offset;
         if (answer->end_offset > highest.end_offset)
             highest.end_offset = answer->end_offset;
+        highest.was_cleaned |= answer->was_cleaned;
         highest.has_gaps |= answer->has_gaps;
         highest.has_too_many_keys |= answer->has_too_many_keys;
     }
@@ -104,6 +107,18 @@ static void side_join(struct agreement *agreement, uint32_t index, bool has_it)
 
 /* ---- the offsets that all replicas can sum up ---- */
 
+/* A replica that starts later may never have seen the transaction, so it gets time to end. */
+static bool stays_open(struct agreement *agreement, int64_t offset)
+{
+    struct scrub_task *task = agreement->task;
+    int64_t now_ms = scrub_clock_ms(agreement->partition->table);
+    if (task->open_since_ms == 0 || task->open_offset != offset) {
+        task->open_offset = offset;
+        task->open_since_ms = now_ms;
+    }
+    return now_ms - task->open_since_ms > STUCK_MS;
+}
+
 /* One replica had no open transaction below the range's end. All now have every marker that it had
  * then, so a transaction that is still open there will never end. */
 static enum error transactions_compare(struct agreement *agreement)
@@ -114,14 +129,14 @@ static enum error transactions_compare(struct agreement *agreement)
     for (uint32_t i = 0; i < agreement->replicas.count; i++) {
         const struct sums_answer *answer = &agreement->answers[i];
         is_stable &= answer->stable_offset >= range->to;
-        /* A replica that starts later may never have seen the transaction. */
-        if (answer->open_offset >= range->from && answer->open_offset < open)
+        if (answer->open_offset >= 0 && answer->open_offset < open)
             open = answer->open_offset;
     }
-    if (open == range->to)
+    if (open == range->to || is_stable || (open < range->from && !stays_open(agreement, open)))
         return is_stable || range->from >= range->to ? ERROR_NONE : ERROR_OFFSET_NOT_AVAILABLE;
     agreement->differs = true;
-    agreement->difference = (struct difference){.offset = open, .is_open_transaction = true};
+    agreement->difference = (struct difference){.offset = open > range->from ? open : range->from,
+                                                .is_open_transaction = true};
     for (uint32_t i = 0; i < agreement->replicas.count; i++)
         side_join(agreement, i, agreement->answers[i].open_offset == open);
     return agreement->difference.lacking.count > 0 ? ERROR_NONE : ERROR_OFFSET_NOT_AVAILABLE;
@@ -243,16 +258,24 @@ static enum error sums_compare_await(struct agreement *agreement)
     error = all_ask_await(agreement, SUMS_RANGE, PROCEDURE_FOREVER);
     if (error != ERROR_NONE)
         return error;
-    if (highest_of(agreement).has_too_many_keys) {
+    struct sums_answer any = highest_of(agreement);
+    bool is_compacted = any.was_cleaned || agreement->partition->topic->config.log.compact_enabled;
+    if (is_by_key) /* All steps together count as one reading. */
+        agreement->bytes /= DIGEST_KEY_PLACES / task->key_places;
+    if (any.has_too_many_keys) {
+        agreement->bytes = 0;
         if (task->key_places <= 1)
             return ERROR_TOO_LARGE;
         task->key_places /= 2;
+    } else if (is_by_key && any.has_gaps && !is_compacted) {
+        task->position = task->key_places = 0;
+        task->counts_gaps = true;
     } else if (differing_part(agreement) < 0) {
         int64_t next = is_by_key ? range->key_to : range->to;
         agreement->is_last = next == (is_by_key ? DIGEST_KEY_PLACES : task->end_offset);
         if (!agreement->is_last)
             task->position = next;
-    } else if (!is_by_key && highest_of(agreement).has_gaps) {
+    } else if (!is_by_key && any.has_gaps && (is_compacted || !task->counts_gaps)) {
         keys_begin(task); /* The topic may have been compacted in the past. */
     } else {
         agreement->differs = true;
@@ -268,7 +291,7 @@ static enum error session_await(struct agreement *agreement, struct scrub_lane *
     struct executor *executor = lane->table->options.executor;
     struct sums_question *question = &agreement->question;
     struct scrub_task *task = agreement->task;
-    int64_t begun_ns = executor_monotonic_ns(executor);
+    int64_t begun_ns = executor_monotonic_ns(executor), begun_ms = scrub_clock_ms(lane->table);
     if (task->key_places == 0 && agreement->partition->topic->config.log.compact_enabled)
         keys_begin(task);
     question->session =
@@ -285,6 +308,12 @@ static enum error session_await(struct agreement *agreement, struct scrub_lane *
     question->step = SUMS_CLOSE;
     for (uint32_t i = 0; question->range.key_to > 0 && i < agreement->replicas.count; i++)
         (void)one_ask_await(agreement, i);
+    /* The cleaner gets a look at the log, and as much time as it has lost. */
+    int64_t held_ms = scrub_clock_ms(lane->table) - begun_ms;
+    int64_t look_ms = lane->table->options.cleaner.backoff_ms;
+    if (question->range.key_to > 0 && held_ms > LONG_HOLD_MS)
+        task->due_ms =
+            begun_ms + 2 * held_ms + (look_ms < CLEANING_WAIT_MS ? look_ms : CLEANING_WAIT_MS);
     /* This node also sums up for the other replicas, so each has a share of the pace. */
     scrub_lane_spend(lane, agreement->bytes * agreement->replicas.count, begun_ns);
     return error != ERROR_NONE ? error : procedure_error(agreement->self);

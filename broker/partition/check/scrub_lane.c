@@ -119,7 +119,7 @@ static enum scrub_outcome step_await(struct scrub_lane *lane, struct scrub_task 
         partition_table_find_id(lane->table, &task->key.topic_id, task->key.index);
     if (task->begins_anew) {
         task->position = task->end_offset = task->key_places = task->checked_offset = 0;
-        task->begins_anew = task->repeats = false;
+        task->begins_anew = task->repeats = task->counts_gaps = false;
     }
     if (partition == NULL)
         return task->is_loaded && !lane->table->scrub.is_hurried &&

@@ -35,11 +35,13 @@ struct scrub_task {
     bool begins_anew; /* At its next turn. */
     bool repeats;     /* After its end. */
     bool is_suspect;  /* The last step has found a difference. */
+    bool counts_gaps; /* The log is known not to be compacted. */
     bool has_result;  /* A difference was noted in `partition_epoch`. */
     int32_t partition_epoch;
-    int64_t checked_offset;   /* The files of the segments below it are checked. */
-    int64_t due_ms, pause_ms; /* These three are on the scrub's clock. */
-    int64_t failing_since_ms; /* 0: it does not fail. */
+    int64_t checked_offset;             /* The files of the segments below it are checked. */
+    int64_t due_ms, pause_ms;           /* These three are on the scrub's clock. */
+    int64_t failing_since_ms;           /* 0: it does not fail. */
+    int64_t open_offset, open_since_ms; /* A transaction below the highest start. */
 };
 
 struct scrub_lane {

@@ -197,7 +197,8 @@ static enum error range_answer(struct sums_session *session, struct partition *p
         return ERROR_PENDING;
     if (memcmp(range, &session->digest.range, sizeof *range) == 0) {
         memcpy(answer->sums, session->digest.sums, sizeof answer->sums);
-        answer->has_gaps = session->digest.records != range->to - range->from;
+        answer->has_gaps = range->key_to > 0 ? session->digest.has_stray_gap
+                                             : session->digest.records != range->to - range->from;
         answer->has_too_many_keys = session->error == ERROR_TOO_LARGE;
         return answer->has_too_many_keys ? ERROR_NONE : session->error;
     }
@@ -243,6 +244,7 @@ static enum error bounds_answer(struct sums_session *session, struct partition *
     struct log_producer oldest;
     if (log_oldest_transaction(log, &oldest))
         answer->open_offset = oldest.current_transaction_start_offset;
+    answer->was_cleaned = partition_cleaned_offset(partition) > 0;
     answer->start_offset = log_local_start(log);
     answer->stable_offset = log_stable_offset(log);
     answer->end_offset = log_end_offset(log);

@@ -26,9 +26,10 @@ struct sums_answer {
     bool is_pending;
     int64_t start_offset, stable_offset, end_offset;
     int64_t open_offset; /* Of the oldest open transaction; -1: none. */
+    bool was_cleaned;    /* A copy, or a crash, loses this knowledge. */
     /* The rest answers a RANGE. */
     bool has_too_many_keys;
-    bool has_gaps;
+    bool has_gaps; /* By key, only gaps that compaction does not explain. */
     uint64_t sums[DIGEST_PARTS];
 };
 
