@@ -49,11 +49,6 @@ uint32_t balance_plan_leaders(const struct catalog *catalog,
 uint32_t balance_plan_unclean(const struct catalog *catalog,
                               struct catalog_partition_name *ret_partitions, uint32_t capacity);
 
-/* The same for the offline partitions that have never committed a record: they began with one
- * replica in sync, which was too few, and its disk is lost. */
-uint32_t balance_plan_unwritten(const struct catalog *catalog,
-                                struct catalog_partition_name *ret_partitions, uint32_t capacity);
-
 /* A registered node's share of all partitions. */
 struct balance_share {
     uint32_t leaders;

@@ -4,7 +4,6 @@
 
 #include "base/assertion.h"
 #include "catalog/ids.h"
-#include "catalog/lost_nodes.h"
 #include "catalog/unclean.h"
 
 struct leaders {
@@ -75,49 +74,6 @@ uint32_t balance_plan_unclean(const struct catalog *catalog,
     struct leaders leaders = {
         .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
     catalog_topic_each(catalog, find_offline, &leaders);
-    return leaders.count;
-}
-
-/* Each change raises the partition epoch, and takes at most one node out of the ISR. The first
- * change has fenced the leader, so it was alone. A second one has registered its empty disk, unless
- * the node came back under another id. */
-static bool has_lost_its_only_member(const struct catalog *catalog,
-                                     const struct catalog_partition *partition)
-{
-    if (partition->leader >= 0 || partition->leader_epoch != 1)
-        return false;
-    if (partition->elr_count == 1)
-        return partition->partition_epoch == 1 &&
-               lost_node_successor(catalog, partition->elr[0]) >= 0;
-    /* A node can be removed without being fenced first. */
-    for (uint32_t i = 0; i < partition->replica_count; i++)
-        if (catalog_node_find(catalog, partition->replicas[i]) == NULL)
-            return false;
-    return partition->elr_count == 0 && partition->partition_epoch <= 2;
-}
-
-static bool find_unwritten(void *context, const struct catalog_topic *topic)
-{
-    struct leaders *leaders = context;
-    const struct catalog *catalog = leaders->catalog;
-    struct catalog_partition partition;
-    for (int32_t i = 0; leaders->count < leaders->capacity &&
-                        catalog_partition_find(catalog, topic, i, &partition);
-         i++)
-        if (has_lost_its_only_member(catalog, &partition) &&
-            catalog_min_insync_replicas(catalog, topic,
-                                        partition.replica_count - partition.adding_count) > 1 &&
-            has_running_replica(catalog, &partition))
-            leaders->partitions[leaders->count++] = (struct catalog_partition_name){topic->id, i};
-    return leaders->count < leaders->capacity;
-}
-
-uint32_t balance_plan_unwritten(const struct catalog *catalog,
-                                struct catalog_partition_name *ret_partitions, uint32_t capacity)
-{
-    struct leaders leaders = {
-        .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
-    catalog_held_each(catalog, find_unwritten, &leaders);
     return leaders.count;
 }
 

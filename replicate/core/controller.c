@@ -93,7 +93,6 @@ static void nodes_changed(struct catalog_watcher *watcher)
 {
     struct controller *controller = container_of(watcher, struct controller, catalog_watcher);
     controller->nodes_changed = true;
-    controller->seeks_unwritten = true;
     controller->nodes_changed_ms = controller_now_ms(controller);
 }
 

@@ -87,7 +87,6 @@ struct controller {
     bool placements_changed; /* Since moves were planned. */
     uint32_t moving;         /* Commands of the plan on their way. */
     bool plan_again;
-    bool seeks_unwritten;   /* A node has changed since balance_plan_unwritten found nothing. */
     bool plan_is_late;      /* An upkeep could not plan, because commands were on their way. */
     struct move_plan *plan; /* NULL: no move waits. */
     int64_t leaders_due_ms;

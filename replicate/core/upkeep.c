@@ -216,19 +216,13 @@ static void elected(struct controller *controller, int32_t node_id,
 /* The catalog elects by itself only if the topic or the cluster allows it. */
 static void keep_online(struct controller *controller)
 {
-    const struct catalog *catalog = controller->options.catalog;
-    if (controller->electing || !(controller->seeks_unwritten || unclean_is_default(catalog)))
+    if (controller->electing || !unclean_is_default(controller->options.catalog))
         return;
     struct catalog_partition_name *partitions =
         memory_allocate_array(LEADERS_AT_ONCE, sizeof *partitions);
     if (partitions == NULL)
         return; /* The next upkeep tries again. */
-    uint32_t count = 0;
-    if (controller->seeks_unwritten)
-        count = balance_plan_unwritten(catalog, partitions, LEADERS_AT_ONCE);
-    controller->seeks_unwritten = count > 0;
-    if (count == 0 && unclean_is_default(catalog))
-        count = balance_plan_unclean(catalog, partitions, LEADERS_AT_ONCE);
+    uint32_t count = balance_plan_unclean(controller->options.catalog, partitions, LEADERS_AT_ONCE);
     struct catalog_command command = {.kind = CATALOG_ELECT_LEADERS,
                                       .unclean = true,
                                       .partitions = partitions,
@@ -310,7 +304,7 @@ void upkeep_timer_fired(struct timer *timer)
 void upkeep_begin(struct controller *controller)
 {
     defaults_begin(controller);
-    controller->placements_changed = controller->seeks_unwritten = true;
+    controller->placements_changed = true;
     controller->leaders_due_ms = controller_now_ms(controller) + RETURNED_SETTLES_MS;
     upkeep_soon(controller);
 }

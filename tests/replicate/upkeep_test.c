@@ -343,56 +343,6 @@ static void the_nodes_setting_allows_an_unclean_election(void **state)
     assert_int_equal(leader_of(control, "strict"), -1);
 }
 
-static void fence(struct control *control, int32_t id)
-{
-    struct catalog_command command = {.kind = CATALOG_NODE_FENCE, .node_id = id, .fenced = true};
-    assert_int_equal(cluster_apply(&control->cluster, &command).error, ERROR_NONE);
-}
-
-static void pair_make(struct control *control, const char *name, const char *minimum)
-{
-    static const char *const replicas[] = {"1,2"};
-    struct catalog_pair pair = {slice_of("min.insync.replicas"), slice_of(minimum)};
-    struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
-                                      .resource = CATALOG_RESOURCE_TOPIC,
-                                      .resource_name = slice_of(name),
-                                      .pairs = &pair,
-                                      .pair_count = 1};
-    cluster_topic(&control->cluster, name, replicas, 1);
-    assert_int_equal(cluster_apply(&control->cluster, &command).error, ERROR_NONE);
-}
-
-static void disk_replace(struct control *control, int32_t id)
-{
-    struct catalog_command command = {
-        .kind = CATALOG_NODE_REGISTER,
-        .node = *catalog_node_find(control->cluster.nodes[0].catalog, id)};
-    command.node.directory_id = command.node.incarnation_id =
-        uuid_random(control->cluster.executor);
-    control->epochs[id] = cluster_apply(&control->cluster, &command).index;
-}
-
-static void only_a_partition_without_commits_outlives_its_last_disk(void **state)
-{
-    struct control *control = *state;
-    pair_make(control, "written", "2");
-    fence(control, 2);
-    disk_replace(control, 2);
-    pair_make(control, "lax", "1");
-    pair_make(control, "unwritten", "2");
-    control->silent[1] = true;
-    fence(control, 1);
-    control_live(control, 3000);
-    assert_int_equal(leader_of(control, "unwritten"), -1);
-
-    disk_replace(control, 1);
-    control_live(control, 3000);
-
-    assert_int_equal(leader_of(control, "unwritten"), 2);
-    assert_int_equal(leader_of(control, "written"), -1);
-    assert_int_equal(leader_of(control, "lax"), -1);
-}
-
 static uint32_t moving_count(struct control *control, int32_t partitions)
 {
     uint32_t count = 0;
@@ -446,7 +396,6 @@ int main(void)
         TEST(leaders_stay_when_told_so),
         TEST(a_founder_that_does_not_come_is_registered),
         TEST(the_nodes_setting_allows_an_unclean_election),
-        TEST(only_a_partition_without_commits_outlives_its_last_disk),
         TEST(an_idle_cluster_is_left_alone),
         TEST(every_refused_allocation_is_survived),
         TEST(a_move_that_ends_starts_the_next),

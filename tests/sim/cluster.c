@@ -12,6 +12,7 @@
 #include "sim/cluster_clocks.h"
 #include "sim/cluster_contents.h"
 #include "sim/cluster_mirrors.h"
+#include "sim/cluster_unwritten.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
 #include "sim/repairs.h"
@@ -283,6 +284,8 @@ void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *clust
             cluster_fail(cluster, "%s", otherwise != NULL ? otherwise : unfinished(cluster));
         }
         cluster_clients_act(cluster, true);
+        if (cluster->faults.lost_disks)
+            cluster_unwritten_elect(cluster);
         cluster_run_for(cluster, 20);
         cluster_health_check(cluster);
         restart_some(cluster, true);

@@ -489,7 +489,7 @@ bool cluster_majority_is_over(struct cluster *cluster)
     const struct catalog_topic *topic = cluster_topic(catalog);
     struct catalog_partition p;
     uint32_t nodes = catalog_placeable_count(catalog);
-    if (nodes < 3) /* The empty nodes have not joined yet. */
+    if (nodes < 3 && !cluster_is_whole(cluster)) /* The empty nodes have not joined yet. */
         return false;
     for (int32_t i = 0; topic != NULL && catalog_partition_find(catalog, topic, i, &p); i++) {
         uint32_t owed = survivors_replicas_owed(catalog, topic);

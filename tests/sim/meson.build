@@ -131,6 +131,7 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_steward.c',
     'cluster_stop.c',
     'cluster_trash.c',
+    'cluster_unwritten.c',
     'combined.c',
     'combined_bucket.c',
     'combined_clients.c',

@@ -7,6 +7,7 @@
 #include "sim/repairs.h"
 
 #include "base/assertion.h"
+#include "sim/cluster_unwritten.h"
 #include "sim/process_memory.h"
 
 #include <inttypes.h>
@@ -44,6 +45,7 @@ static void become_whole(struct cluster *cluster)
         if (cluster_now_ms(cluster) > end_ms)
             cluster_fail(cluster, "the cluster does not become whole");
         cluster_restart_all(cluster);
+        cluster_unwritten_elect(cluster);
         cluster_run_for(cluster, 100);
     }
 }
@@ -226,7 +228,7 @@ static void lost_everywhere(struct repairs *all)
     }
 }
 
-/* A partition begins with one replica in sync, and that disk is lost. No operator is needed. */
+/* A partition begins with one replica in sync, and that disk is lost. */
 static void first_disk_lost(struct repairs *all)
 {
     struct cluster_node *last = &all->cluster->nodes[REPAIR_NODES - 1];
