@@ -273,10 +273,18 @@ bool source_has_spare(const struct source *source, enum error error)
            !(client_error_is_damage(error) && replica_shares_holes(source));
 }
 
+/* A leader that meets damage answers so, until another replica leads or it is repaired. */
+static bool leader_has_spare(const struct source *source, enum error error)
+{
+    struct catalog_partition partition;
+    return error == ERROR_STORAGE && source->replica == NULL &&
+           source_assignment(source, &partition) && partition.replica_count > 1;
+}
+
 bool source_read_repeats(struct source_read *read, enum error error)
 {
     const struct source *source = read->cursor->source;
-    if (!source_has_spare(source, error))
+    if (!source_has_spare(source, error) && !leader_has_spare(source, error))
         return false;
     int64_t now_ms = sources_now_ms(source->tree);
     if (read->repeats_until_ms == 0)

@@ -4,9 +4,13 @@ create topic=a replicas=1,2,3
 produce-tx topic=a
 create topic=b replicas=2,1 policy=compact
 produce topic=b
+cat topic=b file=.kv/0 at=client
+create topic=c replicas=2,1
+produce topic=c
+cat topic=c file=0 at=no-replica
+flip node=2
 compaction
 lose node=1 also=era
-flip node=2
 flip-apart
 flip-alike
 scrub
