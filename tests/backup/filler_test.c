@@ -3,6 +3,7 @@
 #include "backup/old_disks.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "catalog/mirroring.h"
 #include "health/health.h"
 #include "log/repair/sieve.h"
 
@@ -182,8 +183,8 @@ static void test_no_deleted_key_returns_and_no_transaction_stays_open(void **sta
 static void test_a_full_sieve_reaches_less_far_and_follows_its_keys(void **state)
 {
     (void)state;
-    scene_begin("6000", "");
-    fill(30);
+    scene_begin("7000", "");
+    fill(120);
     const struct catalog_topic *topic = catalog_topic_find(node->node.catalog, slice_of("t"));
     struct manifest *manifest =
         backup_node_manifest(node, manifest_head_of(node->node.catalog, &topic->id, 0));
@@ -199,6 +200,20 @@ static void test_a_full_sieve_reaches_less_far_and_follows_its_keys(void **state
     assert_int_equal(sieve_learn(&sieve, piece, payload), ERROR_NONE);
     assert_in_range(sieve.end_offset, 3, 6);
     assert_int_equal(batch_header_read(payload.data, payload.size, &first), ERROR_NONE);
+    assert_int_equal(sieve_sift(&sieve, piece, payload, slice_from(first.bytes, first.size), &left),
+                     ERROR_NONE);
+    assert_int_equal(left->size, BATCH_HEADER_BYTES);
+    buffer_unref(left);
+    sieve_done(&sieve);
+
+    /* The next piece stands for a newer copy of this one, which has nothing left of a key. */
+    sieve_init(&sieve, (struct key_hash){1, 2}, 0, piece->end_offset + 1, 4096);
+    object_key(OBJECT_PIECE, &piece[1].generation, &piece[1].id, key);
+    object = simulated_store_find(scene.store, key);
+    assert_int_equal(sieve_learn(&sieve, &piece[1],
+                                 slice_from(object->bytes, object->size - OBJECT_TRAILER_BYTES)),
+                     ERROR_NONE);
+    assert_int_not_equal(piece->end_offset % 10, 0); /* So it has learnt another key. */
     assert_int_equal(sieve_sift(&sieve, piece, payload, slice_from(first.bytes, first.size), &left),
                      ERROR_NONE);
     assert_int_equal(left->size, BATCH_HEADER_BYTES);
@@ -247,6 +262,89 @@ static void test_a_hole_that_stays_costs_few_requests(void **state)
     scene_end();
 }
 
+static int piece_reads;
+
+static enum error piece_read_count(void *context, const struct bucket_request *request)
+{
+    (void)context;
+    piece_reads += request->verb == BUCKET_GET && strstr(request->key, "/pieces/") != NULL;
+    return ERROR_NONE;
+}
+
+static void piece_reads_watch(void)
+{
+    piece_reads = 0;
+    simulated_store_watcher(scene.store)->refuse = piece_read_count;
+}
+
+static void test_a_bad_piece_behind_a_compacted_hole_is_tried_first(void **state)
+{
+    (void)state;
+    scene_begin("1024", COMPACTED);
+    for (int i = 0; i < 30; i++) {
+        char words[1100];
+        (void)snprintf(words, sizeof words, "lasting%d=%01000d", i, 0);
+        (void)backup_node_produce(node, "t", 0, words);
+    }
+    backup_node_run(node, 20000);
+    stop();
+    struct simulated_object *bad = simulated_store_next(scene.store, "/pieces/", NULL);
+    while (load_be64(bad->bytes) != 20)
+        bad = simulated_store_next(scene.store, "/pieces/", bad);
+    simulated_store_damage(scene.store, bad->key, 100);
+    segment_lose(1);
+    backup_node_start(node);
+    assert_string_not_equal(read_after_repair(), all);
+    piece_reads_watch();
+    backup_node_run(node, 60000);
+    assert_in_range(piece_reads, 1, 4);
+    simulated_store_damage(scene.store, bad->key, 100);
+    backup_node_run(node, 120000);
+    scene_end();
+}
+
+static bool is_noted;
+
+static void noted(struct catalog_proposal *proposal)
+{
+    assert_int_equal(proposal->outcome.error, ERROR_NONE);
+    is_noted = true;
+}
+
+static void mirror_note(int32_t partition, const char *text)
+{
+    struct catalog *catalog = node->node.catalog;
+    struct catalog_note place =
+        mirrored_note(&catalog_topic_find(catalog, slice_of("t"))->id, partition);
+    struct catalog_command command =
+        catalog_note_command(place, -1, catalog_note_find(catalog, place), text);
+    struct catalog_proposal proposal = {.done = noted};
+    is_noted = false;
+    catalog_propose(catalog, &command, &proposal);
+    backup_node_until_set(node, &is_noted);
+}
+
+static void test_nothing_is_filled_while_a_mirror_rewinds(void **state)
+{
+    (void)state;
+    char text[MIRRORED_NOTE_BYTES];
+    scene_begin("1024", SEGMENTS);
+    fill(40);
+    mirrored_topic_write(&(struct mirrored_topic){.mirror = "main", .turn = 1}, text);
+    mirror_note(-1, text);
+    mirrored_partition_write(
+        &(struct mirrored_partition){.state = MIRRORED_REWINDING, .offset = 40}, 1, text);
+    mirror_note(0, text);
+    stop();
+    segment_lose(1);
+    backup_node_start(node);
+    assert_string_not_equal(read_after_repair(), all);
+    assert_true(health_says("the backup cannot put them back"));
+    mirror_note(0, NULL);
+    backup_node_run(node, 60000);
+    scene_end();
+}
+
 /* An old disk writes other records at the saved offsets, and loses them before any is saved. */
 static void test_another_history_fills_nothing(void **state)
 {
@@ -270,7 +368,9 @@ static void test_another_history_fills_nothing(void **state)
         segment_lose(1);
         simulated_store_faults(scene.store)->refusal = ERROR_NONE;
         backup_node_start(node);
+        piece_reads_watch();
         assert_null(strstr(read_after_repair(), "other"));
+        assert_int_equal(piece_reads, 0);
         assert_true(health_says("the backup cannot put them back"));
         scene_free(&scene);
     }
@@ -306,6 +406,8 @@ static void test_a_repair_outlives_failed_requests_and_allocations_and_stops(voi
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_bad_piece_behind_a_compacted_hole_is_tried_first),
+        cmocka_unit_test(test_nothing_is_filled_while_a_mirror_rewinds),
         cmocka_unit_test(test_a_coordinator_comes_back),
         cmocka_unit_test(test_no_deleted_key_returns_and_no_transaction_stays_open),
         cmocka_unit_test(test_a_full_sieve_reaches_less_far_and_follows_its_keys),

@@ -45,6 +45,7 @@ struct asker {
     struct loss_extent loss;           /* It changes when the repair makes progress. */
     int64_t served_offset, served_end; /* Of the last answer with batches. */
     struct rest repeat;
+    struct uuid bad_id;
     struct search_cache cache;
     struct list cache_link; /* In `caches`, or alone. */
     int64_t searched_ms;
@@ -254,6 +255,7 @@ static void answer_await(struct procedure *self, struct filler *filler, struct a
                                    .partition = asker->partition,
                                    .offset = read->question.offset,
                                    .cache = &asker->cache,
+                                   .bad_id = &asker->bad_id,
                                    .shared = &filler->shared};
     enum error error =
         partition_deleted(asker->partition) ? ERROR_INTERRUPTED : procedure_error(self);

@@ -96,6 +96,14 @@ static int64_t shared_end_of(const struct history *history, const struct manifes
     return 0;
 }
 
+/* Whether the manifest alone shows that no batch of the piece fits from this offset on. */
+static bool is_too_old(const struct history *history, const struct log_piece *piece, int64_t offset,
+                       int64_t shared_end)
+{
+    return piece->last_epoch < history->first_epoch ||
+           (offset >= shared_end && piece->last_epoch < log_epoch_at(history->log, offset));
+}
+
 /* Sets the answer to the batches from the offset on that begin below `limit`. */
 static enum error batches_choose_await(struct procedure *self, struct backup_search *search,
                                        struct slice all, int64_t shared_end, int64_t limit)
@@ -154,6 +162,19 @@ static enum error sift(void *context)
                       &search->buffer);
 }
 
+/* While one of its pieces is bad, a sieve is not worth the download of the others. */
+static enum error bad_piece_try_await(struct procedure *self, struct backup_search *search,
+                                      const struct log_piece *piece)
+{
+    for (; !uuid_equals(&piece->id, search->bad_id); piece++)
+        if (piece->end_offset >= search->cleaned_offset)
+            return ERROR_NONE;
+    enum error error = piece_load_await(self, search, piece);
+    if (error != ERROR_NONE)
+        resume_note(search, piece->end_offset);
+    return error;
+}
+
 /* `piece` has the offset, and those behind it reach to the cleaned offset. */
 static enum error sieve_make_await(struct procedure *self, struct backup_search *search,
                                    const struct log_piece *piece)
@@ -162,16 +183,20 @@ static enum error sieve_make_await(struct procedure *self, struct backup_search 
     if (sieve->cleaned_offset == search->cleaned_offset && sieve->offset <= search->offset &&
         search->offset < sieve->end_offset)
         return ERROR_NONE;
+    enum error error = bad_piece_try_await(self, search, piece);
+    if (error != ERROR_NONE)
+        return error;
     struct key_hash seed = {.low = executor_random(self->executor)};
     seed.high = executor_random(self->executor);
     sieve_done(sieve);
     sieve_init(sieve, seed, search->offset, search->cleaned_offset, MAP_BYTES);
     for (;; piece++) {
-        enum error error = piece_load_await(self, search, piece);
+        error = piece_load_await(self, search, piece);
         if (error == ERROR_NONE)
             error = work_result_await(self, WORK_UPKEEP, learn, search->cache);
         if (error != ERROR_NONE) {
             resume_note(search, piece->end_offset);
+            *search->bad_id = piece->id;
             sieve_done(sieve);
         }
         if (error != ERROR_NONE || piece->end_offset >= search->cleaned_offset)
@@ -227,8 +252,12 @@ static enum error manifest_search_await(struct procedure *self, struct backup_se
     int64_t shared_end = shared_end_of(&history, *cached);
     for (uint32_t i = 0; i < (*cached)->piece_count; i++) {
         const struct log_piece *piece = &(*cached)->pieces[i];
-        if (piece->end_offset > search->offset)
+        if (piece->end_offset <= search->offset)
+            continue;
+        if (!is_too_old(&history, piece, search->offset, shared_end))
             return piece_answer_await(self, search, piece, shared_end);
+        resume_note(search, piece->end_offset);
+        break;
     }
     return ERROR_NOT_FOUND;
 }
@@ -378,5 +407,7 @@ enum error backup_search_await(struct procedure *self, struct backup_search *sea
     enum error error = manifest_search_await(self, search, &head, &search->cache->manifests[0]);
     if (download_met_damage(error))
         error = checkpoint_search_await(self, search, &head.id);
+    if (error == ERROR_NONE && !is_saved_here(backup, &id, index))
+        return ERROR_NOT_FOUND; /* That has changed during the downloads. */
     return download_met_damage(error) ? ERROR_NOT_FOUND : error;
 }

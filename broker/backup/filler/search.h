@@ -33,7 +33,8 @@ struct backup_search {
     int64_t offset;
     struct search_cache *cache;
     struct search_checkpoint *shared;
-    int64_t since_ms; /* A checkpoint that was loaded before is too old. */
+    int64_t since_ms;    /* A checkpoint that was loaded before is too old. */
+    struct uuid *bad_id; /* The piece that has last stopped a sieve. It outlives the cache. */
 
     struct buffer *buffer; /* The caller's, also after an error. It holds the batches. */
     struct slice batches;

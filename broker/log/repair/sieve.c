@@ -112,9 +112,12 @@ enum error sieve_learn(struct sieve *sieve, const struct log_piece *piece, struc
 static enum record_fate fate(const struct batch_filter *filter, const struct record *record)
 {
     const struct sieve *sieve = container_of(filter, struct pass, filter)->sieve;
-    return !slice_is_null(record->key) && record->offset < key_map_get(&sieve->keys, record->key)
-               ? RECORD_GOES
-               : RECORD_STAYS;
+    if (slice_is_null(record->key) || record->offset >= sieve->cleaned_offset)
+        return RECORD_STAYS;
+    int64_t newest = key_map_get(&sieve->keys, record->key);
+    /* The sieve may have learnt from newer pieces, which have nothing left of a deleted key. */
+    bool is_deleted = newest < 0 && !slice_is_null(record->value);
+    return is_deleted || record->offset < newest ? RECORD_GOES : RECORD_STAYS;
 }
 
 static enum error output_add(struct pass *pass, const struct batch_header *header,
