@@ -67,6 +67,7 @@ backup_sources = files(
     'tiers/cache.c',
     'tiers/damages.c',
     'tiers/download.c',
+    'tiers/handover.c',
     'tiers/leaders.c',
     'tiers/mending.c',
     'tiers/proof.c',

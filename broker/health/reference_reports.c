@@ -283,7 +283,8 @@ const struct reference_entry reference_reports[] = {
      "correct or restore it. Until then the node uses the names that it last read from the file."},
     {"records_set_aside",
      "The leader lacks records that may have been acknowledged. Or this replica was moved off the "
-     "node before its log was compared with the leader's. The node has saved the records to the "
+     "node before its log was compared with the leader's. Or it could not upload a bad piece "
+     "again. The node has saved the records to the "
      "file that the line names, and topicfs set-aside restores them: see \"Records are set aside\" "
      "in topicfs-cluster(7)."},
     {"recovered_apart",

@@ -20,6 +20,7 @@ partition_sources = files(
     'journal/chores.c',
     'journal/ring.c',
     'journal/witness.c',
+    'leaving.c',
     'loan.c',
     'repair/attempt.c',
     'repair/condition.c',

@@ -8,7 +8,9 @@
 #include "backup/verify.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "log/log_state.h"
 #include "log/shedding.h"
+#include "partition/replica.h"
 #include "partition/tiering.h"
 
 #include <cmocka.h>
@@ -252,21 +254,97 @@ static void caught_up(struct partition_catch_up *catch_up)
     has_ended = true;
 }
 
-/* This leader lacks nothing, so only the last step is refused, which drops the records. */
-static void test_a_replica_replaces_bad_pieces_before_it_begins_behind_them(void **state)
+static struct partition *partition_of(void)
 {
-    (void)state;
-    scene_begin("local.retention.bytes=100000");
-    damage_pieces(0, 10);
-    struct partition_table *table = backup_node_enter(scene.old)->broker->partitions;
-    struct partition_catch_up catch_up = {.partition = partition_table_find_id(table, &topic_id, 0),
+    return partition_table_find_id(backup_node_enter(scene.old)->broker->partitions, &topic_id, 0);
+}
+
+/* With this epoch only the last step is refused, which drops the records. Returns the GETs. */
+static uint64_t catch_up_try(int64_t local_start)
+{
+    uint64_t before = simulated_store_counts(scene.store)->by_verb[BUCKET_GET];
+    struct partition_catch_up catch_up = {.partition = partition_of(),
                                           .leader_epoch = INT32_MAX,
-                                          .local_start = 20,
+                                          .local_start = local_start,
                                           .done = caught_up};
     has_ended = false;
     partition_catch_up(&catch_up);
     backup_node_until_set(scene.old, &has_ended);
+    return simulated_store_counts(scene.store)->by_verb[BUCKET_GET] - before;
+}
+
+/* The high watermark is as old as a follower's after a crash. Each request fails in turn. */
+static void test_a_replica_replaces_bad_pieces_before_it_begins_behind_them(void **state)
+{
+    (void)state;
+    for (uint64_t nth = 1; nth < 10; nth++) {
+        scene_begin("local.retention.bytes=100000");
+        damage_pieces(0, 10);
+        struct log *log = log_of();
+        simulated_storage_guard(scene.old->node.disk, false);
+        assert_int_equal(log_visible_rewind(log, 1), ERROR_NONE);
+        simulated_storage_guard(scene.old->node.disk, true);
+        partition_of()->high_watermark = log->visible_offset = 1;
+        partition_of()->comparing = true; /* So this leader does not raise it. */
+        simulated_store_fail(scene.store, nth, ERROR_NOT_PERMITTED, false);
+        (void)catch_up_try(20);
+        (void)catch_up_try(20);
+        partition_of()->comparing = false;
+        assert_null(strstr(scene.old->reports, "records_set_aside"));
+        restart(); /* Only an adoption that succeeds would clear the failed request. */
+        scene_end();
+    }
+}
+
+static void test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside(void **state)
+{
+    (void)state;
+    scene_begin("local.retention.bytes=100000");
+    struct backup_producer producer = backup_node_producer(scene.old, "writer");
+    (void)backup_node_produce_in(scene.old, &producer, "t", 0, "open");
+    fill(20);
+    backup_node_end(scene.old, &producer, true);
+    fill(10);
+    damage_pieces(42, 50);
+    simulated_storage_guard(scene.old->node.disk, false);
+    assert_int_equal(log_truncate(log_of(), 58), ERROR_NONE);
+    simulated_storage_guard(scene.old->node.disk, true);
+    partition_of()->high_watermark = 58;
+    (void)catch_up_try(64);
+    (void)catch_up_try(64);
+    const char *report = strstr(scene.old->reports, "records_set_aside t-0 from=4");
+    assert_non_null(report);
+    assert_null(strstr(report + 1, "records_set_aside"));
+    scene_free(&scene);
+}
+
+static void test_a_catch_up_reads_no_piece_in_vain(void **state)
+{
+    (void)state;
+    scene_begin("local.retention.bytes=100000");
+    fill(80);
+    uint64_t pieces = simulated_store_count(scene.store, "/pieces/");
+    assert_int_equal(catch_up_try(1000), 0);
+    simulated_store_fail(scene.store, 20, ERROR_NOT_PERMITTED, false);
+    assert_int_equal(catch_up_try(20), 20);
+    assert_in_range(20 + catch_up_try(20), pieces, pieces + 8);
+    restart(); /* Only an adoption that succeeds would clear the failed request. */
     scene_end();
+}
+
+static void test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece(void **state)
+{
+    (void)state;
+    for (int is_bad = 0; is_bad < 2; is_bad++) {
+        scene_begin("local.retention.bytes=100000");
+        fill(160);
+        uint64_t pieces = simulated_store_count(scene.store, "/pieces/");
+        damage_pieces(0, is_bad);
+        simulated_store_faults(scene.store)->latency_ms = 1000;
+        assert_int_equal(catch_up_try(20) >= pieces, is_bad);
+        simulated_store_faults(scene.store)->latency_ms = 0;
+        scene_end();
+    }
 }
 
 static void test_a_lost_page_of_a_busy_partition_is_written_again(void **state)
@@ -464,11 +542,14 @@ static void test_many_ranges_are_merged_at_the_old_end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_replica_replaces_bad_pieces_before_it_begins_behind_them),
+        cmocka_unit_test(test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside),
+        cmocka_unit_test(test_a_catch_up_reads_no_piece_in_vain),
+        cmocka_unit_test(test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece),
         cmocka_unit_test(test_records_on_the_disk_are_uploaded_again),
         cmocka_unit_test(test_a_bad_piece_is_replaced_before_its_segments_go),
         cmocka_unit_test(test_segments_stay_while_their_pieces_cannot_be_read),
         cmocka_unit_test(test_segments_that_are_leaving_hide_no_further_ones),
-        cmocka_unit_test(test_a_replica_replaces_bad_pieces_before_it_begins_behind_them),
         cmocka_unit_test(test_a_lost_page_of_a_busy_partition_is_written_again),
         cmocka_unit_test(test_only_the_named_rest_of_an_older_bucket_is_given_up),
         cmocka_unit_test(test_an_emptied_bucket_is_filled_on_order),

@@ -171,28 +171,38 @@ static enum error pieces_choose(const struct manifest *manifest,
     return ERROR_NONE;
 }
 
+/* With a manifest that begins later this replica would lack records that the leader serves. */
+static enum error head_find(const struct backup *backup, const struct partition_catch_up *catch_up,
+                            struct manifest_head *ret_head)
+{
+    struct uuid id = partition_topic_id(catch_up->partition);
+    *ret_head =
+        manifest_head_of(backup->broker->catalog, &id, partition_index(catch_up->partition));
+    bool covers = ret_head->start_offset <= catch_up->start_offset &&
+                  ret_head->end_offset >= catch_up->local_start;
+    return covers ? ERROR_NONE : ERROR_OFFSET_NOT_AVAILABLE;
+}
+
 static void follower_run(struct procedure *self)
 {
     struct follower *follower = container_of(self, struct follower, procedure);
     struct partition_catch_up *catch_up = follower->catch_up;
     struct job *job = &follower->job;
     struct backup *backup = job->tiers->backup;
-    struct uuid id = partition_topic_id(job->partition);
-    /* The records that this replica drops may be the last sound copy of a piece. */
-    enum error error = mending_log_await(self, job->tiers, job->partition, &job->failure);
-    struct manifest_load load = {
-        .bucket = backup->bucket,
-        .head = manifest_head_of(backup->broker->catalog, &id, partition_index(job->partition))};
-    /* With a manifest that begins later this replica would lack records that the leader serves. */
-    if (error == ERROR_NONE && (load.head.start_offset > catch_up->start_offset ||
-                                load.head.end_offset < catch_up->local_start))
-        error = ERROR_OFFSET_NOT_AVAILABLE;
+    struct manifest_load load = {.bucket = backup->bucket};
+    enum error error = head_find(backup, catch_up, &load.head);
+    if (error == ERROR_NONE)
+        error = handover_await(self, job->tiers, job->partition, &job->failure);
+    if (error == ERROR_NONE) /* Pieces may have been replaced. */
+        error = head_find(backup, catch_up, &load.head);
     if (error == ERROR_NONE)
         error = manifest_load_await(self, &load, &job->failure);
     if (error == ERROR_NONE)
         error = pieces_choose(load.manifest, catch_up, &job->adoption);
     if (error == ERROR_NONE)
         error = adopt_await(self, job);
+    if (error == ERROR_NONE)
+        handover_forget(job->tiers, job->partition);
     if (error == ERROR_NONE || job->failure.code != ERROR_NONE)
         backup_trouble(backup, BACKUP_JOB_READS, error == ERROR_NONE ? NULL : &job->failure);
     manifest_free(load.manifest);

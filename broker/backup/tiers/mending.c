@@ -16,6 +16,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "log/lookup_await.h"
+#include "partition/leaving.h"
 
 #include <stdio.h>
 
@@ -41,6 +42,7 @@ struct mending {
     uint32_t waits;
     int64_t offset; /* The pieces below it are dealt with. */
     struct awaited_lookup awaited;
+    struct handover *handover; /* NULL: the log stays. */
 
     /* A run of new pieces, which replace old ones up to `last_id`. */
     struct log_piece *added;
@@ -64,13 +66,6 @@ static struct broker *broker_of(const struct mending *job)
 static bool gives_up(const struct mending *job, const struct log_piece *piece)
 {
     return piece_is_gap(piece) || (job->loss.flags & LOSS_GIVEN_UP) != 0;
-}
-
-/* The same epoch at the same offset means the same records up to there. */
-static bool disk_has_end(const struct log *log, const struct log_piece *piece)
-{
-    return piece->end_offset > log_local_start(log) && piece->end_offset <= log_end_offset(log) &&
-           log_epoch_at(log, piece->end_offset - 1) == piece->last_epoch;
 }
 
 static bool is_lost(enum error error)
@@ -208,7 +203,7 @@ static bool can_mend_manifest(const struct mending *job, const struct log *log)
     bool lacks = partition_ends_below_pieces(job->partition) || log_pieces_are_lost(log);
     bool is_ordered = job->loss.flags == (LOSS_MANIFEST | LOSS_GIVEN_UP);
     return partition_role(job->partition) == PARTITION_LEADER && job->waits < WAITS_MAX &&
-           (!lacks || is_ordered);
+           job->handover == NULL && (!lacks || is_ordered);
 }
 
 static enum error manifest_mend_await(struct procedure *self, struct mending *job, struct log *log,
@@ -303,6 +298,15 @@ static enum error pieces_upload_await(struct procedure *self, struct mending *jo
     struct log *log;
     enum error error;
     while ((error = log_open_await(self, job, &log)) == ERROR_NONE && log != NULL) {
+        /* No piece can be cut inside a transaction whose outcome this log never learns. */
+        if (job->handover != NULL && log_stable_offset(log) < old->end_offset) {
+            int64_t from = old->base_offset > disk_offset ? old->base_offset : disk_offset;
+            job->added_count = count_before;
+            job->offset = log_end_offset(log);
+            error = leaving_set_aside_await(self, job->partition, from);
+            return error == ERROR_NONE ? error
+                                       : failure_at(&job->failure, error, "set records aside");
+        }
         struct new_piece made = {0};
         error = piece_cut_await(self, job, log, old, disk_offset, &made);
         if (error == ERROR_PENDING)
@@ -364,9 +368,17 @@ static enum error old_replace_await(struct procedure *self, struct mending *job,
                                     const struct log *log, const struct log_piece *old)
 {
     bool has_end = disk_has_end(log, old);
-    /* The high watermark lags after an election. */
-    if (has_end && log_stable_offset(log) < old->end_offset && job->waits < WAITS_MAX)
-        return job_pause_await(self, job);
+    struct handover *handover = job->handover;
+    /* The high watermark lags after an election or a crash. */
+    if (has_end && log_stable_offset(log) < old->end_offset && job->waits < WAITS_MAX) {
+        if (handover == NULL)
+            return job_pause_await(self, job);
+        int64_t committed = handover_committed_end(log, job->manifest);
+        if (log_visible_offset(log) < committed) {
+            leaving_commit(job->partition, committed);
+            return job_pause_await(self, job);
+        }
+    }
     job->offset = base_of(job, log, old);
     int64_t disk_offset = has_end ? log_local_start(log) : old->end_offset;
     if (has_end && piece_is_gap(old))
@@ -374,7 +386,12 @@ static enum error old_replace_await(struct procedure *self, struct mending *job,
                                               : pieces_upload_await(self, job, old, disk_offset);
 
     struct failure failure; /* The object may be back. */
+    int64_t begun_ms = executor_monotonic_ms(self->executor);
     enum error error = piece_get_await(self, job->tiers->backup->bucket, old, NULL, &failure);
+    if (handover != NULL && error == ERROR_NONE)
+        handover->reading_ms += executor_monotonic_ms(self->executor) - begun_ms;
+    if (handover != NULL && is_lost(error))
+        handover->has_met_damage = true;
     if (is_lost(error) && !uuid_is_zero(&job->generation))
         return pieces_upload_await(self, job, old, disk_offset);
     job->failure = failure;
@@ -406,6 +423,11 @@ static enum error mend_await(struct procedure *self, struct mending *job)
             manifest_head_of(broker_of(job)->catalog, &job->topic_id, job->index);
         if (log == NULL || uuid_is_zero(&head.id))
             break;
+        if (job->handover != NULL && job->added_count == 0) {
+            job->handover->offset = job->offset;
+            if (handover_is_late(job->handover, broker_of(job)->catalog, job->partition))
+                break;
+        }
         if (uuid_equals(&head.id, &job->unreadable_id)) {
             if (!can_mend_manifest(job, log))
                 break;
@@ -516,15 +538,14 @@ void mending_start(struct tiers *tiers, struct partition *partition, int64_t fro
 }
 
 enum error mending_log_await(struct procedure *self, struct tiers *tiers,
-                             struct partition *partition, struct failure *ret_failure)
+                             struct partition *partition, struct handover *handover,
+                             struct failure *ret_failure)
 {
     struct mending job = job_of(tiers, partition);
-    enum error error = ERROR_NONE;
-    job.waits = WAITS_MAX; /* The high watermark of this log does not move any more. */
+    job.handover = handover;
+    job.offset = handover->offset;
     loss_add(&job.loss, 0, INT64_MAX);
-    if (partition_has_log(partition) && !tiers->backup->bucket->is_read_only &&
-        !restore_has_partition(broker_of(&job)->catalog, &job.topic_id, job.index))
-        error = mend_await(self, &job);
+    enum error error = mend_await(self, &job);
     *ret_failure = job.failure;
     job_done(&job);
     return error;

@@ -51,6 +51,8 @@ struct tiers {
 /* Starts one of the workers, unless all run. */
 void tiers_worker_start(struct tiers *tiers, struct tiers_worker *workers, int count,
                         procedure_function *run);
+/* Valid until the next await. NULL: out of memory, or the node stops. */
+struct handover *tiers_handover(struct tiers *tiers, const struct partition *partition);
 
 /* ---- room.c ---- */
 
@@ -72,7 +74,35 @@ void leaders_awaited(struct partition_tiers *seam);
 void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *catch_up);
 void adoptions_stop(struct tiers *tiers);
 
+/* ---- handover.c ---- */
+
+/* How far the pieces of a log that is about to be dropped were read back. */
+struct handover {
+    struct uuid generation;
+    int64_t offset;     /* The pieces below it are dealt with. */
+    int64_t reading_ms; /* Spent on sound pieces, so an outage of the bucket does not count. */
+    int64_t tried_ms;
+    bool has_met_damage;
+};
+
+/* NONE: the log may be dropped. */
+enum error handover_await(struct procedure *self, struct tiers *tiers, struct partition *partition,
+                          struct failure *ret_failure);
+void handover_forget(struct tiers *tiers, const struct partition *partition);
+/* Whether the remaining pieces stay unread. */
+bool handover_is_late(const struct handover *handover, const struct catalog *catalog,
+                      const struct partition *partition);
+/* Pieces hold only committed records, so the log is committed up to this offset. */
+int64_t handover_committed_end(const struct log *log, const struct manifest *manifest);
+
 /* ---- mending.c ---- */
+
+/* The same epoch at the same offset means the same records up to there. */
+static inline bool disk_has_end(const struct log *log, const struct log_piece *piece)
+{
+    return piece->end_offset > log_local_start(log) && piece->end_offset <= log_end_offset(log) &&
+           log_epoch_at(log, piece->end_offset - 1) == piece->last_epoch;
+}
 
 void mending_due(struct timer *timer);
 /* Whether the log has records that the manifest has given up. They are uploaded then. */
@@ -84,7 +114,8 @@ void mending_start(struct tiers *tiers, struct partition *partition, int64_t fro
                    int64_t to_offset);
 /* The same for all records of a log that is about to be dropped. */
 enum error mending_log_await(struct procedure *self, struct tiers *tiers,
-                             struct partition *partition, struct failure *ret_failure);
+                             struct partition *partition, struct handover *handover,
+                             struct failure *ret_failure);
 void mendings_stop(struct tiers *tiers);
 
 /* ---- proof.c ---- */

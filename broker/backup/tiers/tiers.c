@@ -28,6 +28,7 @@ struct followed {
     bool has_failed;
     bool has_gap; /* The log has records that the manifest has given up. */
     struct proof proof;
+    struct handover handover;
 };
 
 static struct partition *partition_of(const struct followed *followed)
@@ -118,6 +119,12 @@ static struct followed *followed_get(struct tiers *tiers, const struct partition
     if (!timer_running(&tiers->timer))
         executor_timer_start(tiers->backup->broker->executor, &tiers->timer, UPKEEP_MS);
     return followed;
+}
+
+struct handover *tiers_handover(struct tiers *tiers, const struct partition *partition)
+{
+    struct followed *followed = tiers->backup->is_stopped ? NULL : followed_get(tiers, partition);
+    return followed == NULL ? NULL : &followed->handover;
 }
 
 static void followed_free(struct followed *followed)
