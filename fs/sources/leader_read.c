@@ -323,8 +323,8 @@ static void fetch_answered(struct source_read *read, struct fetch *fetch, enum e
     read->has_skipped = false;
     batch_window_close(&read->batches.window);
     fetch_free(fetch);
-    if (error == ERROR_STORAGE && read->miss.code == ERROR_NONE && time_left_ms(read) > 0 &&
-        source_read_repeats(read, error))
+    if ((error == ERROR_STORAGE || read->damage.kind == CLIENT_DAMAGE_RECEIVED) &&
+        read->miss.code == ERROR_NONE && time_left_ms(read) > 0 && source_read_repeats(read, error))
         source_read_pause(read);
     else
         read_go_on(read, error);

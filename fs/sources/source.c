@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "fs/sources/leader.h"
+#include "handle/ask/backend.h"
 #include "log/repair/hole_text.h"
 
 enum { SETTLING_RETRY_MS = 2, LAG_RETRY_MS_MAX = 100, TAKEOVER_MS = 10000 };
@@ -273,18 +274,23 @@ bool source_has_spare(const struct source *source, enum error error)
            !(client_error_is_damage(error) && replica_shares_holes(source));
 }
 
-/* A leader that meets damage answers so, until another replica leads or it is repaired. */
-static bool leader_has_spare(const struct source *source, enum error error)
+/* A leader that meets damage answers STORAGE, until another replica leads or it is repaired. It
+ * sends the batches of the last seconds unchecked, and so finds their damage later than we do. */
+static bool leader_has_spare(const struct source_read *read, enum error error)
 {
     struct catalog_partition partition;
-    return error == ERROR_STORAGE && source->replica == NULL &&
+    const struct source *source = read->cursor->source;
+    bool is_unnoticed = error == ERROR_CORRUPT_MESSAGE &&
+                        read->damage.kind == CLIENT_DAMAGE_RECEIVED &&
+                        client_backend(source->tree->broker)->is_topicfs;
+    return (error == ERROR_STORAGE || is_unnoticed) && source->replica == NULL &&
            source_assignment(source, &partition) && partition.replica_count > 1;
 }
 
 bool source_read_repeats(struct source_read *read, enum error error)
 {
     const struct source *source = read->cursor->source;
-    if (!source_has_spare(source, error) && !leader_has_spare(source, error))
+    if (!source_has_spare(source, error) && !leader_has_spare(read, error))
         return false;
     int64_t now_ms = sources_now_ms(source->tree);
     if (read->repeats_until_ms == 0)

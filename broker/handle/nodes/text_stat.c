@@ -8,6 +8,7 @@
 #include "log/text_era.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
+#include "partition/repair/repairing.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 
@@ -192,6 +193,18 @@ static void positions_hide(const struct request *request, const struct uuid *top
             answer->places[i].position = answer->text_start;
 }
 
+/* A leader that has met damage hands over to a replica in sync, so the client should ask again. */
+static bool is_about_to_yield(const struct broker *broker, const struct partition *partition)
+{
+    struct uuid topic_id = partition_topic_id(partition);
+    const struct catalog_topic *topic = catalog_topic_find_id(broker->catalog, &topic_id);
+    struct catalog_partition known;
+    return partition_client_error(partition, ERROR_CORRUPT_MESSAGE) == ERROR_STORAGE &&
+           topic != NULL &&
+           catalog_partition_find(broker->catalog, topic, partition_index(partition), &known) &&
+           known.isr_count > 1;
+}
+
 static bool answer_partition(struct request *request, const struct uuid *topic_id,
                              const struct text_stat_request_partition *asked, int64_t *first_end,
                              struct text_stat_response_partition_answer *answer)
@@ -223,6 +236,8 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
             error = ERROR_REQUEST_TIMED_OUT;
         positions_hide(request, topic_id, answer);
     }
+    if (error == ERROR_CORRUPT_MESSAGE && is_about_to_yield(request->broker, partition))
+        error = ERROR_LEADER_NOT_AVAILABLE;
     answer->unsettled = error == ERROR_NONE && is_unsettled(request->broker, partition, answer);
     answer->error_code = error_to_kafka(error);
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);

@@ -5,6 +5,9 @@ produce-tx topic=a
 create topic=b replicas=2,1 policy=compact
 produce topic=b
 cat topic=b file=.kv/0 at=client
+create topic=d replicas=2,3
+produce topic=d
+cat topic=d file=0@-1h at=client
 create topic=c replicas=2,1
 produce topic=c
 cat topic=c file=0 at=no-replica
