@@ -62,7 +62,7 @@ def difference(world: World, place: Place) -> str | None:
     contents = {number: contents_of([record for record in records if record.offset >= start], is_compacted)
                 for number, (_, records) in replicas.items()}
     for number, own in contents.items():
-        if extra := own - set.intersection(*contents.values()):
+        if extra := own - own.intersection(*contents.values()):
             record, fate = min(extra, key=lambda pair: pair[0].offset)
             return f"the replicas of {place} differ: node {number} has the {fate} record {record.key!r:.40} at {record.offset}"
     return None

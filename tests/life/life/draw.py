@@ -18,7 +18,9 @@ def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
     names = kinds + random.choices([kind for kind in kinds if kind != "upgrade"], k=random.randint(1, 3))
     random.shuffle(names)
     if "upgrade" in names:
-        first = next(at for at, name in enumerate(names) if name == "upgrade" or EVENTS[name].is_new)
+        # Days that pass while a node is away are an absence too.
+        first = next(at for at, name in enumerate(names)
+                     if name == "upgrade" or EVENTS[name].is_new or (name == "days" and "away" in names[:at]))
         names.insert(first, names.pop(names.index("upgrade")))
     lines: Story = []
     is_away = False
