@@ -2,6 +2,7 @@
 /* Finds the notes of differences, and puts them into words. */
 #include "catalog/differences.h"
 
+#include "catalog/ids.h"
 #include "catalog/state.h"
 
 uint32_t differences_each(const struct catalog *catalog, difference_function *each, void *context)
@@ -23,6 +24,23 @@ uint32_t differences_each(const struct catalog *catalog, difference_function *ea
             each(context, topic->name, place.partition, &note);
     }
     return count;
+}
+
+static int side_of(const struct difference_note *note, int32_t node_id)
+{
+    return (int)ids_contain(note->having, note->having_count, node_id) -
+           (int)ids_contain(note->lacking, note->lacking_count, node_id);
+}
+
+enum difference_sides difference_between(const struct catalog *catalog, const struct uuid *topic_id,
+                                         int32_t partition, int32_t one, int32_t other)
+{
+    struct difference_note note;
+    struct catalog_note place = {NOTE_DIFFERS, *topic_id, partition};
+    if (note_find(catalog, place, &note) != NOTE_FOUND || side_of(&note, one) == 0 ||
+        side_of(&note, other) == 0)
+        return SIDES_UNKNOWN;
+    return side_of(&note, one) == side_of(&note, other) ? SIDES_SAME : SIDES_OPPOSITE;
 }
 
 static void nodes_add(struct text *text, const int32_t *nodes, uint32_t count)

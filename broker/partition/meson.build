@@ -24,6 +24,7 @@ partition_sources = files(
     'loan.c',
     'repair/attempt.c',
     'repair/condition.c',
+    'repair/dispute.c',
     'repair/former_logs.c',
     'repair/leader_check.c',
     'repair/loss.c',

@@ -408,6 +408,8 @@ bool renewal_consider(struct partition *partition)
         yield(partition);
         return true;
     }
+    /* The last replica in sync has none to copy, and the others may be waiting to copy it. */
+    repair->is_distrusted = repair->is_distrusted && !leads;
     condition_step(partition, ON_CHECK_VOID);
     /* Also a replica that stays: its next records must not go into a file that is gone. */
     if (!partition_is_damaged(partition) || remember(partition))

@@ -6,6 +6,7 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/cluster.sh"
 release=d7456f18 . "$(dirname "$0")/../released.sh"
 causes difference 'the older release compacts while a node is away'
+causes damage 'it removes a directory'
 
 order() { echo "$2" > "$MOUNT/.brokers/$1/.ctl"; }
 put() { echo "{\"topic\":\"accounts\",\"key\":\"$1\",\"payload\":\"$2\"}" >&5; }
@@ -90,6 +91,9 @@ for wrong in copy-anew 'copy-anew users' 'copy-anew users/9' 'copy-anew users/0@
     check_error "$wrong is refused" 'Invalid argument' order 1 "$wrong"
 done
 
+rm -r "$TEST_DIR/1/data/accounts-0"
+check 'a right replica does not copy the wrong leader' wait_for 60 grep -q '^damaged: accounts/0 .*its leader differs' "$MOUNT/.health"
+wait_for 30 grep -q 'event=repair_waits topic=accounts' "$TEST_DIR/1/node.log"
 check 'the order of the line works on a leader' do_as_told accounts
 check 'and ends that difference' wait_for 60 all_name users/0
 check 'it works on a follower' do_as_told users
@@ -98,6 +102,11 @@ for topic in accounts users; do
     for number in "${NODES[@]}"; do check "node $number has the right keys in $topic" state_is "$number" $topic 'ann=100 other=1'; done
 done
 check 'the old log is set aside' grep -rqa ABORTED "$TEST_DIR/3/data/set-aside"
+
+for number in "${NODES[@]}"; do order "$number" 'copy-anew plain/0' 2>> "$TEST_DIR/refusals" & orders+=($!); done
+wait "${orders[@]}"
+check 'orders for all replicas at once leave them in sync' wait_for 60 isr_is_full plain 0 3
+check_equal 'and whole' "$(seq 1000)" "$(cat "$MOUNT/plain/0")"
 
 check 'an operator asks another node for a pass' order 2 scrub
 check 'it ends' wait_for 30 grep -q event=scrub_ended "$TEST_DIR/2/node.log"

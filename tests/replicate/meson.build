@@ -51,6 +51,7 @@ endforeach
 test('transport_test', executable('transport_test', 'transport_test.c',
     dependencies: [peer_fixture_dep, raft_transport_dep, engine_dep]), suite: 'unit', timeout: 120)
 foreach name : ['agreement_test', 'copy_pace_test', 'fetcher_test', 'fetcher_lanes_test', 'fetcher_slots_test', 'filling_test',
+    'filled_transactions_test',
     'purge_test', 'renewal_test', 'stale_producers_test']
     test(name, executable(name, name + '.c', 'replicas_fixture.c', 'loopback.c',
         include_directories: include_directories('..'), dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')

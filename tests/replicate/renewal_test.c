@@ -541,6 +541,15 @@ static void a_distrusted_leader_is_set_aside_and_copied_anew(void **state)
     assert_string_equal(c->nodes[0].reported, "records_set_aside orders-0;");
 }
 
+static void the_last_distrusted_replica_stays_for_the_others(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        repair_distrust(replicas_at(c, i, 0));
+    expect_all_sound(c);
+}
+
 #define RENEWAL_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
 int main(void)
@@ -568,6 +577,7 @@ int main(void)
         RENEWAL_TEST(a_former_log_is_set_aside_if_the_unfinished_copy_leads),
         RENEWAL_TEST(a_former_log_goes_when_the_disk_is_full),
         RENEWAL_TEST(a_distrusted_leader_is_set_aside_and_copied_anew),
+        RENEWAL_TEST(the_last_distrusted_replica_stays_for_the_others),
     };
     return cmocka_run_group_tests_name("renewal", tests, NULL, NULL);
 }

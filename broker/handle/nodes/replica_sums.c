@@ -169,6 +169,14 @@ static int64_t noted_offset(struct scrub_peers *peers, const struct partition *p
     return note_find(catalog, note_place(partition), &note) == NOTE_ABSENT ? -1 : note.offset;
 }
 
+static bool leader_differs(struct scrub_peers *peers, const struct partition *partition)
+{
+    const struct broker *broker = sums_of(peers)->broker;
+    struct uuid id = partition_topic_id(partition);
+    return difference_between(broker->catalog, &id, partition_index(partition),
+                              partition_leader(partition), broker->node_id) == SIDES_OPPOSITE;
+}
+
 static void result_report(struct partition_reporter *reporter, const struct partition *partition,
                           const struct difference_note *note)
 {
@@ -221,10 +229,10 @@ enum error difference_note_await(struct procedure *self, struct scrub_peers *pee
 void replica_sums_start(struct replica_sums *sums, struct broker *broker,
                         struct partition_reporter *reporter)
 {
-    *sums = (struct replica_sums){
-        .peers = {replicas_find, sums_ask_await, noted_offset, difference_note_await},
-        .broker = broker,
-        .reporter = reporter};
+    *sums = (struct replica_sums){.peers = {replicas_find, sums_ask_await, noted_offset,
+                                            difference_note_await, leader_differs},
+                                  .broker = broker,
+                                  .reporter = reporter};
     partition_table_scrub_peers(broker->partitions, &sums->peers);
 }
 

@@ -17,6 +17,7 @@
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "log/lookup_await.h"
+#include "partition/repair/dispute.h"
 #include "partition/repair/loss.h"
 #include "partition/repair/repairing.h"
 #include "wire/api_delete_records.h"
@@ -59,6 +60,11 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
     }
     if (is_for_leader(partition)) {
         text_add(why, "the leader lacks these records too; read .health on node %d", place.leader);
+        return true;
+    }
+    if (repair_awaits_order(partition)) {
+        text_add(why, "its leader differs from it; give the order copy-anew to the wrong one of "
+                      "them, or to this one if no right replica is in sync");
         return true;
     }
     if (place.leader != broker->node_id) {

@@ -2,13 +2,13 @@
 /* Checks an order and begins it. Health and the metrics show how it goes on. */
 #include "handle/records/scrub_orders.h"
 
+#include "base/procedure.h"
 #include "catalog/differences.h"
-#include "catalog/ids.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "partition/check/scrub.h"
-#include "partition/repair/repairing.h"
+#include "partition/repair/dispute.h"
 #include "wire/api_delete_records.h"
 
 #include <stdio.h>
@@ -31,18 +31,45 @@ static enum error pass_order(struct request *request)
     return ERROR_NONE;
 }
 
-/* Whether a noted difference has both nodes on the same side. */
-static bool share_difference(const struct catalog *catalog, struct catalog_note place, int32_t one,
-                             int32_t other)
+/* Several replicas may get the order at once, and the last one cannot follow it. */
+struct copy_wait {
+    struct procedure procedure;
+    struct request *request;
+    struct partition *partition; /* Counted. */
+};
+
+static void copy_wait_run(struct procedure *self)
 {
-    struct difference_note note;
-    return note_find(catalog, place, &note) == NOTE_FOUND &&
-           ((ids_contain(note.having, note.having_count, one) &&
-             ids_contain(note.having, note.having_count, other)) ||
-            (ids_contain(note.lacking, note.lacking_count, one) &&
-             ids_contain(note.lacking, note.lacking_count, other)));
+    struct copy_wait *wait = container_of(self, struct copy_wait, procedure);
+    struct delete_records_response *response = wait->request->response;
+    const struct delete_records_request *body = wait->request->body;
+    char change[64];
+    enum error error = repair_distrust_await(self, wait->partition);
+    if (error != ERROR_NONE) {
+        response->loss_error_code =
+            error_to_kafka(refuse(wait->request, error, "no other replica has taken its place"));
+        return;
+    }
+    response->loss_error_code = error_to_kafka(ERROR_NONE);
+    (void)snprintf(change, sizeof change, "copy-anew %d on node %d", body->loss_partition,
+                   wait->request->broker->node_id);
+    audit_done(wait->request, "TOPIC", body->copied_topic, slice_of(change));
 }
 
+static void copy_wait_ended(struct procedure *procedure)
+{
+    struct copy_wait *wait = container_of(procedure, struct copy_wait, procedure);
+    partition_unref(wait->partition);
+    wait->request->cancel = NULL;
+    request_complete(wait->request);
+}
+
+static void copy_wait_cancel(struct request *request)
+{
+    procedure_cancel(request->handler_state);
+}
+
+/* PENDING: copy_wait_ended answers. */
 static enum error copy_order(struct request *request)
 {
     const struct delete_records_request *body = request->body;
@@ -51,7 +78,6 @@ static enum error copy_order(struct request *request)
     struct partition *partition =
         partition_table_find(broker->partitions, body->copied_topic, body->loss_partition);
     struct catalog_partition place;
-    char change[64];
     if (!access_allowed(request, ACL_TOPIC, body->copied_topic))
         return refuse(request, ERROR_TOPIC_AUTHORIZATION_FAILED,
                       "it needs the right Delete on the topic");
@@ -63,25 +89,32 @@ static enum error copy_order(struct request *request)
         !catalog_partition_is_held_without(broker->catalog, &place, broker->node_id))
         return refuse(request, ERROR_POLICY_VIOLATION, "no other replica is up and in sync");
     if (place.leader != broker->node_id &&
-        share_difference(broker->catalog,
-                         (struct catalog_note){NOTE_DIFFERS, topic->id, place.index}, place.leader,
-                         broker->node_id))
+        difference_between(broker->catalog, &topic->id, place.index, place.leader,
+                           broker->node_id) == SIDES_SAME)
         return refuse(
             request, ERROR_POLICY_VIOLATION,
             "the leader is on the same side of the difference: let a right replica lead first");
-    repair_distrust(partition);
-    (void)snprintf(change, sizeof change, "copy-anew %d on node %d", body->loss_partition,
-                   broker->node_id);
-    audit_done(request, "TOPIC", body->copied_topic, slice_of(change));
-    return ERROR_NONE;
+    struct copy_wait *wait = arena_allocate(&request->arena, sizeof *wait);
+    if (wait == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *wait = (struct copy_wait){.request = request, .partition = partition_ref(partition)};
+    request->handler_state = &wait->procedure;
+    request->cancel = copy_wait_cancel;
+    procedure_start(&wait->procedure, broker->executor, copy_wait_run, copy_wait_ended);
+    return ERROR_PENDING;
 }
 
 void scrub_order_handle(struct request *request)
 {
     const struct delete_records_request *body = request->body;
     struct delete_records_response *response = request_response(request);
-    if (response != NULL)
-        response->loss_error_code =
-            error_to_kafka(body->scrubs ? pass_order(request) : copy_order(request));
-    request_end(request, response != NULL);
+    if (response == NULL) {
+        request_fail(request);
+        return;
+    }
+    enum error error = body->scrubs ? pass_order(request) : copy_order(request);
+    if (error == ERROR_PENDING)
+        return;
+    response->loss_error_code = error_to_kafka(error);
+    request_complete(request);
 }

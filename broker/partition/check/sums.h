@@ -65,6 +65,8 @@ struct scrub_peers {
     enum error (*difference_note_await)(struct procedure *self, struct scrub_peers *peers,
                                         const struct partition *partition,
                                         const struct difference *difference);
+    /* Whether the metadata has this replica and its leader on opposite sides. May be NULL. */
+    bool (*leader_differs)(struct scrub_peers *peers, const struct partition *partition);
 };
 
 /* NULL cancels the comparisons. The seam must outlive its awaits. */

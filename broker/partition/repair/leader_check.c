@@ -2,6 +2,7 @@
 /* Proves that the leader's log is whole, before this replica gives up its own. The leader may have
  * damage that nobody has found, and only a log that is still in place can fill that. */
 #include "partition/repair/attempt.h"
+#include "partition/repair/dispute.h"
 #include "partition/replica.h"
 
 static struct partition_position own_position(const struct partition *partition)
@@ -36,6 +37,10 @@ void leader_check_await(struct attempt *attempt)
     int32_t leader = partition->leader;
     if (attempt_is_void(attempt) || leader < 0)
         return;
+    if (repair_awaits_order(partition)) {
+        attempt_report_wait(attempt, question.offset, "the leader differs from this replica");
+        return;
+    }
     enum error error = attempt_ask_await(attempt, leader, question);
     const struct peer_answer first = attempt->answer;
     while (error == ERROR_NONE && batches->count > 0) {
