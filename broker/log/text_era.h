@@ -9,4 +9,8 @@
 /* It differs for each opening of the log. */
 int64_t log_text_era(const struct log *log);
 
+/* STORAGE while the disk has refused the read that finds where the text starts. A file that counted
+ * from the guessed start would have wrong positions for good. */
+enum error log_text_start_error(const struct log *log);
+
 #endif

@@ -89,3 +89,8 @@ int64_t log_text_era(const struct log *log)
 {
     return log->opened_ns;
 }
+
+enum error log_text_start_error(const struct log *log)
+{
+    return log->lacks_start_text ? ERROR_STORAGE : ERROR_NONE;
+}

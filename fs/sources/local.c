@@ -4,6 +4,7 @@
 
 #include "handle/cluster/backup_service.h"
 #include "log/check/damage.h"
+#include "log/text_era.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
 #include "partition/tiering.h"
@@ -28,6 +29,7 @@ static struct source_extent local_extent(const struct source *source)
         return extent;
     }
     if ((extent.error = partition_log(replica, &log)) != ERROR_NONE ||
+        (extent.error = log_text_start_error(log)) != ERROR_NONE ||
         (extent.error = partition_offsets(replica, &extent.offsets)) != ERROR_NONE)
         return extent;
     extent.state = EXTENT_KNOWN;
@@ -133,7 +135,7 @@ static enum error places_find(struct source_find *find)
     if (start_is_awaited(find, log, is_overdue))
         return ERROR_PENDING;
     struct piece_watch watch = piece_watch_begin(tree->broker->partitions, &find->lookup);
-    enum error error = ERROR_NONE;
+    enum error error = log_text_start_error(log);
     for (uint32_t i = 0; error == ERROR_NONE && i < find->place_count; i++) {
         error = place_find(tree, find->source->replica, log, &find->places[i], &find->lookup);
         find->places[i].text -= (uint64_t)find->source->shift;

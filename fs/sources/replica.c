@@ -29,7 +29,8 @@ bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool a
     int32_t leader = partition_leader(replica);
     if (leader < 0 || leader == broker->node_id || broker->only_reads)
         return false;
-    if (partition_role(replica) == PARTITION_OFFLINE || partition_damage(replica) >= 0)
+    if (partition_role(replica) == PARTITION_OFFLINE || partition_damage(replica) >= 0 ||
+        partition_unreadable_offset(replica) >= 0)
         return true;
     const struct uuid topic_id = partition_topic_id(replica);
     const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &topic_id);

@@ -2,6 +2,7 @@
 /* What the list of segments costs, and faults that no single batch shows. */
 #include "log/cleaning_fixture.h"
 #include "log/log_state.h"
+#include "log/text_era.h"
 
 #include "base/memory.h"
 
@@ -129,8 +130,10 @@ static void a_read_error_keeps_no_purged_record(void **state)
     assert_int_equal(log_start_advance(fixture.log, 2), ERROR_STORAGE);
     assert_int_equal(log_start_offset(fixture.log), 2);
     assert_int_equal(log_text_locate(fixture.log, 0, NULL, &location), ERROR_STORAGE);
+    assert_int_equal(log_text_start_error(fixture.log), ERROR_STORAGE);
     assert_int_equal(log_verify(fixture.log, log_suspicion_take(fixture.log), 1, &damage), 0);
     assert_int_equal(log_text_start(fixture.log), fixture_text_between(0, 2));
+    assert_int_equal(log_text_start_error(fixture.log), ERROR_NONE);
     fixture_done(&fixture);
 }
 

@@ -106,6 +106,8 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
     if (error == ERROR_NONE)
         error = partition_log(partition, &log);
     if (error == ERROR_NONE)
+        error = log_text_start_error(log);
+    if (error == ERROR_NONE)
         error = partition_offsets(partition, &offsets);
     if (error != ERROR_NONE)
         return error;
