@@ -320,6 +320,10 @@ const struct reference_entry reference_reports[] = {
     {"schemas_topic_deleted",
      "The topic _schemas was deleted, so the registry is empty and stored records cannot be "
      "decoded. If that was a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
+    {"scrub_skipped",
+     "The scrub could not check some records of this partition, although the node finds no damage "
+     "there. It goes on with the rest, and tries again in each pass. Check the disk. If the report "
+     "repeats, have the replica copied anew: see AFTER A DISASTER in topicfs-cluster(7)."},
     {"setting_tolerated",
      "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
      "start reports at most eight such settings. For a key of consumer, share or streams groups, "

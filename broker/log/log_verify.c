@@ -194,6 +194,46 @@ static enum error suspicion_verify(struct verify *verify, struct segment *segmen
     return ERROR_NONE;
 }
 
+/* Puts the epoch that the log knows into a sum that vouches for this header. */
+static enum error sum_correct(struct segment *segment, struct batch_header header, int32_t epoch)
+{
+    segment->headers.state = SUM_UNCHECKED;
+    enum error error = segment_headers_check(segment);
+    if (error != ERROR_NONE)
+        return error;
+    segment->headers.value -= segment_header_term(&header);
+    header.leader_epoch = epoch;
+    segment->headers.value += segment_header_term(&header);
+    segment->headers.state = SUM_FAILED;
+    return ERROR_NONE;
+}
+
+/* A segment without a seal takes its sum from the file, with any damage. But epochs never fall, so
+ * a batch is wrong if it contradicts both a neighbour and the log's epochs. The failed sum then
+ * leads suspicion_verify and the next opening to it. */
+static enum error epochs_verify(const struct log *log, struct segment *segment, uint64_t position,
+                                uint64_t limit)
+{
+    struct segment_scan scan;
+    struct batch_header last = {.leader_epoch = -1}, next;
+    int32_t before = -1, known = -1; /* The epoch before `last`, and the one it should have. */
+    enum error error = ERROR_NONE;
+    segment_scan_init(&scan, segment, position, segment->size_bytes, segment->place.base_offset);
+    while (position < limit && (error = segment_scan_next(&scan, &next, &position)) == ERROR_NONE) {
+        int32_t epoch = last.leader_epoch;
+        int32_t next_known = epoch_cache_at(&log->epochs, batch_last_offset(&next));
+        if (known >= 0 && epoch != -1 && epoch != known && next.leader_epoch == next_known &&
+            (epoch > next_known || epoch < before)) {
+            error = sum_correct(segment, last, known);
+            break;
+        }
+        before = epoch;
+        last = next;
+        known = next_known;
+    }
+    return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
+}
+
 static enum error batches_verify(struct verify *verify, struct segment *segment)
 {
     struct batch_range range;
@@ -211,7 +251,10 @@ static enum error batches_verify(struct verify *verify, struct segment *segment)
     if (bytes > verify->left)
         bytes = verify->left;
     verify->left -= (size_t)bytes;
-    return range_verify(verify, segment, &range, from + bytes);
+    error = range_verify(verify, segment, &range, from + bytes);
+    if (error != ERROR_NONE || verify->damage.offset >= 0 || segment_has_holes(segment))
+        return error;
+    return epochs_verify(verify->log, segment, from, from + bytes);
 }
 
 static enum error segment_verify(struct verify *verify, uint32_t index)

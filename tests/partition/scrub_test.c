@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Everything stored is read again: what rotted is found, and nothing else. */
+#include "base/memory.h"
 #include "partition/check/scrub.h"
 #include "partition/repair/loss.h"
 #include "partition_fixture.h"
@@ -220,6 +221,9 @@ static void only_a_slow_pass_is_behind(void **state)
     fixture_close(f, true);
     simulated_executor_run_for(f->events, 100L * HOUR_MS);
     fixture_open(f);
+    simulated_executor_run_for(f->events, 50); /* The figures do not wait for the partitions. */
+    assert_true(scrub_figures_of(f->table).is_running);
+    assert_true(scrub_figures_of(f->table).age_ms >= ROUND_MS);
     (void)fixture_assign(f, "orders", 1, 0);
     simulated_executor_skew(f->events, 100L * HOUR_MS);
     simulated_executor_run_for(f->events, 1500);
@@ -256,12 +260,61 @@ static void a_damaged_place_begins_a_pass(void **state)
     open_again(f);
     (void)filled(f, "orders", 1);
     simulated_executor_run_for(f->events, 5000);
-    open_again(f);
+    fixture_close(f, true);
     simulated_storage_rot(f->disk, "topicfs.scrub", 12, 1);
+    fixture_open(f);
     (void)fixture_assign(f, "orders", 1, 0);
     simulated_executor_run_for(f->events, 5000);
     assert_true(scrub_figures_of(f->table).read_bytes > 0);
     assert_string_equal(f->reported, "");
+}
+
+/* Changes the epoch of the second batch, in a log that has lost its seals. */
+static struct partition *with_wrong_epoch(struct partition_fixture *f, int32_t epoch)
+{
+    const char *path = "orders-0/00000000000000000000.log";
+    struct storage *storage = simulated_storage_seam(f->disk);
+    char *bytes;
+    size_t size;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    fixture_close(f, true);
+    assert_int_equal(storage_read_whole(storage, path, 1000, &bytes, &size), ERROR_NONE);
+    size = 12 + load_be32((uint8_t *)bytes + 8);
+    uint32_t flips = load_be32((uint8_t *)bytes + size + 12) ^ (uint32_t)epoch;
+    memory_free(bytes);
+    for (unsigned bit = 0; bit < 32; bit++)
+        if ((flips >> bit & 1) != 0)
+            simulated_storage_rot(f->disk, path, size + 15 - bit / 8, bit % 8);
+    assert_int_equal(storage_remove(storage, "orders-0/topicfs.segments"), ERROR_NONE);
+    fixture_open(f);
+    return fixture_assign(f, "orders", 1, 0);
+}
+
+static void a_wrong_epoch_is_found_without_a_seal(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = with_wrong_epoch(f, 64);
+    simulated_executor_run_for(f->events, 2L * ROUND_MS);
+    assert_int_equal(partition_damage(partition), 1);
+    assert_int_equal(loss_extent_of(partition).count, 1);
+}
+
+/* The log takes -1 for a batch from before the epochs, but no follower would copy it. */
+static void a_read_that_fails_without_damage_holds_nothing_up(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = with_wrong_epoch(f, -1);
+    simulated_executor_run_for(f->events, 5L * ROUND_MS / 2);
+    assert_non_null(strstr(f->reported, "scrub_skipped orders-0;"));
+    assert_int_equal(partition_damage(partition), -1);
+    assert_false(scrub_figures_of(f->table).is_running);
+    assert_in_range(scrub_figures_of(f->table).age_ms, 0, ROUND_MS);
+
+    segments_write(f, 5);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000022.log", 100, 1);
+    simulated_executor_run_for(f->events, ROUND_MS);
+    assert_int_equal(partition_damage(partition), 22);
 }
 
 #define SCRUB_TEST(name)                                                                           \
@@ -281,6 +334,8 @@ int main(void)
         SCRUB_TEST(a_pass_hurries_to_end_within_its_interval),
         SCRUB_TEST(only_a_slow_pass_is_behind),
         SCRUB_TEST(rot_is_found_behind_a_hole_that_stays),
+        SCRUB_TEST(a_wrong_epoch_is_found_without_a_seal),
+        SCRUB_TEST(a_read_that_fails_without_damage_holds_nothing_up),
         SCRUB_TEST(a_damaged_place_begins_a_pass),
     };
     return cmocka_run_group_tests_name("scrub", tests, NULL, NULL);

@@ -189,10 +189,8 @@ static void keeper_run(struct procedure *self)
 {
     struct partition_table *table = container_of(self, struct partition_table, scrub.keeper);
     struct scrub *scrub = &table->scrub;
+    enum error loaded = scrub_place_load_await(self, table); /* The metrics show it. */
     if (partitions_await(self, table) != ERROR_NONE)
-        return;
-    enum error loaded = scrub_place_load_await(self, table);
-    if (procedure_error(self) != ERROR_NONE)
         return;
     if (loaded != ERROR_NONE && loaded != ERROR_NOT_FOUND)
         pass_begin_await(self, table);

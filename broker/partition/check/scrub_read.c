@@ -1,13 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a log again and checks its checksums. So rot is found while another replica is sound. */
+#include "base/report.h"
 #include "log/check/damage.h"
 #include "log/lookup_await.h"
 #include "partition/replica.h"
+
+enum {
+    SKIP_AFTER_MS = 3000,   /* The log's inspections have found nothing for so long. */
+    LEAVE_AFTER_MS = 60000, /* The pass waits no longer for a log that it cannot read at all. */
+};
 
 struct reading {
     struct log_slice slice;
     int64_t next_offset;
 };
+
+/* The offset behind the whole batches, by their unchecked headers. */
+static int64_t claimed_end(const uint8_t *bytes, size_t size)
+{
+    struct batch_header header;
+    int64_t end = 0;
+    for (size_t at = 0; batch_header_peek(bytes + at, size - at, &header) == ERROR_NONE &&
+                        header.size <= size - at && header.base_offset >= end &&
+                        header.base_offset < INT64_MAX - INT32_MAX;
+         at += header.size)
+        end = batch_last_offset(&header) + 1;
+    return end;
+}
 
 /* On the pool. */
 static enum error slice_check(void *context)
@@ -22,12 +41,12 @@ static enum error slice_check(void *context)
     codec_context_init(&codec);
     enum error error = storage_read(reading->slice.file, reading->slice.position, bytes,
                                     reading->slice.size, &size);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        reading->next_offset = claimed_end(bytes, size);
         error = partition_batches_check(bytes, size, &codec, &batches);
+    }
     if (error == ERROR_NONE && batches.count == 0)
         error = ERROR_CORRUPT_MESSAGE;
-    if (error == ERROR_NONE)
-        reading->next_offset = batch_last_offset(&batches.facts[batches.count - 1].header) + 1;
     partition_batches_done(&batches);
     codec_context_done(&codec);
     memory_free(bytes);
@@ -72,6 +91,34 @@ static bool is_in_repair(const struct partition *partition)
             (partition->repair.is_replicated && !repair_is_incomplete(partition)));
 }
 
+/* A read has failed, and the log knows of no damage there. If that lasts, the scrub goes on at
+ * `next_offset`, or else with the next segment. */
+static enum scrub_outcome failure_judge(struct scrub_task *task, struct partition *partition,
+                                        enum error error, bool may_skip, int64_t next_offset)
+{
+    int64_t now_ms = scrub_clock_ms(partition->table);
+    if (task->failing_since_ms == 0)
+        task->failing_since_ms = now_ms;
+    may_skip = may_skip && !error_is_shortage(error) && task->position < task->checked_offset;
+    if (now_ms - task->failing_since_ms < (may_skip ? SKIP_AFTER_MS : LEAVE_AFTER_MS))
+        return task->is_suspect || partition_is_damaged(partition) ? SCRUB_WAITS : SCRUB_RETRIES;
+    if (may_skip || task->is_in_pass)
+        partition_report(partition, REPORT_WARNING, "scrub_skipped",
+                         "offset=%lld error=\"%s\" lost=nothing do=\"%s\"",
+                         (long long)task->position, error_text(error),
+                         error_is_shortage(error)
+                             ? error_advice(error)
+                             : "check the disk; if this repeats, have the replica copied anew");
+    if (!may_skip)
+        return SCRUB_WAITS;
+    int64_t limit =
+        task->checked_offset < task->end_offset ? task->checked_offset : task->end_offset;
+    task->position = next_offset > task->position && next_offset < limit ? next_offset : limit;
+    task->failing_since_ms = 0;
+    task->is_suspect = true; /* The pass does not wait for a row of such places. */
+    return SCRUB_GOES_ON;
+}
+
 enum scrub_outcome scrub_read_await(struct scrub_lane *lane, struct scrub_task *task,
                                     struct partition *partition)
 {
@@ -84,8 +131,11 @@ enum scrub_outcome scrub_read_await(struct scrub_lane *lane, struct scrub_task *
         return SCRUB_DONE;
     /* Health names these already. The rest is read after the repair. */
     if (is_in_repair(partition) || partition->role == PARTITION_OFFLINE ||
-        partition_unreadable_offset(partition) >= 0)
+        partition_unreadable_offset(partition) >= 0) {
+        task->failing_since_ms = 0;
         return SCRUB_WAITS;
+    }
+    bool may_skip = !partition->inspecting && partition->log != NULL;
     do
         error = slice_find(task, partition, &awaited.lookup, &reading.slice);
     while (log_lookup_await(self, &awaited));
@@ -102,8 +152,13 @@ enum scrub_outcome scrub_read_await(struct scrub_lane *lane, struct scrub_task *
     log_slice_release(&reading.slice);
     lane->table->scrub.read_bytes += (int64_t)size;
     scrub_lane_spend(lane, (int64_t)size, begun_ns);
+    if (error != ERROR_NONE &&
+        (is_in_repair(partition) || partition->deleted || procedure_error(self) != ERROR_NONE))
+        return SCRUB_WAITS;
     if (error != ERROR_NONE)
-        return partition_is_damaged(partition) ? SCRUB_WAITS : SCRUB_RETRIES;
+        return failure_judge(task, partition, error, may_skip, reading.next_offset);
+    task->failing_since_ms = 0;
+    task->is_suspect = false;
     if (size == 0)
         return SCRUB_DONE;
     task->position = reading.next_offset;
