@@ -94,6 +94,8 @@ done
 rm -r "$TEST_DIR/1/data/accounts-0"
 check 'a right replica does not copy the wrong leader' wait_for 60 grep -q '^damaged: accounts/0 .*its leader differs' "$MOUNT/.health"
 wait_for 30 grep -q 'event=repair_waits topic=accounts' "$TEST_DIR/1/node.log"
+keys=$(mount_of 3)/users/.keys
+check_equal 'the wrong replica lists the deleted key' 'ann other robert' "$(cd "$keys" && echo *)"
 check 'the order of the line works on a leader' do_as_told accounts
 check 'and ends that difference' wait_for 60 all_name users/0
 check 'it works on a follower' do_as_told users
@@ -101,6 +103,7 @@ check 'no difference is left' wait_for 60 all_name ''
 for topic in accounts users; do
     for number in "${NODES[@]}"; do check "node $number has the right keys in $topic" state_is "$number" $topic 'ann=100 other=1'; done
 done
+check_equal 'its key index has gone with the old log' 'ann other' "$(cd "$keys" && echo *)"
 check 'the old log is set aside' grep -rqa ABORTED "$TEST_DIR/3/data/set-aside"
 
 for number in "${NODES[@]}"; do order "$number" 'copy-anew plain/0' 2>> "$TEST_DIR/refusals" & orders+=($!); done

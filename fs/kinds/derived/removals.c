@@ -12,6 +12,7 @@
 #include "fs/kinds/derived/cache_state.h"
 #include "fs/sources/losses.h"
 #include "handle/broker.h"
+#include "partition/check/found.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ enum {
 
 struct watched_part {
     struct loss_mark mark;
-    uint32_t rewrites;
+    uint32_t rewrites, copies;
     bool is_seen;      /* The mark is from this run. */
     bool is_compacted; /* Its Parquet files have to go. */
     uint64_t sweep;    /* That sweep was the last to take them all. */
@@ -38,6 +39,7 @@ struct sweep {
     char prefix[UUID_TEXT_BYTES];
     struct watched_part *parts; /* NULL: no sweep is under way. */
     uint32_t part_count;
+    uint64_t copies;
     bool takes_keys, writes_note;
     bool keeps_topic; /* The topic has files, or was used a short while ago. */
 };
@@ -54,6 +56,7 @@ struct watched_topic {
     bool needs_note; /* The note lacks the marks. */
     bool is_used;    /* A guard has ended since the last sweep began. */
     uint64_t keys_sweep;
+    uint64_t copies, swept_copies; /* How often a replica was replaced, and how many are swept. */
     int64_t sweep_after_ms;
     struct timer timer;
     struct loss_look look;
@@ -154,6 +157,7 @@ static void sweep_done(struct work *work)
     struct watched_topic *topic = container_of(work, struct watched_topic, sweep.work);
     struct sweep *sweep = &topic->sweep;
     uint64_t number = ++topic->removals->last_sweep;
+    topic->swept_copies = sweep->copies;
     if (sweep->takes_keys)
         topic->keys_sweep = number;
     for (uint32_t i = 0; i < sweep->part_count; i++) {
@@ -175,6 +179,7 @@ static bool sweep_start(struct watched_topic *topic)
     *sweep = (struct sweep){.work = {.run = sweep_run, .done = sweep_done},
                             .parts = memory_allocate_array(topic->part_count, sizeof *sweep->parts),
                             .part_count = topic->part_count,
+                            .copies = topic->copies,
                             .takes_keys = topic->has_lost,
                             .keeps_topic = has_news(topic),
                             .writes_note = topic->needs_note && is_settled};
@@ -210,6 +215,23 @@ static bool parts_grow(struct watched_topic *topic, uint32_t count)
     while (topic->part_count < count)
         parts[topic->part_count++] = (struct watched_part){0};
     return true;
+}
+
+/* A replaced replica may have had wrong records, so its sweep waits for no pause. */
+static void copies_take(struct watched_topic *topic)
+{
+    for (uint32_t i = 0; i < topic->part_count; i++) {
+        struct watched_part *part = &topic->parts[i];
+        const struct partition *replica =
+            partition_table_find_id(topic->removals->broker->partitions, &topic->id, (int32_t)i);
+        uint32_t last = part->copies;
+        part->copies = replica != NULL ? partition_copies(replica) : 0;
+        if (part->copies == last || topic->is_new)
+            continue;
+        part->is_compacted = topic->has_lost = true;
+        topic->copies++;
+        topic->sweep_after_ms = now_ms(topic);
+    }
 }
 
 static void mark_take(struct loss_look *look, int32_t index, struct loss_mark mark,
@@ -252,6 +274,7 @@ static void look_start(struct timer *timer)
         look_end(topic, known != NULL);
         return;
     }
+    copies_take(topic);
     topic->look = (struct loss_look){.found = mark_take, .done = marks_taken};
     loss_look_start(&topic->look, broker, known);
 }
@@ -378,6 +401,10 @@ enum error removal_guard_begin(struct removal_guard *guard, struct derived_cache
         guard->topic->is_new = true;
         look_start(&guard->topic->timer);
     }
+    if (partition == REMOVAL_KEY_INDEX)
+        copies_take(guard->topic);
+    guard->copies = guard->topic->copies;
+    guard->has_wrong_files = guard->copies != guard->topic->swept_copies;
     return ERROR_NONE;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Takes files out of a node's cache when the log has lost their records, by retention, compaction
- * or DeleteRecords. It needs no reader for that. Inside the monitor, except where said. */
+ * or DeleteRecords, or when the replica was copied anew. It needs no reader for that. Inside the
+ * monitor, except where said. */
 #ifndef FS_DERIVED_REMOVALS_H
 #define FS_DERIVED_REMOVALS_H
 
@@ -32,6 +33,9 @@ struct removal_guard {
     int32_t partition;
     /* If it differs from that of earlier work, rows that this left in memory must be dropped. */
     uint64_t sweep;
+    /* For a key index. If it differs from that of earlier work, those rows may be wrong. */
+    uint64_t copies;
+    bool has_wrong_files; /* They may be of a replica that was replaced since. */
 };
 
 /* Comes before the first record is read. `partition` is a Parquet file's, or REMOVAL_KEY_INDEX.

@@ -208,12 +208,14 @@ void key_round_answer(struct key_index *index, enum error error)
 /* Rows in memory would bring removed records back into the cache. */
 static enum error guard_begin(struct key_index *index)
 {
-    uint64_t last_sweep = index->guard.sweep;
+    uint64_t last_sweep = index->guard.sweep, last_copies = index->guard.copies;
     enum error error = removal_guard_begin(&index->guard, index->store.cache,
                                            &index->store.topic_id, REMOVAL_KEY_INDEX);
     index->is_swept |= index->is_loaded && index->guard.sweep != last_sweep;
     index->must_clear |= index->is_swept && executor_monotonic_ms(tree_executor(index->tree)) >=
                                                 index->serves_until_ms;
+    index->must_clear |=
+        index->is_loaded ? index->guard.copies != last_copies : index->guard.has_wrong_files;
     index->has_saved = false;
     return error;
 }
