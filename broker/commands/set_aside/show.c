@@ -98,7 +98,7 @@ static const char *reason_of(const struct set_aside_response_entry *entry)
         [ASIDE_METADATA] = "metadata that the cluster has lost",
         [ASIDE_JOURNAL] = "a file of a damaged journal",
         [ASIDE_TAIL] = "cut off the log",
-        [ASIDE_MOVED] = "a replica that was moved away",
+        [ASIDE_MOVED] = "a replica that was moved away or copied anew",
         [ASIDE_CONFLICT] = "a log under lost metadata",
         [ASIDE_STRAY] = "a damaged replica, or one of an unknown topic"};
     return reasons[entry->kind > 0 && entry->kind < ASIDE_KINDS ? entry->kind : ASIDE_OTHER];

@@ -357,7 +357,8 @@ void read_report_damage(const struct open_file *file, uint64_t position)
                    inode->index);
     report(REPORT_ERROR, "batch_damaged", subject,
            "text_position=%llu lost=\"a batch behind this position is not served\" "
-           "do=\"restore the partition from a copy\"",
+           "do=\"check the disk; the records are fetched from another replica or the backup; "
+           "where none has them, see .health\"",
            (unsigned long long)position);
 }
 
