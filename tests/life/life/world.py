@@ -117,7 +117,8 @@ class World:
             state = self.client.state_of((topic.name, 0))
             roles = {"leader": {state["LeaderId"]}, "follower": set(state["ReplicaNodes"]) - {state["LeaderId"]},
                      "no-replica": {node.number for node in self.nodes} - set(state["ReplicaNodes"])}
-            return max(self.running(), key=lambda node: node.number in roles[at]).mount
+            mounts = Path("/proc/self/mounts").read_text()  # A node that is starting has none yet.
+            return max(self.running(), key=lambda node: (f" {node.mount} " in mounts, node.number in roles[at])).mount
         if self.client_mount.name not in os.listdir(self.home):
             self.client_mount.mkdir()
             self.spawn([TOPICFS, "mount", "-f", "-o", "write,registry=http://127.0.0.1:8081", self.brokers, self.client_mount])
