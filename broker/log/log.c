@@ -281,6 +281,7 @@ static enum error log_load(struct log *log, struct log_open_options *options,
     error = log_memory_read(log, options, memory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "read %s", SEGMENT_LIST_FILE_NAME);
+    absences_apply(memory->absences, options);
     error = log_metadata_agree(log, options, memory, failure);
     if (error != ERROR_NONE)
         return error;
@@ -400,7 +401,6 @@ enum error log_open_judged(const struct log_open_options *options, struct log_ab
     struct log_open_options known = *options;
     struct log_memory memory = {.absences = absences};
     struct log *log;
-    absences_apply(absences, &known);
     enum error error = load_checked(&known, &memory, &log, failure);
     segment_list_done(&memory.list);
     log_listing_done(&memory.suspects);

@@ -152,6 +152,20 @@ static void a_lost_start_comes_from_the_peers(void **state)
     expect_hole(answer_for(f, start(f), 1000, 2, 1), 1, 1, 3);
 }
 
+static void a_hole_brings_no_deleted_record_back(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_and_stop(f, true);
+    struct log *log = answer_for(f, start(f), 1000, 0, 0);
+    assert_int_equal(OUTSIDE(log_start_advance(log, 1)), ERROR_NONE);
+    fixture_close(f, true);
+    lose(f, CHECKSUMS_FOLDER);
+    lose(f, STARTS);
+    lose(f, "recovery-point-offset-checkpoint");
+    lose_segments(f, 3, 4);
+    expect_hole(answer_for(f, start(f), 1000, 1, 1), 1, 3, 4);
+}
+
 static void what_a_peer_has_deleted_is_no_loss(void **state)
 {
     struct partition_fixture *f = *state;
@@ -284,6 +298,7 @@ int main(void)
         CASE(a_lost_start_comes_from_the_peers),
         CASE(what_a_peer_has_deleted_is_no_loss),
         CASE(expired_records_are_no_loss),
+        CASE(a_hole_brings_no_deleted_record_back),
         CASE(one_record_that_has_not_expired_makes_a_loss),
         CASE(the_hole_of_a_peer_proves_no_deletion),
         CASE(records_beyond_the_size_limit_are_no_loss),
