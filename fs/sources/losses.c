@@ -4,6 +4,7 @@
 
 #include "handle/broker.h"
 #include "log/layout.h"
+#include "partition/check/found.h"
 #include "partition/cleaner.h"
 
 enum { TIMEOUT_MS = 10000, EPOCH_SHIFT = 44 };
@@ -67,4 +68,10 @@ void loss_look_cancel(struct loss_look *look)
 {
     if (look->stats.count > 0)
         client_stats_cancel(&look->stats);
+}
+
+uint32_t loss_copies(const struct broker *broker, const struct uuid *topic_id, int32_t index)
+{
+    const struct partition *replica = partition_table_find_id(broker->partitions, topic_id, index);
+    return replica != NULL ? partition_copies(replica) : 0;
 }

@@ -31,4 +31,7 @@ void loss_look_start(struct loss_look *look, struct broker *broker,
 /* Makes `done` come soon, but not from inside. Accepts a look that is not under way. */
 void loss_look_cancel(struct loss_look *look);
 
+/* Changes when the records that this node has of the partition are replaced by a repair. */
+uint32_t loss_copies(const struct broker *broker, const struct uuid *topic_id, int32_t index);
+
 #endif

@@ -12,7 +12,6 @@
 #include "fs/kinds/derived/cache_state.h"
 #include "fs/sources/losses.h"
 #include "handle/broker.h"
-#include "partition/check/found.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -222,10 +221,8 @@ static void copies_take(struct watched_topic *topic)
 {
     for (uint32_t i = 0; i < topic->part_count; i++) {
         struct watched_part *part = &topic->parts[i];
-        const struct partition *replica =
-            partition_table_find_id(topic->removals->broker->partitions, &topic->id, (int32_t)i);
         uint32_t last = part->copies;
-        part->copies = replica != NULL ? partition_copies(replica) : 0;
+        part->copies = loss_copies(topic->removals->broker, &topic->id, (int32_t)i);
         if (part->copies == last || topic->is_new)
             continue;
         part->is_compacted = topic->has_lost = true;
