@@ -22,10 +22,12 @@ stamps_true_time() {
         [ "$(kcat -b "${site_address[old]}" -C -t probe -o -1 -c 1 -q -f %T)" -le "$(date +%s%3N)" ]
 }
 
+set_position() { echo "$1" > "$old/.groups/readers/orders/0"; }
+
 check_readers() {
     local file
     for file in 0@-10m 0@-10m:-0s .all@-10m; do check_equal "$1: $file" "$(seq 100)" "$(cat "$old/orders/$file")"; done
-    check "$1: a group is set to a time" eval 'echo @-10m > "$old/.groups/readers/orders/0"'
+    check "$1: a group is set to a time" set_position @-10m
     check_equal "$1: and skips nothing" 0 "$(cat "$old/.groups/readers/orders/0")"
 }
 
