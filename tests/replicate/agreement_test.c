@@ -92,8 +92,8 @@ static void configure(bool is_compacted)
 
 static void begin(void **state, bool is_compacted)
 {
-    rig = (struct rig){
-        .c = *state, .peers = {replicas_give, ask_await, noted_offset, note_await}, NULL};
+    rig = (struct rig){.c = *state,
+                       .peers = {replicas_give, ask_await, noted_offset, note_await, NULL}};
     rig.c->scrub_interval_ms = DAY_MS;
     rig.c->config.min_insync_replicas = 1;
     for (int32_t node = 0; node < REPLICAS_NODES; node++)
