@@ -363,6 +363,7 @@ static void test_another_history_fills_nothing(void **state)
             go_back(node, copy);
             backup_node_start(node);
         }
+        simulated_storage_free(copy);
         fill(50);
         stop();
         segment_lose(1);

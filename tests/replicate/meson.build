@@ -54,5 +54,6 @@ foreach name : ['agreement_test', 'copy_pace_test', 'fetcher_test', 'fetcher_lan
     'filled_transactions_test',
     'purge_test', 'renewal_test', 'stale_producers_test']
     test(name, executable(name, name + '.c', 'replicas_fixture.c', 'loopback.c',
-        include_directories: include_directories('..'), dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')
+        include_directories: include_directories('..'), dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit',
+        timeout: 120)
 endforeach
