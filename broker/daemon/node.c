@@ -111,8 +111,7 @@ static void process_end(struct node *node)
                node->settings->mount_point);
     http_port_close(node->http);
     inspector_stop();
-    /* Not even SIGKILL ends the toucher within a request that this node has left unanswered. The
-     * mounter answers it once it keeps the mount. */
+    /* The mounter goes first, because it answers a request that the killed toucher has left. */
     mounter_free(node->mounter, node->gives_way);
     toucher_free(node->toucher);
     report_output_flush();

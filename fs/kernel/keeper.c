@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/mount_point.h"
+#include "fs/process/companion.h"
 #include "fs/process/inspector.h"
 #include "fs/process/parcel.h"
 #include "fs/process/writer.h"
@@ -362,23 +363,13 @@ static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting 
     }
 }
 
-/* Whoever waits until the node's output has ended does not wait for this process. */
-static void let_output_go(void)
-{
-    int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
-    for (int standard = STDIN_FILENO; nothing >= 0 && standard <= STDERR_FILENO; standard++)
-        (void)dup2(nothing, standard);
-    if (nothing > STDERR_FILENO)
-        (void)close(nothing);
-}
-
 void keeper_wait(struct keeper *keeper)
 {
     /* First come those that the node was asked and has not read. */
     struct waiting waiting = {.error = ECONNABORTED, .look_ms = INT64_MAX};
     uint8_t *buffer = memory_allocate_raw(DEVICE_REQUEST_BYTES_MAX);
     int64_t deadline_ms = clock_now_ms() + keeper->keep_ms, left_ms;
-    let_output_go();
+    companion_output_close();
     inspector_forget();
     /* The callers of requests that the node has read can only be stopped if those are read here. */
     if (keeper->asks_again)

@@ -3,6 +3,8 @@
 #include "fs/process/companion.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +14,7 @@
 #include <unistd.h>
 
 enum { COMPANION_SOCKET = 3 /* After the standard ones the only file of the process. */ };
+enum { KILL_WAIT_MS = 250 };
 
 /* Signals that end the node's process group are the node's to obey: it still needs the process. */
 static _Noreturn void companion_run(int socket, const char *name,
@@ -60,7 +63,26 @@ void companion_end(struct companion *companion)
         continue;
 }
 
+void companion_kill(struct companion *companion)
+{
+    struct pollfd hang_up = {.fd = companion->socket};
+    (void)kill(companion->process, SIGKILL);
+    if (poll(&hang_up, 1, KILL_WAIT_MS) == 1)
+        companion_end(companion);
+    else
+        companion_leave(companion);
+}
+
 void companion_leave(struct companion *companion)
 {
     (void)close(companion->socket);
+}
+
+void companion_output_close(void)
+{
+    int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    for (int standard = STDIN_FILENO; nothing >= 0 && standard <= STDERR_FILENO; standard++)
+        (void)dup2(nothing, standard);
+    if (nothing > STDERR_FILENO)
+        (void)close(nothing);
 }

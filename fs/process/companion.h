@@ -24,7 +24,15 @@ enum error companion_start(struct companion *companion, const char *name,
 /* Ends the process and waits for it. */
 void companion_end(struct companion *companion);
 
+/* Kills the process, and waits for it only for a moment. SIGKILL does not end a call that waits for
+ * the mount or for a lock in it, and such a call may need the next node. */
+void companion_kill(struct companion *companion);
+
 /* The node goes, and the process stays for as long as it has something to do. */
 void companion_leave(struct companion *companion);
+
+/* For a process that may outlive the node. A supervisor may start the next node only when the last
+ * one's output has ended. */
+void companion_output_close(void);
 
 #endif

@@ -14,7 +14,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <seccomp.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -164,8 +163,7 @@ void inspector_stop(void)
 {
     if (inspector.state == INSPECTOR_NONE)
         return;
-    (void)kill(inspector.process.process, SIGKILL); /* It may be stopped, or wait in /proc. */
-    companion_end(&inspector.process);
+    companion_kill(&inspector.process); /* It may be stopped, or wait in /proc. */
     inspector.state = INSPECTOR_NONE;
 }
 

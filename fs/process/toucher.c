@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -206,6 +205,7 @@ static void process_run(int socket, const void *context)
     struct pollfd files[2] = {
         {.fd = socket, .events = POLLRDHUP},
         {.fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC), .events = POLLPRI}};
+    companion_output_close();
     /* The owner of a file needs no privilege to set its time. */
     if (!capabilities_keep(0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         _exit(1);
@@ -264,8 +264,7 @@ void toucher_free(struct toucher *toucher)
 {
     if (toucher == NULL)
         return;
-    (void)kill(toucher->process.process, SIGKILL); /* It may be stopped. */
-    companion_end(&toucher->process);
+    companion_kill(&toucher->process);
     if (toucher->looks >= 0)
         (void)close(toucher->looks);
     (void)munmap(toucher->lanes, THREADS * sizeof(struct lane));

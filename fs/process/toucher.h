@@ -27,7 +27,7 @@ struct touches {
 
 /* Forks the process, which ends with the node. Before any thread is started. */
 enum error toucher_new(struct toucher **ret_toucher, struct failure *failure);
-/* Ends the process, once its requests to the mount are answered. Accepts NULL. */
+/* Kills the process. If it waits in the mount, it ends when the next node answers. Accepts NULL. */
 void toucher_free(struct toucher *toucher);
 
 /* Names the mount: by a copy (fs/kernel/mount_copy.h), or by its path if `copy` is -1. The process

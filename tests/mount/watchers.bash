@@ -34,16 +34,23 @@ hand_over() {
     wait "$NODE_PID"
 }
 
-# Holds the notifier inside a call to the mount: it gets its work while it is stopped, and then the node is stopped instead.
-check_umount() {
-    local notifier
+is_stopped() {
+    ! grep -h ^State: "/proc/$1"/task/*/status | grep -qv stop
+}
+
+# Stops the notifier, and gives it a touch of partition 0 of topic $1 to do. Sets $notifier.
+notifier_hold() {
     notifier=$(pgrep -P "$NODE_PID" -x topicfs-notify)
     has_work() { ss -Hxp | awk -v own="pid=$notifier," 'index($0, own) && $3 > 0 { found = 1 } END { exit !found }'; }
-    is_stopped() { ! grep -h ^State: "/proc/$1"/task/*/status | grep -qv stop; }
-    is_in_mount() { grep -qE 'request_wait_answer|fuse' "/proc/$notifier"/task/*/wchan; }
     kill -STOP "$notifier" && wait_for 10 is_stopped "$notifier"
-    echo last | produce closed 0
+    echo last | produce "$1" 0
     wait_for 10 has_work
+}
+
+# Holds the notifier inside a call to the mount: it gets its work while it is stopped, and then the node is stopped instead.
+check_umount() {
+    is_in_mount() { grep -qE 'request_wait_answer|fuse' "/proc/$notifier"/task/*/wchan; }
+    notifier_hold closed
     kill -STOP "$NODE_PID" && wait_for 10 is_stopped "$NODE_PID"
     kill -CONT "$notifier"
     check 'the notifier is in the middle of a call' wait_for 10 is_in_mount
