@@ -229,7 +229,8 @@ enum error checkpoint_store_open(struct checkpoint_store *store, struct storage 
         if (error != ERROR_NONE)
             return failure_at(failure, error, "%s", names[kind]);
     }
-    if (store->era == 0)
+    store->is_new_era = store->era == 0;
+    if (store->is_new_era)
         store->era = executor_random(executor) | 1;
     /* A killed process may have renamed the sums without the sync. */
     if (store->has_file && store->is_running)

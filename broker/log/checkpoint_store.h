@@ -22,6 +22,7 @@ struct checkpoint_sums {
 struct checkpoint_store {
     struct storage *storage;
     uint64_t era;
+    bool is_new_era; /* It began with this run. */
     bool is_running; /* A run has begun, and has not stopped cleanly. */
     bool has_file;   /* The file of the sums is durable, so it can be overwritten in place. */
     struct checkpoint_sums sums[CHECKPOINT_KINDS];

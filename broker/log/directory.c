@@ -325,6 +325,11 @@ uint64_t log_directory_era(const struct log_directory *directory)
     return directory->store.era;
 }
 
+bool log_directory_era_is_new(const struct log_directory *directory)
+{
+    return directory->store.is_new_era;
+}
+
 /* ---- checkpoints ---- */
 
 int64_t log_directory_recovery_point(const struct log_directory *directory, const char *topic,

@@ -47,6 +47,7 @@ bool log_directory_was_clean(const struct log_directory *directory);
 /* A random number, never 0. It changes when an earlier release or Apache Kafka has run on the
  * directory, or when its own file is damaged. Checksums from another era may be out of date. */
 uint64_t log_directory_era(const struct log_directory *directory);
+bool log_directory_era_is_new(const struct log_directory *directory);
 
 /* Records that were acknowledged may be missing, because the journal was damaged or given up. It
  * stays so until the next registration is stored. */

@@ -297,6 +297,7 @@ static struct opening *opening_take(struct partition_table *table)
         partition->queue.begun_ms = executor_monotonic_ms(options->executor);
     opening->inquest.absences.has_peers =
         partition->repair.is_replicated && options->quorum != NULL;
+    opening->inquest.absences.expects_list = !log_directory_era_is_new(options->directory);
     opening->has_run = false;
     opening->error = refusal_of(partition);
     if (opening->error == ERROR_NONE)

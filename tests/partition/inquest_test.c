@@ -240,6 +240,12 @@ static void a_stop_decides_nothing(void **state)
     expect_deleted(f, answer_for(f, start(f), 1000, 3, 3), 3);
 }
 
+static struct log *start_alone(struct partition_fixture *f)
+{
+    fixture_open(f);
+    return answer_for(f, fixture_assign(f, "orders", 1, 0), 1000, SILENT, SILENT);
+}
+
 static void a_sole_replica_knows_its_start_after_a_clean_stop(void **state)
 {
     struct partition_fixture *f = *state;
@@ -247,10 +253,56 @@ static void a_sole_replica_knows_its_start_after_a_clean_stop(void **state)
     lose(f, CHECKSUMS_FOLDER);
     lose_segments(f, 0, 2);
     lose_segments(f, 3, 4);
-    fixture_open(f);
-    struct log *log = answer_for(f, fixture_assign(f, "orders", 1, 0), 1000, SILENT, SILENT);
+    struct log *log = start_alone(f);
     expect_hole(log, 0, 0, 2);
     assert_int_equal(log_damage_from(log, 2).offset, 3);
+}
+
+static void a_sole_replica_takes_a_gap_between_its_segments_for_a_hole(void **state)
+{
+    (void)state;
+    for (int bits = 0; bits < 4; bits++) {
+        void *own;
+        (void)partition_fixture_setup(&own);
+        struct partition_fixture *f = own;
+        f->config.log.compact_enabled = (bits & 2) != 0;
+        fill_and_stop(f, (bits & 1) != 0);
+        lose(f, LIST);
+        lose_segments(f, 2, 4);
+        expect_hole(start_alone(f), 0, 2, 4);
+        fixture_close(f, false);
+        expect_hole(start_alone(f), 0, 2, 4);
+        (void)partition_fixture_teardown(&own);
+    }
+}
+
+/* Kafka's compaction may have made it, before the topic got another policy. */
+static void a_gap_from_an_earlier_release_is_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_and_stop(f, true);
+    lose(f, LIST);
+    lose(f, CHECKSUMS_FOLDER);
+    lose_segments(f, 2, 4);
+    expect_deleted(f, start_alone(f), 0);
+    fixture_close(f, true);
+    expect_deleted(f, start_alone(f), 0);
+}
+
+static void a_gap_behind_a_segment_of_kafka_is_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct file_place place = {simulated_storage_seam(f->disk), "orders-0", 1};
+    f->config.log.compact_enabled = true;
+    fill_and_stop(f, true);
+    lose(f, LIST);
+    lose_segments(f, 2, 4);
+    assert_int_equal(file_remove(&place, LINE_INDEX_SUFFIX), ERROR_NONE);
+    expect_deleted(f, start_alone(f), 0);
+    fixture_close(f, true);
+    lose(f, LIST);
+    f->config.log.compact_enabled = false;
+    expect_deleted(f, start_alone(f), 0);
 }
 
 static void a_leader_with_holes_lets_a_longer_log_claim(void **state)
@@ -307,6 +359,9 @@ int main(void)
         CASE(a_log_without_a_known_end_waits_for_a_second_replica),
         CASE(a_stop_decides_nothing),
         CASE(a_sole_replica_knows_its_start_after_a_clean_stop),
+        cmocka_unit_test(a_sole_replica_takes_a_gap_between_its_segments_for_a_hole),
+        CASE(a_gap_from_an_earlier_release_is_no_loss),
+        CASE(a_gap_behind_a_segment_of_kafka_is_no_loss),
         CASE(a_leader_with_holes_lets_a_longer_log_claim),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

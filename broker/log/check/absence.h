@@ -16,9 +16,10 @@ struct log_absence {
     bool is_lost;        /* It becomes a hole. The opening sets this if the files prove it. */
 };
 
-/* Zero-initialised but for `has_peers`. */
+/* Zero-initialised but for the first two fields. */
 struct log_absences {
-    bool has_peers; /* False: only proven losses are named. */
+    bool has_peers;    /* False: only proven losses are named. */
+    bool expects_list; /* The last program on this directory kept lists of segments. */
     bool is_judged;
     bool may_lack_end; /* Result: neither a list nor a clean stop says where the log ended. */
     uint32_t count;

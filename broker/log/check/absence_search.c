@@ -44,7 +44,23 @@ bool absence_is_possible(const struct log_memory *memory, int64_t base, int64_t 
     return searches(memory) && !(is_listed(memory, base) && is_listed(memory, next_base));
 }
 
-enum error absence_note_behind(struct log_memory *memory, const struct segment *segment,
+/* Our own segments follow each other without a gap, compacted ones too. But one of Apache Kafka's
+ * gets its mark only while its topic is compacted. So an earlier release, which kept no list, may
+ * have left a gap that is no loss. */
+static enum error gap_judge(const struct log_memory *memory, struct segment *segment,
+                            struct log_absence *absence)
+{
+    const struct log_absences *absences = memory->absences;
+    bool is_foreign = false;
+    absence->is_lost = log_listing_has(&memory->former, absence->offset);
+    if (absence->is_lost || absences->has_peers || !absences->expects_list)
+        return ERROR_NONE;
+    enum error error = segment_is_foreign(segment, &is_foreign);
+    absence->is_lost = !is_foreign;
+    return error;
+}
+
+enum error absence_note_behind(struct log_memory *memory, struct segment *segment,
                                int64_t next_base)
 {
     int64_t end = segment->next_offset;
@@ -53,11 +69,11 @@ enum error absence_note_behind(struct log_memory *memory, const struct segment *
         int64_t span = last == NULL ? 0 : line_entry_read(last).first_offset;
         end = segment->place.base_offset + (span > 0 ? span : 0);
     }
-    return absence_add(memory->absences,
-                       (struct log_absence){.offset = end,
-                                            .end_offset = next_base,
-                                            .base_offset = end,
-                                            .is_lost = log_listing_has(&memory->former, end)});
+    if (end >= next_base)
+        return ERROR_NONE;
+    struct log_absence absence = {.offset = end, .end_offset = next_base, .base_offset = end};
+    enum error error = gap_judge(memory, segment, &absence);
+    return error != ERROR_NONE ? error : absence_add(memory->absences, absence);
 }
 
 enum error absence_note_front(const struct log *log, const struct log_open_options *options,

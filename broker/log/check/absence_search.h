@@ -9,7 +9,7 @@
 /* Whether offsets that are missing between these two segments would be an absence. */
 bool absence_is_possible(const struct log_memory *memory, int64_t base, int64_t next_base);
 /* Notes the offsets between a segment that has just been loaded and the next one. */
-enum error absence_note_behind(struct log_memory *memory, const struct segment *segment,
+enum error absence_note_behind(struct log_memory *memory, struct segment *segment,
                                int64_t next_base);
 /* Notes the offsets before the first segment, when all are loaded. */
 enum error absence_note_front(const struct log *log, const struct log_open_options *options,

@@ -112,8 +112,9 @@ def cases_of(image: Image) -> Iterator[Case]:
                 if target in TARGETS.get(family, (target,)) and moment in moments_of(family, target):
                     yield from (Case(image.size, moment, family, target, fault) for fault in faults_of(family, target, moment)
                                 if is_possible(file, fault, older_files(image, data, file)))
-                    if image.size > 1 and moment in ("stopped", "killed"):
-                        yield from (Case(image.size, moment, family, target, *pair) for pair in pairs_of(family, target))
+                    if moment in ("stopped", "killed"):
+                        yield from (Case(image.size, moment, family, target, fault, second) for fault, second in pairs_of(family, target)
+                                    if image.size > 1 or target == "middle.log" and second in (*OF_LIST, "no-era"))
 
 
 def pack(image: Image, cases: list[Case]) -> list[Plan]:
