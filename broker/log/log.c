@@ -251,16 +251,18 @@ static enum error segments_recover(struct log *log, struct log_open_options *opt
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
         error != ERROR_TOO_LARGE)
         return failure_at(failure, error, "read %s", EPOCH_FILE_NAME);
-    error = log_resume_open(log, memory->has_list, options->log_start_offset, &point);
+    error = log_resume_open(log, memory->has_list || memory->has_lost_list,
+                            options->log_start_offset, &point);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "check %s", RESUME_POINT_FILE_NAME);
     if (point.bytes != NULL && point.seal.next_offset > options->recovery_point)
         options->recovery_point = point.seal.next_offset;
+    bool resumes = point.bytes != NULL && memory->has_list && !options->clean;
     *ret_recovery =
         (struct log_recovery){.recovery_point = options->recovery_point,
                               .leader_epoch = options->leader_epoch,
                               .start_offset = options->log_start_offset,
-                              .resume = point.bytes != NULL && !options->clean ? &point : NULL,
+                              .resume = resumes ? &point : NULL,
                               .epochs_known = has_epochs && !epochs_differ(log, options, memory)};
     error = log_segments_load(log, options, memory, ret_recovery, failure);
     ret_recovery->resume = NULL;

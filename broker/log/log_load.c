@@ -300,13 +300,30 @@ static enum error segment_load(struct loading *loading, uint32_t index)
 
 /* ---- all of them ---- */
 
+static enum error cut_bytes_count(struct log *log, const struct file_place *place)
+{
+    char path[FILE_PATH_BYTES];
+    struct storage_file *file;
+    uint64_t size = 0;
+    file_path(place, LOG_SUFFIX, path);
+    enum error error = storage_open(log->storage, path, STORAGE_READ, &file);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    error = storage_size(file, &size);
+    storage_close(file);
+    log->tail_cut_bytes += size;
+    return error;
+}
+
 /* Removes the segments from wanted[first] on, which a crash has left behind a torn one. */
 static enum error segments_abandon(struct loading *loading, uint32_t first)
 {
     struct log *log = loading->log;
     for (uint32_t i = loading->wanted.count; i > first; i--) {
         struct file_place place = {log->storage, log->directory, loading->wanted.bases[i - 1]};
-        enum error error = segment_remove_files(&place, "");
+        enum error error = cut_bytes_count(log, &place);
+        if (error == ERROR_NONE)
+            error = segment_remove_files(&place, "");
         if (error != ERROR_NONE)
             return error;
     }
@@ -409,6 +426,8 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
     memory->has_list =
         error == ERROR_NONE && (options->era == 0 || list->era == options->era) &&
         (uuid_is_zero(&options->topic_id) || uuid_equals(&options->topic_id, &list->topic_id));
+    memory->has_lost_list =
+        error != ERROR_NONE && memory->absences != NULL && memory->absences->expects_list;
     log->era = options->era != 0 ? options->era : list->era;
     if (!memory->has_list) {
         bool is_ours = error == ERROR_NONE && uuid_equals(&options->topic_id, &list->topic_id);

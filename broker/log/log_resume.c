@@ -60,13 +60,18 @@ static int64_t step_bytes(const struct log *log)
     return step > least ? step : least;
 }
 
-bool log_resume_is_due(const struct log *log)
+static bool has_grown_soundly(const struct log *log, int64_t bytes)
 {
     const struct segment *active = log_active(log);
     int64_t from = log->resume.base_offset == active->place.base_offset ? log->resume.position : 0;
-    return (int64_t)active->size_bytes - from > step_bytes(log) && !log->failed &&
-           !log_damaged(log) && !segment_has_holes(active) && !active->distrusted &&
-           !active->is_suspect && !segment_index_has_failed(active);
+    return (int64_t)active->size_bytes - from > bytes && !log->failed && !log_damaged(log) &&
+           !segment_has_holes(active) && !active->distrusted && !active->is_suspect &&
+           !segment_index_has_failed(active);
+}
+
+bool log_resume_is_due(const struct log *log)
+{
+    return has_grown_soundly(log, step_bytes(log));
 }
 
 void log_resume_want(struct log *log)
@@ -79,7 +84,8 @@ void log_resume_want(struct log *log)
 
 void log_resume_begin(struct log *log, struct log_sync *sync)
 {
-    if (!log_resume_is_due(log))
+    /* If the list of segments is lost, only this point proves that the earlier ones were synced. */
+    if (!has_grown_soundly(log, log->resume.follows_roll ? 0 : step_bytes(log)))
         return;
     struct resume_point *point = memory_allocate(sizeof *point);
     if (point == NULL || resume_point_make(log, point) != ERROR_NONE) {
@@ -169,7 +175,7 @@ static enum error point_check(const struct log *log, const struct resume_point *
     return error == ERROR_NONE && crc != point->tail_crc ? ERROR_MALFORMED : error;
 }
 
-enum error log_resume_open(struct log *log, bool has_list, int64_t start_offset,
+enum error log_resume_open(struct log *log, bool is_of_era, int64_t start_offset,
                            struct resume_point *ret_point)
 {
     *ret_point = (struct resume_point){0};
@@ -179,7 +185,7 @@ enum error log_resume_open(struct log *log, bool has_list, int64_t start_offset,
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = has_list ? point_check(log, ret_point, start_offset) : ERROR_MALFORMED;
+        error = is_of_era ? point_check(log, ret_point, start_offset) : ERROR_MALFORMED;
     if (error == ERROR_NONE) {
         log->resume = resume_of(ret_point);
         return ERROR_NONE;

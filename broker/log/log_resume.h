@@ -22,8 +22,8 @@ void log_resume_end(struct log *log, struct log_sync *sync);
 /* ---- these block ---- */
 
 /* Reads the point and compares it with the segment's bytes and the log's epochs. If it does not
- * fit, or the log has no list of this era, the file is removed and *ret_point has no bytes. */
-enum error log_resume_open(struct log *log, bool has_list, int64_t start_offset,
+ * fit, or may be of another era, the file is removed and *ret_point has no bytes. */
+enum error log_resume_open(struct log *log, bool is_of_era, int64_t start_offset,
                            struct resume_point *ret_point);
 
 /* Gives the segment and the log the state of a scan that has reached the point. If the indexes do

@@ -117,6 +117,7 @@ static void fresh_join(struct log *log, struct log_roll *roll)
 {
     struct segment *old = roll->old;
     old->indexes_unsynced = true;
+    log->resume.follows_roll = true;
     log_segment_join(log, roll->fresh);
     log_point_normalise(log, &log->visible);
     log_points_forget(log);

@@ -79,7 +79,8 @@ struct log_resume {
     uint32_t position;
     uint32_t synced_entries; /* In that segment's three index files together. */
     bool is_wanted;
-    bool has_failed; /* It could not be written. */
+    bool has_failed;   /* It could not be written. */
+    bool follows_roll; /* A later segment has begun. */
 };
 
 /* A segment of ours ends where the next begins, unless the offsets jump at least this far. */
@@ -405,6 +406,7 @@ struct log_memory {
     bool has_list;
     bool has_own_files;            /* As the first attempt has found the directory. */
     struct log_absences *absences; /* NULL: none are looked for. */
+    bool has_lost_list;            /* It had one of this era, and the file is missing or damaged. */
     struct log_listing former;     /* The segments in a list of another era. */
     struct segment_list list;
     struct log_listing suspects; /* An earlier attempt has met something wrong in these. */

@@ -214,6 +214,9 @@ static void rot_behind_a_gap_is_damage(void **state)
     fixture_close(&fixture, false);
     simulated_storage_rot(fixture.disk, SEGMENT_ZERO ".log",
                           size_of(&fixture, SEGMENT_ZERO ".log") - 1, 3);
+    /* A power cut may take this proof of the sync. The segment is then scanned. */
+    assert_int_equal(storage_remove(fixture.storage, FIXTURE_DIRECTORY "/topicfs.resume"),
+                     ERROR_NONE);
 
     fixture_open(&fixture, false, 0);
 

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #define LIST "orders-0/topicfs.segments"
+#define POINTS "recovery-point-offset-checkpoint"
 #define STARTS "log-start-offset-checkpoint"
 
 enum { RECORDS = 6, SILENT = -1, DAMAGED = 5 }; /* Each record has its own segment. */
@@ -161,7 +162,7 @@ static void a_hole_brings_no_deleted_record_back(void **state)
     fixture_close(f, true);
     lose(f, CHECKSUMS_FOLDER);
     lose(f, STARTS);
-    lose(f, "recovery-point-offset-checkpoint");
+    lose(f, POINTS);
     lose_segments(f, 3, 4);
     expect_hole(answer_for(f, start(f), 1000, 1, 1), 1, 3, 4);
 }
@@ -276,6 +277,28 @@ static void a_sole_replica_takes_a_gap_between_its_segments_for_a_hole(void **st
     }
 }
 
+static void a_gap_behind_the_last_checkpoint_is_no_torn_end(void **state)
+{
+    (void)state;
+    for (int lost = 1; lost < RECORDS - 1; lost++) {
+        void *own;
+        (void)partition_fixture_setup(&own);
+        struct partition_fixture *f = own;
+        f->config.log.segment_bytes = 100;
+        struct partition *partition = fixture_assign(f, "orders", 1, 0);
+        for (int i = 0; i < RECORDS; i++)
+            (void)fixture_append_one(f, partition);
+        fixture_close(f, false);
+        /* As if the crash had come before the first checkpoint. */
+        (void)storage_remove(simulated_storage_seam(f->disk), POINTS);
+        (void)storage_remove(simulated_storage_seam(f->disk), CHECKSUMS_FOLDER "/" POINTS);
+        lose(f, LIST);
+        lose_segments(f, lost, lost + 1);
+        expect_hole(start_alone(f), 0, lost, lost + 1);
+        (void)partition_fixture_teardown(&own);
+    }
+}
+
 /* Kafka's compaction may have made it, before the topic got another policy. */
 static void a_gap_from_an_earlier_release_is_no_loss(void **state)
 {
@@ -330,7 +353,7 @@ static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
     struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
     fill_and_stop(f, true);
     lose(f, CHECKSUMS_FOLDER);
-    lose(f, "recovery-point-offset-checkpoint");
+    lose(f, POINTS);
     lose_segments(f, 4, RECORDS);
     fixture_open(f);
     assignment.comparing = f->quorum.may_not_join[1] = f->quorum.may_not_join[2] = true;
@@ -360,6 +383,7 @@ int main(void)
         CASE(a_stop_decides_nothing),
         CASE(a_sole_replica_knows_its_start_after_a_clean_stop),
         cmocka_unit_test(a_sole_replica_takes_a_gap_between_its_segments_for_a_hole),
+        cmocka_unit_test(a_gap_behind_the_last_checkpoint_is_no_torn_end),
         CASE(a_gap_from_an_earlier_release_is_no_loss),
         CASE(a_gap_behind_a_segment_of_kafka_is_no_loss),
         CASE(a_leader_with_holes_lets_a_longer_log_claim),
