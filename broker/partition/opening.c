@@ -12,6 +12,7 @@
 #include "base/report.h"
 #include "partition/check/inquest.h"
 #include "partition/repair/reopening.h"
+#include "partition/repair/repairing.h"
 
 #include <stdio.h>
 
@@ -180,11 +181,16 @@ const struct inquest *opening_inquest(const struct partition *partition)
     return opening != NULL && opening->inquest.is_running ? &opening->inquest : NULL;
 }
 
+bool partition_asks_replicas(const struct partition *partition)
+{
+    return opening_inquest(partition) != NULL;
+}
+
 static void absences_judged(struct inquest *inquest)
 {
     struct opening *opening = container_of(inquest, struct opening, inquest);
     struct partition_table *table = opening->partition->table;
-    table->openings_begun += inquest->absences.has_peers;
+    table->openings_begun++;
     /* No follower could compare its log with this one so far. */
     opening->partition->epoch_begun_ms = executor_monotonic_ms(table->options.executor);
     opening_prepare(opening);
@@ -193,7 +199,12 @@ static void absences_judged(struct inquest *inquest)
 /* A recovery must not wait for other nodes, because they answer only after their own. */
 static void absences_judge(struct opening *opening)
 {
-    opening->partition->table->openings_begun -= opening->inquest.absences.has_peers;
+    if (!opening->inquest.absences.has_peers) { /* The files have proved each loss. */
+        opening->inquest.absences.is_judged = true;
+        opening_prepare(opening);
+        return;
+    }
+    opening->partition->table->openings_begun--;
     opening->inquest.done = absences_judged;
     inquest_begin(&opening->inquest, opening->partition);
     /* A replica whose question waits for this log may be the one that has to answer ours. */

@@ -222,27 +222,6 @@ void source_close(struct source *source)
     source_replica_drop(source);
 }
 
-/* A replica that is behind gets the anchor's record from another one. */
-static bool has_other_replicas(struct tree *tree, const struct uuid *topic_id, int32_t index)
-{
-    struct catalog_partition partition;
-    const struct catalog *catalog = tree->broker->catalog;
-    const struct catalog_topic *topic = catalog_held_find_id(catalog, topic_id);
-    return topic != NULL && catalog_partition_find(catalog, topic, index, &partition) &&
-           partition.replica_count > 1;
-}
-
-void sources_anchor_resume(struct tree *tree, const struct uuid *topic_id, int32_t index,
-                           int64_t offset, uint64_t text)
-{
-    struct log *log;
-    tree_block_for_log(tree, topic_id, index);
-    struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
-    if (replica == NULL || has_other_replicas(tree, topic_id, index) ||
-        (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
-        (void)remote_seed(tree, topic_id, index, offset, text);
-}
-
 /* ---- logs that are not open ---- */
 
 bool topic_logs_wait(struct tree *tree, const struct catalog_topic *topic,
@@ -268,12 +247,14 @@ static void thread_resume(struct log_lookup *lookup)
     (void)sem_post(&container_of(lookup, struct blocked_thread, lookup)->resumed);
 }
 
-void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index)
+static void block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index,
+                          bool (*gives_up)(const struct partition *replica))
 {
     struct blocked_thread blocked = {0};
     struct partition *replica;
     (void)sem_init(&blocked.resumed, 0, 0);
     while ((replica = partition_table_find_id(tree->broker->partitions, topic_id, index)) != NULL &&
+           !gives_up(replica) &&
            partition_await_stored(replica, &blocked.lookup) == ERROR_PENDING) {
         (void)log_lookup_wait(&blocked.lookup, tree_executor(tree), thread_resume);
         monitor_leave(tree->monitor);
@@ -282,4 +263,39 @@ void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t 
         monitor_enter(tree->monitor);
     }
     (void)sem_destroy(&blocked.resumed);
+}
+
+void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index)
+{
+    block_for_log(tree, topic_id, index, partition_asks_replicas);
+}
+
+/* ---- the hand-over ---- */
+
+/* The thread that takes a mount over also serves the timers and the other nodes. */
+static bool needs_this_thread(const struct partition *replica)
+{
+    return partition_asks_replicas(replica) || partition_is_being_patched(replica);
+}
+
+/* A replica that is behind gets the anchor's record from another one. */
+static bool has_other_replicas(struct tree *tree, const struct uuid *topic_id, int32_t index)
+{
+    struct catalog_partition partition;
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, topic_id);
+    return topic != NULL && catalog_partition_find(catalog, topic, index, &partition) &&
+           partition.replica_count > 1;
+}
+
+void sources_anchor_resume(struct tree *tree, const struct uuid *topic_id, int32_t index,
+                           int64_t offset, uint64_t text)
+{
+    struct log *log;
+    block_for_log(tree, topic_id, index, needs_this_thread);
+    struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
+    if (replica == NULL || has_other_replicas(tree, topic_id, index) ||
+        needs_this_thread(replica) ||
+        (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
+        (void)remote_seed(tree, topic_id, index, offset, text);
 }

@@ -394,7 +394,7 @@ bool topic_logs_wait(struct tree *tree, const struct catalog_topic *topic,
                      struct log_lookup *lookup);
 
 /* For the few operations that are no ops: while the partition's log is being opened or is lent, the
- * thread leaves the monitor and waits. Never on a pool thread. */
+ * thread leaves the monitor and waits, but not for other nodes. Only on a thread of the mount. */
 void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index);
 
 #endif

@@ -61,6 +61,24 @@ check_equal 'and is stored once' last "$(tail -n +50001 "$(mount_of 1)/orders/0"
 check 'and all are in sync again' wait_for 60 isr_is_full orders 0 3
 
 check 'the partition takes records' kcat -P -b "$(address_of 1)" -t orders -p 0 <<< more
+
+# The next node takes the open file over while its log waits for the answers of the other replicas.
+tail -n +1 -f "$(mount_of 3)/orders/0" > "$TEST_DIR/followed" &
+follower=$!
+check 'a file is followed' wait_for 30 grep -qsx more "$TEST_DIR/followed"
+for signal in KILL USR2; do
+    kill "-$signal" "$(pid_of 3)"
+    wait "$(pid_of 3)" 2> /dev/null
+    rm "$(segment 3 2)" "$TEST_DIR/3/data/orders-0/topicfs.segments"
+    member_start 3 || finish
+    append_line "$signal"
+    check "$signal: the follower goes on after a segment was lost with its list" wait_for 60 grep -qx "$signal" "$TEST_DIR/followed"
+    stored=$(cat "$TEST_DIR/1/data/orders-0/"*.log | md5sum)
+    check "$signal: the segment returns" wait_for 60 all_repaired
+done
+kill $follower
+check_same 'the follower got each record once' "$TEST_DIR/followed" <(cat "$TEST_DIR/records" && printf '%s\n' last more KILL USR2)
+
 for number in "${NODES[@]}"; do member_stop "$number"; done
 check_empty 'no old copy is left behind' find "$TEST_DIR"/*/data -name 'orders-0.*' -o -name 'topicfs.patch*'
 finish

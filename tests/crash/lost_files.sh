@@ -56,6 +56,23 @@ for topic in quiet written; do
 done
 stop_node
 
+# The next node takes the open file over, and opens its log for that.
+start_node
+make_segmented middle && fill middle 0 300
+tail -n +1 -f "$MOUNT/middle/0" > "$TEST_DIR/followed" &
+follower=$!
+check 'a file is followed' wait_for 30 grep -qsx 299 "$TEST_DIR/followed"
+kill -USR2 "$NODE_PID"
+wait "$NODE_PID"
+lose_segments "$data/middle-0" 100
+rm "$data/middle-0/topicfs.segments"
+start_node
+check 'a read fails where a middle segment was lost with its list' meets_damage cat "$MOUNT/middle/0"
+check 'that loss is accepted' accept_as_told middle
+check_equal 'and the other records stay' "$(seq 0 99 && seq 200 299)" "$(cat "$MOUNT/middle/0")"
+kill $follower
+stop_node
+
 # A sink that skips known offsets would drop new records, if they got the offsets of the lost ones.
 start_node
 end=300

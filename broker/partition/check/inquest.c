@@ -116,10 +116,8 @@ static bool next_ask(struct inquest *inquest)
 {
     const struct partition *partition = inquest->read.partition;
     struct partition_quorum *quorum = partition->table->options.quorum;
-    while (inquest->absences.has_peers) {
-        int32_t id = quorum->replica_at(quorum, partition, inquest->round.next_replica++);
-        if (id < 0)
-            break;
+    int32_t id;
+    while ((id = quorum->replica_at(quorum, partition, inquest->round.next_replica++)) >= 0) {
         if (id == partition->table->options.node_id || quorum->node_epoch(quorum, id) < 0)
             continue;
         if (quorum->may_join_isr(quorum, id)) {

@@ -30,7 +30,8 @@ struct inquest {
     bool is_running;
 };
 
-/* Sets `absences.is_judged`, unless the partition is removed or the node stops. */
+/* For a log with other replicas. Sets `absences.is_judged`, unless the partition is removed or the
+ * node stops. */
 void inquest_begin(struct inquest *inquest, struct partition *partition);
 
 /* Answers a replica that asks this one meanwhile. STORAGE: only the open log can tell. */

@@ -6,6 +6,7 @@
 
 #include "base/assertion.h"
 #include "partition/cleaner.h"
+#include "partition/repair/repairing.h"
 #include "partition/replica.h"
 
 enum { POLL_MS = 5 };
@@ -24,6 +25,11 @@ bool reopening_holds(const struct partition *partition)
 {
     const struct partition_reopening *reopening = partition->repair.reopening;
     return reopening != NULL && reopening->step != REOPENING_WAITS;
+}
+
+bool partition_is_being_patched(const struct partition *partition)
+{
+    return reopening_holds(partition);
 }
 
 static enum error remember_run(struct log_loan *loan, struct log *log)

@@ -8,6 +8,11 @@
 /* The replica has dropped its log, and the new copy is not in sync yet. */
 bool partition_is_copied_anew(const struct partition *partition);
 
+/* The log opens only after the other replicas have answered, which may take for ever. */
+bool partition_asks_replicas(const struct partition *partition);
+/* A repair holds the log. It goes on by timers. */
+bool partition_is_being_patched(const struct partition *partition);
+
 /* Only its offline log keeps the replica from leading. That begins and ends without a change of the
  * metadata. */
 bool partition_leads_offline(const struct partition *partition);
