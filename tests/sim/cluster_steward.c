@@ -34,6 +34,7 @@ struct client_steward {
     int64_t next_ms;
     uint64_t disks; /* Seeds of new ones. */
     bool lost[CLUSTER_NODE_IDS];
+    bool may_drain[CLUSTER_NODE_IDS]; /* That was ordered, and no catalog has shown it yet. */
     /* Registrations whose process ended; its records count again with a newer one. */
     int64_t ended_epochs[CLUSTER_NODE_IDS];
 };
@@ -402,6 +403,18 @@ static void drain_proposed(struct catalog_proposal *proposal)
     memory_free(proposal);
 }
 
+static uint32_t staying_count(struct client_steward *steward, const struct cluster_node *authority)
+{
+    uint32_t count = 0;
+    struct node_list nodes = nodes_of(steward, authority, true);
+    for (uint32_t i = 0; i < nodes.count; i++) {
+        bool drains = catalog_node_find(authority->catalog, nodes.ids[i])->draining;
+        steward->may_drain[nodes.ids[i]] &= !drains;
+        count += !drains && !steward->may_drain[nodes.ids[i]];
+    }
+    return count;
+}
+
 /* As a write to the node's .ctl does. */
 static void drain(struct client_steward *steward, struct cluster_node *authority)
 {
@@ -411,9 +424,10 @@ static void drain(struct client_steward *steward, struct cluster_node *authority
         return;
     int32_t id = nodes.ids[random_below(&cluster->random, nodes.count)];
     bool draining = !catalog_node_find(authority->catalog, id)->draining;
-    if (draining ? nodes_of(steward, authority, false).count <= SERVING_MIN
-                 : !random_chance(&cluster->random, 1, 3))
+    uint32_t staying = staying_count(steward, authority);
+    if (draining ? staying <= SERVING_MIN : !random_chance(&cluster->random, 1, 3))
         return;
+    steward->may_drain[id] = draining;
     cluster_say(cluster, "steward: node %d %s", id, draining ? "drains" : "stays");
     uint32_t before = process_memory_select(authority->number + 1);
     struct catalog_proposal *proposal = memory_allocate(sizeof *proposal);
