@@ -107,7 +107,8 @@ static void add_set_aside(struct health_lines *lines, const struct broker *broke
 {
     char node[CLUSTER_NODE_NAME_BYTES];
     text_add(health_add(lines, HEALTH_SET_ASIDE),
-             "%s had records or metadata that the cluster has lost, or a damaged journal",
+             "%s keeps records or metadata that the cluster has lost, a replica that was copied "
+             "anew, or a damaged journal",
              cluster_node_name(broker->catalog, node_id, node));
     text_add(health_remedy(lines, ". "),
              "See them with topicfs set-aside list, then restore or discard them: see AFTER A "
@@ -428,7 +429,7 @@ static void add_partitions(struct health *health)
         text_add(health_add(health->lines, HEALTH_WRITES_REFUSED),
                  "by %u partition%s whose new leader compares its log with the other replicas",
                  health->comparing, health->comparing == 1 ? "" : "s");
-        text_add(health_remedy(health->lines, "; "), "this ends within ten seconds");
+        text_add(health_remedy(health->lines, "; "), "this ends within 30 seconds");
     }
     if (health->offline > 0)
         catalog_node_each(broker->catalog, add_awaited, health);

@@ -115,8 +115,9 @@ static const struct reference_entry health_lines[] = {
                      "within twice topicfs.scrub.interval.ms, and at least an hour. Damage may go "
                      "unnoticed. Only the time in which the node runs counts."},
     {"set aside", "A node keeps data in its directory set-aside: records or metadata that the rest "
-                  "of the cluster has lost, or a damaged journal. The command topicfs set-aside "
-                  "restores or discards such data. The line stays until you discard it. See "
+                  "of the cluster has lost, a replica that was copied anew, or a damaged journal. "
+                  "The command topicfs set-aside restores or discards such data. The line stays "
+                  "until you discard it. See "
                   "\"Records are set aside\" in topicfs-cluster(7)."},
     {"settings differ",
      "The line names a key: give it the same value on all nodes. With authorizer.class.name, a "
