@@ -49,7 +49,9 @@ bool comparison_waits(const struct partition *partition)
     ASSERT(partition->role == PARTITION_LEADER && partition->comparing);
     if (opening_inquest(partition) != NULL)
         return true;
-    if ((partition->may_lack_end || partition->opening != NULL) && followers != NULL &&
+    /* An unclean election has given up the records of the replicas that are down. */
+    bool may_lack_end = partition->may_lack_end || partition->opening != NULL;
+    if (may_lack_end && !partition->recovering && followers != NULL &&
         !any_has_compared(followers) && waited_ms < FIRST_WAIT_MS)
         return true;
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {

@@ -19,7 +19,8 @@
 enum { RECORDS = 6, SILENT = -1, DAMAGED = 5 }; /* Each record has its own segment. */
 
 static struct peer_read *asked;
-static int64_t fresh_offset = -1; /* Its batch never expires. */
+static int64_t fresh_offset = -1;   /* Its batch never expires. */
+static int64_t peers_end = RECORDS; /* 0: their logs wait for an inquest too. */
 static uint8_t batch[BATCH_HEADER_BYTES];
 
 static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
@@ -83,7 +84,7 @@ static struct log *answer_for(struct partition_fixture *f, struct partition *par
             continue;
         int64_t first = read->node_id == 1 ? first_start : second_start;
         bool has_it = read->question.offset >= first;
-        struct peer_answer answer = {.end_offset = RECORDS,
+        struct peer_answer answer = {.end_offset = peers_end,
                                      .resume_offset = has_it ? 0 : first,
                                      .is_hole = first == DAMAGED};
         if (fresh_offset >= 0)
@@ -134,6 +135,30 @@ static void records_that_a_peer_has_are_a_hole(void **state)
         restart_expect_hole(f, 0, from, from + 2);
         (void)partition_fixture_teardown(&own);
     }
+}
+
+static void middle_lose(struct partition_fixture *f)
+{
+    fill_and_stop(f, false);
+    lose(f, LIST);
+    lose_segments(f, 2, 4);
+}
+
+static void a_gap_that_all_replicas_ask_about_is_a_hole(void **state)
+{
+    struct partition_fixture *f = *state;
+    middle_lose(f);
+    peers_end = 0;
+    struct log *log = answer_for(f, start(f), 1000, 4, 4);
+    peers_end = RECORDS;
+    expect_hole(log, 0, 2, 4);
+}
+
+static void a_gap_that_an_open_log_has_too_is_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    middle_lose(f);
+    expect_deleted(f, answer_for(f, start(f), 1000, 4, 4), 0);
 }
 
 /* So it also looks when an earlier release was killed just after its retention. */
@@ -347,9 +372,8 @@ static void a_leader_with_holes_lets_a_longer_log_claim(void **state)
     assert_int_equal(divergence.end_offset, offsets.log_end_offset);
 }
 
-static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
+static struct partition *lead_without_end(struct partition_fixture *f, bool is_unclean)
 {
-    struct partition_fixture *f = *state;
     struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
     fill_and_stop(f, true);
     lose(f, CHECKSUMS_FOLDER);
@@ -357,7 +381,22 @@ static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
     lose_segments(f, 4, RECORDS);
     fixture_open(f);
     assignment.comparing = f->quorum.may_not_join[1] = f->quorum.may_not_join[2] = true;
-    struct partition *partition = fixture_take(f, &assignment);
+    assignment.recovering = is_unclean;
+    return fixture_take(f, &assignment);
+}
+
+static void an_unclean_election_does_not_wait_for_a_second_replica(void **state)
+{
+    struct partition_fixture *f = *state;
+    (void)lead_without_end(f, true);
+    simulated_executor_run_for(f->events, 5000);
+    fixture_expect_isr(f, "0");
+}
+
+static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead_without_end(f, false);
     simulated_executor_run_for(f->events, 25000);
     fixture_expect_isr(f, NULL);
     fixture_progress(f, partition, 1, 4, 4);
@@ -370,6 +409,8 @@ int main(void)
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(records_that_a_peer_has_are_a_hole),
+        CASE(a_gap_that_all_replicas_ask_about_is_a_hole),
+        CASE(a_gap_that_an_open_log_has_too_is_no_loss),
         CASE(a_lost_start_comes_from_the_peers),
         CASE(what_a_peer_has_deleted_is_no_loss),
         CASE(expired_records_are_no_loss),
@@ -380,6 +421,7 @@ int main(void)
         CASE(a_log_of_kafka_is_taken_as_it_is),
         CASE(silence_raises_no_start),
         CASE(a_log_without_a_known_end_waits_for_a_second_replica),
+        CASE(an_unclean_election_does_not_wait_for_a_second_replica),
         CASE(a_stop_decides_nothing),
         CASE(a_sole_replica_knows_its_start_after_a_clean_stop),
         cmocka_unit_test(a_sole_replica_takes_a_gap_between_its_segments_for_a_hole),

@@ -14,6 +14,7 @@ struct log_absence {
     int64_t base_offset; /* The batch that holds `offset` begins here, or behind it. */
     bool is_front;       /* It lies before the first segment. The caller may raise its offset. */
     bool is_lost;        /* It becomes a hole. The opening sets this if the files prove it. */
+    bool is_suspect;     /* It is lost, unless another replica knows that it was deleted. */
 };
 
 /* Zero-initialised but for the first two fields. */

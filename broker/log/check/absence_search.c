@@ -26,7 +26,7 @@ static enum error absence_add(struct log_absences *absences, struct log_absence 
 {
     /* A copy that keeps its offsets makes such a jump without a segment. */
     if (absence.end_offset - absence.offset >= LOG_JUMP_OFFSETS)
-        absence.is_lost = false;
+        absence.is_lost = absence.is_suspect = false;
     if (absence.offset >= absence.end_offset || (!absence.is_lost && !absences->has_peers))
         return ERROR_NONE;
     struct log_absence *each = memory_resize(absences->each, (absences->count + 1) * sizeof *each);
@@ -50,13 +50,13 @@ bool absence_is_possible(const struct log_memory *memory, int64_t base, int64_t 
 static enum error gap_judge(const struct log_memory *memory, struct segment *segment,
                             struct log_absence *absence)
 {
-    const struct log_absences *absences = memory->absences;
     bool is_foreign = false;
     absence->is_lost = log_listing_has(&memory->former, absence->offset);
-    if (absence->is_lost || absences->has_peers || !absences->expects_list)
+    if (absence->is_lost || !memory->absences->expects_list)
         return ERROR_NONE;
     enum error error = segment_is_foreign(segment, &is_foreign);
-    absence->is_lost = !is_foreign;
+    absence->is_suspect = !is_foreign;
+    absence->is_lost = absence->is_suspect && !memory->absences->has_peers;
     return error;
 }
 

@@ -3,6 +3,7 @@
  *
  *   one has a hole, or a record that has not expired ---> lost
  *   they have none -----------------------------------> deleted, unless the files prove the loss
+ *   all have the same absence ------------------------> lost if it is suspect, else deleted
  *   none that could know answers in time -------------> lost, and the repair waits for them */
 #include "partition/check/inquest.h"
 
@@ -147,7 +148,7 @@ static bool round_judge(struct inquest *inquest)
         absence->offset = round->offset;
         absence->base_offset = round->base_offset;
     }
-    absence->is_lost |= is_known ? round->is_needed : round->has_missed_peer;
+    absence->is_lost |= is_known ? round->is_needed : round->has_missed_peer || absence->is_suspect;
     return true;
 }
 
