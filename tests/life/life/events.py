@@ -84,6 +84,8 @@ def days(stage: Stage) -> None:
     """Two days pass. Users work and the cleaner runs, before and after the clocks jump."""
     compaction(stage)
     stage.day += 2
+    for topic in topics_of(stage, True):  # No lag holds back the removal of tombstones that are cleaned already.
+        topic.ledger.allow_compaction(stage.day)
     with (stage.home / "later").open("r+b") as file:
         file.write(struct.pack("q", stage.day * DAY_MS // 1000))
     stage.turn()
