@@ -15,6 +15,7 @@ enum {
     FETCH_WAIT_MS = 5000,
     FETCH_BYTES = 256 << 10,
     ANSWER_WAIT_MS = 3000,
+    DAMAGE_RETRY_MS = 15000,
     REFUSALS_MAX = 100, /* Then a new request follows, with an empty arena. */
     /* Decoded in one go: a small compressed batch may hold millions of records. */
     DECODED_MAX = 10000,
@@ -295,6 +296,26 @@ static bool should_retry(struct client_request *request, enum error error)
     return client_retry_patiently(request, error);
 }
 
+/* A node sends the batches of the last ten seconds unchecked, and a supplier checks none. So the
+ * leader may find the damage later than we do. It then gives way to another replica. */
+static bool fetch_should_retry(struct client_request *request, enum error error)
+{
+    struct client_consumer *consumer = container_of(request, struct client_consumer, request);
+    struct broker *broker = consumer->broker;
+    if (!client_error_is_damage(error) || request->response != NULL)
+        return should_retry(request, error);
+    struct catalog_partition found;
+    const struct catalog_topic *topic = catalog_topic_find_id(broker->catalog, &consumer->topic_id);
+    if (!client_backend(broker)->is_topicfs || topic == NULL ||
+        !catalog_partition_find(broker->catalog, topic, consumer->partition, &found) ||
+        found.replica_count < 2)
+        return false;
+    int64_t now_ms = executor_monotonic_ms(broker->executor);
+    if (consumer->retry_until_ms == 0)
+        consumer->retry_until_ms = now_ms + DAMAGE_RETRY_MS;
+    return now_ms < consumer->retry_until_ms;
+}
+
 static enum error leader_request_init(struct client_request *request,
                                       const struct client_consumer *consumer, int16_t api_key,
                                       int16_t version)
@@ -365,6 +386,7 @@ static enum error fetch_request_make(struct client_consumer *consumer)
     request->grace_ms = client_backend(consumer->broker)->fetch_grace_ms;
     request->prepare = fetch_prepare;
     request->error_of = fetch_error;
+    request->should_retry = fetch_should_retry;
     return ERROR_NONE;
 }
 
@@ -437,6 +459,10 @@ static void decode_done(struct work *work)
                                                 consumer->decoded_to > consumer->next);
     consumer->is_decoding = false;
     supplier_stop(consumer);
+    if (consumer->decoded_to > consumer->next) {
+        consumer->damage = (struct client_damage){0};
+        consumer->retry_until_ms = 0;
+    }
     consumer->next = consumer->decoded_to;
     client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
                       consumer->sender.leader_epoch);

@@ -118,6 +118,7 @@ struct client_consumer {
     int64_t decoded_to;
     int32_t decoded_epoch; /* Of the last batch that was decoded; -1: none was. */
     enum error decode_error;
+    int64_t retry_until_ms; /* Monotonic: a damaged batch is fetched again until then. 0: none. */
 };
 
 /* Sets the defaults: from the log's start, without an end. The owner then fills in the rest. */

@@ -132,7 +132,7 @@ static void all_open(struct node_op *op, struct inode *inode)
     if ((op->flags & O_ACCMODE) == O_WRONLY)
         node_op_done(op, ERROR_NONE);
     else
-        node_op_refresh(op, FOREIGN_TOPIC, inode_name(topic_around(inode)), REFRESH_LISTING_MS,
+        node_op_refresh(op, FOREIGN_TOPIC, inode_name(topic_around(inode)), REFRESH_ALWAYS,
                         open_refreshed);
 }
 

@@ -184,7 +184,7 @@ static enum error ends_look(struct all_reader *reader)
     reader->look = op;
     op_enter(&op->op);
     op_settle(&op->op); /* Answered inside the monitor, when it is complete. */
-    range_ask_end(op, reader->file->inode, tree->options.write_timeout_ms, ends_known);
+    range_ask_end(op, reader->file->inode, tree->options.write_timeout_ms, true, ends_known);
     return ERROR_NONE;
 }
 

@@ -347,7 +347,7 @@ void all_getattr(struct node_op *op)
         if (size_budget_begin(op, reader != NULL))
             range_ask(op, inode, size_budget_of(op)->wait_ms, budget_ranged);
     } else if (reader != NULL && (inode->class->is_selection || reader->course.reached > 0)) {
-        range_ask_end(op, inode, PARTITION_STAT_WAIT_MS, ends_ranged);
+        range_ask_end(op, inode, PARTITION_STAT_WAIT_MS, false, ends_ranged);
     } else {
         range_ask(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
     }

@@ -95,10 +95,12 @@ void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(str
 }
 
 void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
-                   void (*done)(struct node_op *op))
+                   bool waits_for_leaders, void (*done)(struct node_op *op))
 {
-    if (places_prepare(op, inode, false))
-        leader_stats_gather(op, timeout_ms, done);
+    if (!places_prepare(op, inode, false))
+        return;
+    leader_stats_of(op)->waits_for_leaders = waits_for_leaders;
+    leader_stats_gather(op, timeout_ms, done);
 }
 
 static enum error answer_error(struct node_op *op, const struct inode *inode,

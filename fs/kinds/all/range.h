@@ -68,7 +68,7 @@ void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(str
 
 /* The same for a reader that goes on: the start, which may take a search, is left out. */
 void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
-                   void (*done)(struct node_op *op));
+                   bool waits_for_leaders, void (*done)(struct node_op *op));
 
 /* What they answered; the caller frees it. NULL: *ret_error says why, op->reason of which
  * partition. */
