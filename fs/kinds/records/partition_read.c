@@ -60,8 +60,8 @@ static bool seeks_in_shifted_text(const struct feed *feed)
 }
 
 #define REMOVED_REASON                                                                             \
-    "the program has gone back to a position whose records were removed or moved since the file "  \
-    "was opened: open it again"
+    "the program has gone to a position whose records were removed or moved since the file was "   \
+    "opened: open it again"
 
 /* Whether the program goes back to bytes that compaction has moved, or in a log that is empty now.
  */
@@ -401,15 +401,30 @@ static bool has_spare(struct tree *tree, struct open_file *file, enum error erro
     return has;
 }
 
+/* A program that resumes at a saved position has compared the inode number of this layout. A new
+ * leader has another layout of a compacted log, and may take over during that very read. */
+static bool resumes_in_compacted_log(struct tree *tree, const struct open_file *file)
+{
+    const struct partition_file *state = partition_file_of(file);
+    if (state->has_begun || !state->is_compacted)
+        return false;
+    monitor_enter(tree->monitor);
+    bool is_unmoved = inode_extent(tree, file->inode).text_start == state->log_start_text;
+    monitor_leave(tree->monitor);
+    return is_unmoved;
+}
+
 /* A read at 0 is a rewind, unless it is the last step of a program that walks back, as tac does.
  * Other files share the pages of the cache, so those need the very bytes of their position. */
-static bool read_needs_position(const struct open_file *file, const struct file_io *io)
+static bool read_needs_position(struct tree *tree, const struct open_file *file,
+                                const struct file_io *io)
 {
     const struct partition_file *state = partition_file_of(file);
     if (open_file_follows(file) ||
         (io->position == 0 && !(file->seeks && io->size == state->read_from)))
         return false;
-    return io->position <= state->read_to || io->for_page_cache;
+    return io->position <= state->read_to || io->for_page_cache ||
+           resumes_in_compacted_log(tree, file);
 }
 
 void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
@@ -436,7 +451,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     feed_init(&feed, tree, file);
     feed.is_read = true;
     feed.read_from = position;
-    feed.text.needs_position = read_needs_position(file, io);
+    feed.text.needs_position = read_needs_position(tree, file, io);
     feed.needs_all = io->needs_all && !open_file_follows(file);
     enum error error = feed_read(&feed, position, block, size, &got);
     /* The batch may have come from the leader. A second attempt then fetches it again, so that the

@@ -74,10 +74,21 @@ class Logtail(Reader):
     def read(self) -> None:
         self.reading = self.reading or self.select("start")
         self.reading.may_repeat = any(record.may_be_gone for record in self.reading.selected())
+        self.ship()
+        # The manual lets a seek fail if the layout changes under it. logtail hides that, and goes on at its next run.
+        if self.reading.missing() and self.topic.is_compacted and self.has_met_moved_text():
+            self.ship()
+        self.reading.require_all()
+
+    def ship(self) -> None:
+        assert self.reading is not None
         lines = self.world.run("/usr/sbin/logtail", "-f", self.path, "-o", self.scratch / "position").splitlines(True)
         # Its warning about a file that has shrunk goes to standard output.
         self.reading.take(self.file.view.parse_whole(b"".join(line for line in lines if not line.startswith(b"***"))))
-        self.reading.require_all()
+
+    def has_met_moved_text(self) -> bool:
+        name = re.escape(str(self.path.relative_to(self.mount)))
+        return bool(re.search(f"{name}\t.*removed or moved", self.world.run("cat", self.mount / ".errors").decode()))
 
 
 class Follower(Reader):
