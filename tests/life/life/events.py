@@ -133,6 +133,7 @@ def away(stage: Stage, node: str) -> None:
         stage.leave(one.mount)
         end(one, signal.SIGTERM)
         one.kill()
+        stage.client.informant = (stage.running() or [one])[-1]
 
 
 def back(stage: Stage) -> None:

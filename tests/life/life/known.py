@@ -19,7 +19,7 @@ class Known(NamedTuple):
         return bool(re.match(self.user, str(fault.line)) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
 
 
-REMOVAL = r"\n(retention|delete-records|compaction|days)"
+REMOVAL = r"\n(retention|delete-records|compaction|days|absence)"
 HAND_OVER = r"\n(restart|kill|upgrade)"
 BEFORE_UPGRADE = r"JOINS(?!.*\nupgrade)"
 MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
