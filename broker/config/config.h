@@ -52,6 +52,17 @@ enum config_foreign {
     CONFIG_FOREIGN_UNSAFE,  /* The same, but release 0.1 accepted it: its nodes still start. */
 };
 
+/* Whether a node key belongs to the node, or must be the same on all. catalog/agreement.h compares
+ * the nodes' values. `topicfs status` names every difference, and .health those from WATCHED on. */
+enum config_reach {
+    CONFIG_REACH_OWN,
+    CONFIG_REACH_SAME,
+    CONFIG_REACH_WATCHED, /* It concerns safety, but its default is the safe value. */
+    CONFIG_REACH_GUARD,   /* A node that leaves it out keeps the agreed value. */
+    CONFIG_REACH_GATE,    /* The same, for a key that the node reads only at its start. */
+    CONFIG_REACH_KEEPS,   /* It deletes data: the value that keeps more holds. */
+};
+
 struct config_row {
     const char *key;
     enum config_scope scope;
@@ -64,6 +75,7 @@ struct config_row {
     const char *synonym;      /* Topic and group rows: the node key that gives the default. */
     const char *least_key, *most_key; /* Group rows: the node keys that bound the value. */
     bool read_only;                   /* Node rows that need a restart. */
+    enum config_reach reach;          /* Node rows. */
     bool sensitive;                   /* Never shown. */
     const char *help;                 /* One sentence, our words. */
     enum config_foreign foreign; /* Such a row takes any text, and is shown only where it is set. */

@@ -10,7 +10,8 @@
 #include "config/config_group.h"
 
 /* Number rows: type, key, default, least, most. Text rows: type, key, default, choices. Topic rows
- * then name the node key that gives the default, node rows say whether a change needs a restart. */
+ * then name the node key that gives the default. Node rows say whether a change needs a restart,
+ * and how far the key reaches (enum config_reach). */
 #define TOPIC_NUMBER(type_, key_, default_, minimum_, maximum_, synonym_, help_)                   \
     {                                                                                              \
         .scope = CONFIG_TOPIC, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
@@ -21,21 +22,24 @@
         .scope = CONFIG_TOPIC, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
         .choices = choices_, .synonym = synonym_, .help = help_                                    \
     }
-#define NODE_NUMBER(type_, key_, default_, minimum_, maximum_, change_, help_)                     \
+#define NODE_NUMBER(type_, key_, default_, minimum_, maximum_, change_, reach_, help_)             \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
-        .minimum = minimum_, .maximum = maximum_, .read_only = (change_) == FIXED, .help = help_   \
+        .minimum = minimum_, .maximum = maximum_, .read_only = (change_) == FIXED,                 \
+        .reach = CONFIG_REACH_##reach_, .help = help_                                              \
     }
-#define NODE_TEXT(type_, key_, default_, choices_, change_, help_)                                 \
+#define NODE_TEXT(type_, key_, default_, choices_, change_, reach_, help_)                         \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
-        .choices = choices_, .read_only = (change_) == FIXED, .help = help_                        \
+        .choices = choices_, .read_only = (change_) == FIXED, .reach = CONFIG_REACH_##reach_,      \
+        .help = help_                                                                              \
     }
 
-#define NODE_WORD(key_, default_, choices_, help_)                                                 \
+#define NODE_WORD(key_, default_, choices_, reach_, help_)                                         \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_, .default_text = default_,        \
-        .choices = choices_, .any_case = true, .read_only = true, .help = help_                    \
+        .choices = choices_, .any_case = true, .read_only = true, .reach = CONFIG_REACH_##reach_,  \
+        .help = help_                                                                              \
     }
 
 /* A group's number has its default from the node's key "group.KEY". `least_` and `most_` name the
@@ -58,28 +62,29 @@
     }
 
 /* Rows that may also be set for one listener. */
-#define LISTENER_NUMBER(type_, key_, default_, minimum_, maximum_, help_)                          \
+#define LISTENER_NUMBER(type_, key_, default_, minimum_, maximum_, reach_, help_)                  \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
         .minimum = minimum_, .maximum = maximum_, .read_only = true, .per_listener = true,         \
-        .help = help_                                                                              \
+        .reach = CONFIG_REACH_##reach_, .help = help_                                              \
     }
 /* The listener's own value holds beside the node's, and needs a restart. */
-#define LISTENER_LIMIT(key_, default_, minimum_, change_, help_)                                   \
+#define LISTENER_LIMIT(key_, default_, minimum_, change_, reach_, help_)                           \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_INT, .key = key_, .default_text = default_,           \
         .minimum = minimum_, .maximum = INT32_MAX, .read_only = (change_) == FIXED,                \
-        .per_listener = true, .help = help_                                                        \
+        .per_listener = true, .reach = CONFIG_REACH_##reach_, .help = help_                        \
     }
-#define LISTENER_TEXT(type_, key_, default_, choices_, help_)                                      \
+#define LISTENER_TEXT(type_, key_, default_, choices_, reach_, help_)                              \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
-        .choices = choices_, .read_only = true, .per_listener = true, .help = help_                \
+        .choices = choices_, .read_only = true, .per_listener = true,                              \
+        .reach = CONFIG_REACH_##reach_, .help = help_                                              \
     }
-#define LISTENER_SECRET(key_, help_)                                                               \
+#define LISTENER_SECRET(key_, reach_, help_)                                                       \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_PASSWORD, .key = key_, .read_only = true,             \
-        .sensitive = true, .per_listener = true, .help = help_                                     \
+        .sensitive = true, .per_listener = true, .reach = CONFIG_REACH_##reach_, .help = help_     \
     }
 
 /* Rows of Apache Kafka's keys whose feature is not here. */

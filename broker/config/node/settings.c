@@ -558,6 +558,13 @@ static void topic_keys_print(void)
 
 void settings_print_help(void)
 {
+    static const char *const reaches[] = {
+        [CONFIG_REACH_OWN] = "the node's own",
+        [CONFIG_REACH_SAME] = "the same on all nodes",
+        [CONFIG_REACH_WATCHED] = "the same on all nodes (watched)",
+        [CONFIG_REACH_GUARD] = "the same on all nodes (guard)",
+        [CONFIG_REACH_GATE] = "the same on all nodes (guard)",
+        [CONFIG_REACH_KEEPS] = "the same on all nodes (retention)"};
     for (uint32_t i = 0; i < config_row_count; i++) {
         const struct config_row *row = &config_rows[i];
         if ((row->scope & CONFIG_NODE) == 0)
@@ -568,8 +575,8 @@ void settings_print_help(void)
             printf(", one of %s", row->choices);
         else if (row->minimum != 0 || row->maximum != 0)
             printf(", %lld to %lld", (long long)row->minimum, (long long)row->maximum);
-        printf("%s%s\n    %s\n", row->read_only ? "" : ", may change while the node runs",
-               row->no_effect ? ", no effect" : "", row->help);
+        printf("%s, %s\n    %s\n", row->read_only ? "" : ", may change while the node runs",
+               row->no_effect ? "no effect" : reaches[row->reach], row->help);
     }
     topic_keys_print();
 }
