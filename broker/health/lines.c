@@ -89,7 +89,7 @@ void health_line_write(const struct health_line *line, struct text *out)
 void health_lines_write(const struct health_lines *lines, struct text *out)
 {
     out->failed = out->failed || !health_lines_are_whole(lines);
-    if (lines->count == 0)
+    if (health_lines_are_ok(lines))
         text_add(out, "ok\n");
     for (const struct health_line *line = lines->first; line != NULL; line = line->next) {
         health_line_write(line, out);

@@ -93,7 +93,8 @@ struct health_lines {
     bool without_mount; /* The remedies use `topicfs files`. Set it before the first line. */
     struct health_line *first, *last;
     uint32_t count;
-    struct text refused; /* Takes the words of a line that got no memory. */
+    uint32_t notice_count; /* So many of the lines are no fault yet: notices.h. */
+    struct text refused;   /* Takes the words of a line that got no memory. */
 };
 
 /* These two add a line, and return its finding for text_add. Never NULL. */
@@ -118,11 +119,16 @@ enum health_audience health_audience_of(enum health_kind kind);
 /* False: memory was refused for a line or for some of its words. */
 bool health_lines_are_whole(const struct health_lines *lines);
 
+static inline bool health_lines_are_ok(const struct health_lines *lines)
+{
+    return lines->count == lines->notice_count;
+}
+
 /* These two add no newline. */
 void health_kind_write(const struct health_line *line, struct text *out);
 void health_line_write(const struct health_line *line, struct text *out);
 
-/* Adds all lines, or "ok\n" if there is none. `out` fails unless they are whole. */
+/* Adds all lines, after "ok\n" if none is a fault. `out` fails unless they are whole. */
 void health_lines_write(const struct health_lines *lines, struct text *out);
 
 void health_lines_done(struct health_lines *lines);

@@ -6,6 +6,7 @@
 #include "handle/security/denials.h"
 #include "handle/security/enforcement.h"
 #include "handle/security/token_listener.h"
+#include "health/notices.h"
 
 static void add_missing_keys(struct health_lines *lines, const struct broker *broker,
                              const struct token_listener *listener)
@@ -55,14 +56,14 @@ static void survey_node(void *context, const struct catalog_node *node)
 static void add_difference(struct health_lines *lines, const struct rules_survey *survey)
 {
     if (survey->held >= 0 && survey->with_key >= 0) {
-        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+        text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
                  "node %d lacks authorizer.class.name, and enforces the access rules because node "
                  "%d has that key",
                  survey->held, survey->with_key);
         text_add(health_remedy(lines, ": "),
                  "set it on every node, or remove it from every node to turn the rules off");
     } else if (survey->held >= 0) {
-        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+        text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
                  "node %d lacks authorizer.class.name, and still enforces the access rules",
                  survey->held);
         text_add(health_remedy(lines, ": "),
@@ -71,7 +72,7 @@ static void add_difference(struct health_lines *lines, const struct rules_survey
         return;
     }
     if (survey->enforcing >= 0 && survey->open >= 0) {
-        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+        text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
                  "nodes %d and %d differ in authorizer.class.name, so every user may do everything "
                  "on node %d",
                  survey->enforcing, survey->open, survey->open);
@@ -88,7 +89,7 @@ static void add_rules(struct health_lines *lines, const struct broker *broker)
     add_difference(lines, &survey);
     if (survey.exposed < 0)
         return;
-    text_add(health_add(lines, HEALTH_ACCESS_OPEN),
+    text_add(health_notice_add(lines, HEALTH_ACCESS_OPEN, broker),
              "node %d has logins but no access rules, so every user may do everything",
              survey.exposed);
     text_add(health_remedy(lines, ": "),

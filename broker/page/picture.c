@@ -452,7 +452,7 @@ static enum error take_settings(struct picture *picture, struct broker *broker)
 
 bool picture_is_healthy(const struct picture *picture)
 {
-    return picture->health.count == 0;
+    return health_lines_are_ok(&picture->health);
 }
 
 static int compare_topic(const void *name, const void *topic)

@@ -18,7 +18,7 @@ static void labelled_print(const char *label, struct slice text)
 
 static void health_print(const struct status *status)
 {
-    struct slice lines = slice_of(status->faults[0] == '\0' ? "ok" : status->faults);
+    struct slice lines = slice_of(status->health);
     uint32_t count = 0;
     for (; lines.size > 0; count++) {
         struct slice line = field_take(&lines, '\n');
@@ -137,6 +137,7 @@ static void status_output(const struct tool *tool, const struct status *status)
     struct json_output json = {0};
     output_flag(&json, "healthy", status->faults[0] == '\0');
     output_lines(&json, "faults", slice_of(status->faults));
+    output_lines(&json, "notices", status->notices);
     output_text(&json, "cluster", status->cluster_id);
     output_number(&json, "controller", status->controller);
     output_number(&json, "topics", status->topics);

@@ -309,8 +309,11 @@ void status_gather(struct status *status)
 {
     (void)session_ask(&status->session, first_attempt,
                       &(struct files_request){.action = FILES_STAT});
-    const char *health = file_read(status, ".health");
-    status->faults = strcmp(health, "ok") == 0 ? "" : health;
+    status->health = file_read(status, ".health");
+    struct slice rest = slice_of(status->health);
+    bool is_ok = slice_equals_text(field_take(&rest, '\n'), "ok");
+    status->faults = is_ok ? "" : status->health;
+    status->notices = is_ok ? rest : SLICE_EMPTY;
     status->cluster_id = file_read(status, ".cluster/id");
     status->controller = number_of(file_read(status, ".cluster/controller"));
     status->topics = number_of(file_read(status, ".cluster/topics"));

@@ -20,7 +20,9 @@ struct status_work {
 struct status {
     struct session session;
     const char *cluster_id;
-    const char *faults; /* The lines of .health; empty if it is ok. */
+    const char *health;   /* The lines of .health. */
+    const char *faults;   /* The same; empty if it is ok. */
+    struct slice notices; /* The lines that follow "ok". */
     int64_t controller, topics, partitions;
     const char *backup_url; /* NULL: there is no backup. */
     int64_t backup_age_seconds;

@@ -30,9 +30,10 @@ static void add_health(struct view *view)
 {
     enum { LINES_SHOWN = 6 };
     const struct health_line *line = view->picture.health.first;
-    if (picture_is_healthy(&view->picture))
+    if (line == NULL)
         return;
-    view_add(view, "<div id=\"health\" class=\"notice bad\"><b>Needs attention</b><ul>\n");
+    view_add(view, "<div id=\"health\" class=\"notice%s\"><b>Needs attention</b><ul>\n",
+             picture_is_healthy(&view->picture) ? "" : " bad");
     /* The choice is in the address, so that a reload keeps it. */
     bool shows_all = !slice_is_null(http_request_parameter(view->request, "faults"));
     for (uint32_t i = 0; line != NULL && (shows_all || i < LINES_SHOWN); i++, line = line->next) {

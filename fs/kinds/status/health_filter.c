@@ -8,8 +8,8 @@ void health_filter(const struct health_lines *lines,
 {
     bool is_told[HEALTH_KINDS] = {false}; /* Each kind is told once, however many lines it has. */
     out->failed = out->failed || !health_lines_are_whole(lines);
-    if (lines->count == 0)
-        health_lines_write(lines, out);
+    if (health_lines_are_ok(lines))
+        text_add(out, "ok\n");
     for (const struct health_line *line = lines->first; line != NULL; line = line->next) {
         enum health_audience audience = health_audience_of(line->kind);
         if (audience == HEALTH_FOR_ALL ||
