@@ -1,4 +1,5 @@
 catalog_sources = files(
+    'agreement.c',
     'apply.c',
     'apply_config.c',
     'apply_feature.c',

@@ -5,7 +5,7 @@ LISTENER_TEXT(LIST, "sasl.enabled.mechanisms", SASL_PASSWORDS,
               "How clients prove who they are on listeners with SASL. PLAIN sends the password "
               "itself, and OAUTHBEARER the token: they are offered with TLS only, unless "
               "topicfs.insecure is true. GSSAPI is Kerberos."),
-LISTENER_SECRET("plain.sasl.jaas.config", WATCHED,
+LISTENER_SECRET("plain.sasl.jaas.config", SAME,
                 "Users who may log in by PLAIN, in addition to those in .users. The form is: "
                 "PlainLoginModule required user_NAME=\"password\"; as in Apache Kafka."),
 LISTENER_SECRET("topicfs.scram.credentials", OWN,

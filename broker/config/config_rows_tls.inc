@@ -45,7 +45,7 @@ LISTENER_TEXT(STRING, "ssl.principal.mapping.rules", "DEFAULT", NULL, GATE,
               "Rules that turn the subject of a client's certificate into a user name. A rule is "
               "RULE:PATTERN/REPLACEMENT/, and a final L or U makes the name lower or upper case. "
               "DEFAULT uses the whole subject."),
-NODE_TEXT(BOOLEAN, "topicfs.principal.earlier.names", "false", BOOLEANS, FIXED, WATCHED,
+NODE_TEXT(BOOLEAN, "topicfs.principal.earlier.names", "false", BOOLEANS, FIXED, SAME,
           "Release 0.1 derived other user names from some certificates than Apache Kafka and later "
           "releases do. With true, ALLOW rules, super.users and quotas for the old name still "
           "apply. If the key is not set, it is true for a data directory that release 0.1 "

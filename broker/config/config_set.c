@@ -4,7 +4,7 @@
  *   topic's own -> node's synonym -> the synonym's fallbacks (hours for ms) -> default */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "config/config.h"
+#include "config/config_compare.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -255,6 +255,14 @@ const char *config_node_fallback(const char *key, uint32_t index)
         if (strcmp(fallbacks[i].key, key) == 0 && index-- == 0)
             return fallbacks[i].from;
     return NULL;
+}
+
+const char *config_node_primary(const char *key)
+{
+    for (uint32_t i = 0; i < FALLBACK_COUNT; i++)
+        if (strcmp(fallbacks[i].from, key) == 0)
+            return fallbacks[i].key;
+    return key;
 }
 
 /* The value `node` gives for `key`, itself or by a fallback; NULL when nothing there speaks for it.

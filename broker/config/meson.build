@@ -1,6 +1,7 @@
 config_library = build_target('config', files(
     'config.c',
     'config_check.c',
+    'config_compare.c',
     'config_foreign.c',
     'config_group.c',
     'config_human.c',

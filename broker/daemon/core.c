@@ -326,6 +326,7 @@ void core_stop_cluster(struct core *core)
     replica_sums_stop(&core->sums);
     core_disk_stop(core);
     procedure_cancel(&core->start);
+    core_agreement_stop(core);
     listeners_stop(&core->listeners);
     timekeeper_stop(core->timekeeper);
     if (core->heartbeat != NULL)
@@ -413,11 +414,11 @@ bool core_idle(struct core *core)
 {
     struct broker *broker = &core->broker;
     ASSERT(core->stopping);
-    if (procedure_is_running(&core->start) || core->disk.proposing || core->disk.is_listing ||
-        core->verdict.is_probing || !listeners_idle(&core->listeners) ||
-        !group_moves_idle(core->group_moves) || !trash_keeper_idle(core->trash_keeper) ||
-        !registry_idle(broker->registry) || !schema_checks_idle(broker->write_checks) ||
-        !isr_changes_idle(&core->isr))
+    if (procedure_is_running(&core->start) || procedure_is_running(&core->agreement.keeping) ||
+        core->disk.proposing || core->disk.is_listing || core->verdict.is_probing ||
+        !listeners_idle(&core->listeners) || !group_moves_idle(core->group_moves) ||
+        !trash_keeper_idle(core->trash_keeper) || !registry_idle(broker->registry) ||
+        !schema_checks_idle(broker->write_checks) || !isr_changes_idle(&core->isr))
         return false;
     if (!coordinators_end(core))
         return false;

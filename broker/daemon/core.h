@@ -68,6 +68,8 @@ struct core_options {
     bool fresh;                          /* The data directory holds no partition. */
     int16_t roles;                       /* Bits of catalog/roles.h. */
     const struct core_access *access;    /* NULL: the node stores no note about its rules. */
+    /* The entries of its note in catalog/agreement.h. NULL: it stores none. */
+    const struct config_set *shared_keys;
     struct takeover *takeover;           /* Of Apache Kafka's directory; NULL: none. */
     struct bucket *bucket;               /* NULL: there is no backup. */
     struct mirror_dialer *mirror_dialer; /* NULL: the node takes no part in mirroring. */
@@ -127,6 +129,17 @@ struct core_conflict {
     struct log_checkpoint checkpoint;
 };
 
+/* See core_agreement.c. */
+struct core_agreement {
+    struct procedure keeping;
+    struct catalog_watcher watcher;
+    struct config_set *reported; /* The agreed values at the last event. */
+    bool joins;                  /* The node began empty in a cluster that has topics. */
+    bool is_stored;              /* The node's own note. */
+    int16_t level;               /* These two as the watcher saw them last. */
+    bool has_topics;
+};
+
 /* See core_leftovers.c. */
 struct core_leftovers {
     struct catalog *catalog; /* NULL: it is not watched. */
@@ -169,6 +182,7 @@ struct core {
     struct core_disk disk;
     struct core_verdict verdict;
     struct core_conflict conflict;
+    struct core_agreement agreement;
     struct catalog_watcher watcher; /* Of configurations that replication goes by. */
     bool watching;
     bool is_new; /* The node has never served before this start. */
@@ -251,6 +265,11 @@ void core_register_again(struct core *core);
 
 /* A step of the start, before the node registers. */
 enum error core_access_store_await(struct core *core);
+
+/* The same. A new cluster has no notes yet, so the other two store this node's later. */
+enum error core_agreement_store_await(struct core *core);
+void core_agreement_start(struct core *core);
+void core_agreement_stop(struct core *core);
 
 /* Partition table, coordinators, sessions, the catalog's follower. */
 enum error core_open(struct core *core);

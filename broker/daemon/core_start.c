@@ -341,6 +341,8 @@ static void start_run(struct procedure *self)
     if (error == ERROR_NONE)
         error = core_access_store_await(core);
     if (error == ERROR_NONE)
+        error = core_agreement_store_await(core);
+    if (error == ERROR_NONE)
         error = options->caller != NULL ? register_in_cluster_await(core, until_ms)
                                         : register_alone_await(core, until_ms);
     /* No partition of Apache Kafka's is opened before its settings are in the catalog. */
@@ -356,6 +358,7 @@ static void start_run(struct procedure *self)
     }
     core->opened = true;
     core_disk_start(core);
+    core_agreement_start(core);
     if (core->heartbeat != NULL)
         heartbeat_start(core->heartbeat, core->node_epoch);
     else

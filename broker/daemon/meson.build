@@ -1,4 +1,4 @@
-core_library = build_target('core', files('core.c', 'core_access.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
+core_library = build_target('core', files('core.c', 'core_access.c', 'core_agreement.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
     'core_verdict.c', 'diagnosis.c', 'disk_probe.c',
     'quorum_description.c', 'takeover/defaults.c', 'takeover/kraft_image.c', 'takeover/kraft_log.c', 'takeover/plan.c', 'takeover/rights.c',
     'takeover/run.c', 'takeover/settings.c', 'takeover/topics.c'), include_directories: root_include,
@@ -28,6 +28,7 @@ daemon_sources = files(
     'node_applied.c',
     'node_cluster.c',
     'node_formation.c',
+    'node_gates.c',
     'node_haste.c',
     'node_minority.c',
     'node_mount.c',

@@ -76,6 +76,7 @@ static void node_reset(struct node *node)
                           .background = node->background,
                           .data = node->data,
                           .http = node->http,
+                          .gates = node->gates,
                           .access.next = node->access.next,
                           .registry_refusal_is_reported = node->registry_refusal_is_reported,
                           .mounter = node->mounter,
@@ -92,8 +93,11 @@ static enum error run_to_the_end(struct node *node)
         error = run_once(node);
     while (error == ERROR_NONE && node->restarts) {
         node_reset(node);
-        error = run_once(node);
+        error = node_gates_apply(node);
+        if (error == ERROR_NONE)
+            error = run_once(node);
     }
+    node_gates_blame(node);
     enum error ending = sole_broker_end(error == ERROR_NONE ? &node->failure : NULL);
     if (is_stopped)
         return ERROR_NONE;
@@ -130,7 +134,9 @@ int node_run(const struct options *options, const struct settings *settings,
         return EXIT_FAILURE;
     }
     struct http_port http = {0};
+    struct node_gates gates = {.file = settings};
     node->http = &http;
+    node->gates = &gates;
     node->settings = settings;
     node->background = background;
     node->data.lock = -1;
@@ -163,6 +169,7 @@ int node_run(const struct options *options, const struct settings *settings,
     }
     process_end(node);
     bool succeeded = error == ERROR_NONE && !node->has_lost_data;
+    node_gates_done(&gates);
     memory_free(node);
     return succeeded ? EXIT_SUCCESS : EXIT_FAILURE;
 }

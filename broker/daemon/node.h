@@ -62,9 +62,19 @@ struct node_access {
     enum enforcement_stance next; /* The node starts again to take this stance. */
     struct catalog_watcher watcher;
     struct timer timer;
+    bool flips;          /* That start turns the rules on or off. */
     bool awaits_nodes;   /* The next change of a node starts the timer. */
     uint32_t open_looks; /* So many looks in a row found that it is this node's turn to open. */
     struct control_call change;
+};
+
+/* See node_gates.c. It outlasts the restarts within the process. Each set may be NULL. */
+struct node_gates {
+    const struct settings *file;  /* As the operator has given them. */
+    struct settings settings;     /* The same with the held values. Only its config is its own. */
+    struct config_set *described; /* For core_options.shared_keys. */
+    struct config_set *held;
+    struct config_set *wanted; /* The held values of the next start. */
 };
 
 /* See node_readiness.c. */
@@ -97,6 +107,7 @@ struct node {
     struct node_cluster cluster;
     struct node_minority minority;
     struct node_access access;
+    struct node_gates *gates;
     struct core core;
     struct catalog_listener told[ENDPOINTS_MAX]; /* To clients, by each listener. */
     struct partition_reporter reporter;
@@ -184,7 +195,7 @@ void node_done(struct node *node);
 const struct core_access *node_access_options(struct node *node);
 
 /* Call it before the node serves, when heartbeats have told of the other nodes. False: the node
- * must turn its rules on or off, and starts again. */
+ * must turn its rules on or off, or change its held keys, and starts again. */
 bool node_access_confirm(struct node *node);
 
 void node_access_report(const struct node *node);
@@ -192,6 +203,22 @@ void node_access_report(const struct node *node);
 /* Between these two the node starts again when its rules must change. Inside the monitor. */
 void node_access_watch(struct node *node);
 void node_access_unwatch(struct node *node);
+
+/* ---- node_gates.c ---- */
+
+/* Sets gates->described. The node must know its cluster's id. */
+enum error node_gates_describe(struct node *node);
+
+/* Finds the held values for the next start. Inside the monitor. */
+enum error node_gates_compare(struct node *node, bool *ret_are_right);
+
+/* Between two starts: makes node->settings have those values. */
+enum error node_gates_apply(struct node *node);
+
+/* Adds the held keys to the reason why the start was refused. */
+void node_gates_blame(struct node *node);
+
+void node_gates_done(struct node_gates *gates);
 
 /* ---- node_haste.c ---- */
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes a node without authorizer.class.name follow its cluster. The mount and the ports learn at
- * the start whether there are rules, so the node starts again when that must change. */
+/* Makes a node follow its cluster if it lacks authorizer.class.name, or a key of node_gates.c. The
+ * mount and the ports learn both at the start, so the node starts again when they must change. */
 #include "daemon/node.h"
 
 #include "base/report.h"
+#include "catalog/agreement.h"
 #include "catalog/roles.h"
 #include "handle/security/access.h"
 
@@ -106,51 +107,73 @@ static bool must_enforce(const struct broker *broker, bool is_new)
 static void change_run(struct control_call *call)
 {
     struct node *node = container_of(call, struct node, access.change);
+    const char *reason;
     if (node->state != NODE_STARTING && node->state != NODE_RUNNING)
         return;
-    bool opens = node->core.broker.access != NULL;
-    node->access.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
-    report(REPORT_NOTICE, "starting_again", "", "reason=\"%s\" lost=nothing",
-           opens ? "no node has authorizer.class.name any more"
-                 : "the cluster enforces access rules");
+    if (node->access.flips) {
+        bool opens = node->core.broker.access != NULL;
+        node->access.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
+        reason = opens ? "no node has authorizer.class.name any more"
+                       : "the cluster enforces access rules";
+    } else if (config_set_count(node->gates->wanted) < config_set_count(node->gates->held)) {
+        reason = "all nodes have dropped a key that this node kept";
+    } else {
+        reason = "this node lacks a key that guards the other nodes";
+    }
+    report(REPORT_NOTICE, "starting_again", "", "reason=\"%s\" lost=nothing", reason);
     node_restart(node);
 }
 
 bool node_access_confirm(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
-    /* A second look could undo the first without end. */
-    if (!follows(node) || node->access.options.decided != ENFORCEMENT_UNKNOWN)
-        return true;
+    bool gates_are_right;
     monitor_enter(node->control.monitor);
-    bool is_right = must_enforce(broker, node->core.is_new) == (broker->access != NULL);
+    /* A second look could undo the first without end. */
+    node->access.flips = follows(node) && node->access.options.decided == ENFORCEMENT_UNKNOWN &&
+                         must_enforce(broker, node->core.is_new) != (broker->access != NULL);
+    enum error error = node_gates_compare(node, &gates_are_right);
     monitor_leave(node->control.monitor);
-    if (!is_right)
+    if (error != ERROR_NONE)
+        node_start_failed(node, error, "compare the keys with those of the other nodes");
+    else if (node->access.flips || !gates_are_right)
         change_run(&node->access.change);
-    return is_right;
+    return node->state == NODE_STARTING;
 }
 
-struct turn {
-    const struct broker *broker;
-    bool has_come;
-};
+/* Whether the node enforces the rules only because of other nodes' keys. */
+static bool holds_rules(const struct node *node)
+{
+    const struct broker *broker = &node->core.broker;
+    return follows(node) && broker->access != NULL && !enforcement_is_default(broker->catalog);
+}
 
 /* The nodes start again one by one, so that the cluster keeps its majority and its leaders. */
-static void turn_check(void *context, const struct catalog_node *node)
+static bool turn_has_come(const struct broker *broker)
 {
-    struct turn *turn = context;
-    if (node->fenced || node->shutting_down ||
-        (node->id < turn->broker->node_id &&
-         enforcement_note_of(turn->broker->catalog, node->id).stance == ENFORCEMENT_HELD))
-        turn->has_come = false;
+    struct agreement agreement;
+    bool rules_end = !must_enforce(broker, false);
+    bool has_come = agreement_load(broker->catalog, &agreement) == ERROR_NONE;
+    for (uint32_t i = 0; has_come && i < agreement.count; i++) {
+        const struct catalog_node *node = agreement.members[i].node;
+        bool is_due = (rules_end &&
+                       enforcement_note_of(broker->catalog, node->id).stance == ENFORCEMENT_HELD) ||
+                      agreement_holds_outdated(&agreement, node->id);
+        has_come = !node->fenced && !node->shutting_down && !(is_due && node->id < broker->node_id);
+    }
+    agreement_done(&agreement);
+    return has_come;
 }
 
 static bool may_open(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
-    struct turn turn = {.broker = broker, .has_come = !must_enforce(broker, false)};
-    catalog_node_each(broker->catalog, turn_check, &turn);
-    node->access.open_looks = turn.has_come ? node->access.open_looks + 1 : 0;
+    bool gates_are_right = true;
+    node->access.flips = holds_rules(node) && !must_enforce(broker, false);
+    /* Without memory the node stays closed until the next look. */
+    bool is_due = node_gates_compare(node, &gates_are_right) == ERROR_NONE &&
+                  (node->access.flips || !gates_are_right) && turn_has_come(broker);
+    node->access.open_looks = is_due ? node->access.open_looks + 1 : 0;
     return node->access.open_looks >= OPEN_LOOKS;
 }
 
@@ -158,13 +181,17 @@ static void look(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, access.timer);
     const struct broker *broker = &node->core.broker;
-    if (broker->access == NULL ? must_enforce(broker, false) : may_open(node)) {
+    bool is_open = follows(node) && broker->access == NULL;
+    bool holds = holds_rules(node) || config_set_count(node->gates->held) > 0;
+    node->access.flips = is_open && must_enforce(broker, false);
+    node->access.awaits_nodes = false;
+    if (node->access.flips || (holds && may_open(node))) {
         node->access.change.run = change_run;
         control_post(&node->control, &node->access.change);
-    } else if (broker->access == NULL) {
-        node->access.awaits_nodes = true;
-    } else if (!enforcement_is_default(broker->catalog)) {
+    } else if (holds) {
         executor_timer_start(broker->executor, timer, OPEN_LOOK_MS);
+    } else {
+        node->access.awaits_nodes = is_open;
     }
 }
 
@@ -179,7 +206,7 @@ static void nodes_changed(struct catalog_watcher *watcher)
 
 void node_access_watch(struct node *node)
 {
-    if (!follows(node))
+    if (node->settings->cluster.node_count == 0 || node->core.broker.only_reads)
         return;
     node->access.timer.fire = look;
     node->access.watcher.nodes_changed = nodes_changed;

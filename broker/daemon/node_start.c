@@ -457,6 +457,9 @@ static enum error core_begin(struct node *node)
     bool only_reads = node->minority.catalog != NULL;
     node->reporter.report = partition_reported;
     uint32_t listener_count = tell_listeners(node);
+    enum error error = node_gates_describe(node);
+    if (error != ERROR_NONE)
+        return error;
     struct core_options options = {
         .executor = monitor_executor(node->control.monitor),
         .storage = node->data.storage,
@@ -478,6 +481,7 @@ static enum error core_begin(struct node *node)
         .fresh = node->data.fresh,
         .roles = settings->cluster.roles,
         .access = node_access_options(node),
+        .shared_keys = node->gates->described,
         .takeover = node->data.takeover,
         .bucket = node->bucket,
         .mirror_dialer = mirror_dialer_of(node),
@@ -494,7 +498,7 @@ static enum error core_begin(struct node *node)
     storage_directory_guard(node->data.disk, node->control.monitor);
     monitor_enter(node->control.monitor);
     node->core.broker.has_crashed = data_has_crashed(&node->data);
-    enum error error =
+    error =
         only_reads ? core_start_reading(&node->core, &options) : core_start(&node->core, &options);
     monitor_leave(node->control.monitor);
     return error;
@@ -519,7 +523,7 @@ void node_start(struct node *node)
         !step_take(node, data_watch(node->settings, &node->data, &node->probe), "watch log.dirs"))
         return;
     if (in_cluster(node) && node_minority_wait_for_leader(node)) {
-        if (step_take(node, core_begin(node), "put the node together"))
+        if (step_take(node, core_begin(node), "put the node together") && node_access_confirm(node))
             serve(node);
         return;
     }

@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The end of committed offsets (KIP-211): their group is empty for offsets.retention.minutes, or
  * does not read their topic any more. */
-#include "group/state.h"
+#include "group/expiry.h"
 
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
 #include "group/pipes.h"
+#include "group/state.h"
+
+void group_coordinator_keep_offsets(struct group_coordinator *coordinator, int64_t retention_ms)
+{
+    coordinator->options.config.offsets_retention_ms = retention_ms;
+}
 
 static bool offset_expired(const struct group *group, const struct group_offset_entry *entry,
                            int64_t now_ms)

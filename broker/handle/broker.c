@@ -4,10 +4,12 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/agreement.h"
 #include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/roles.h"
 #include "catalog/setback.h"
+#include "group/expiry.h"
 #include "group/group.h"
 #include "handle/cluster/noted_rewinds.h"
 #include "handle/proposal.h"
@@ -387,7 +389,20 @@ static void topic_renamed(struct catalog_watcher *watcher, const struct catalog_
     partition_table_configure_id(broker->partitions, &topic->id, &config);
 }
 
-/* The static configuration with the dynamic default and this node's own over it. */
+static enum error held_merge(const struct broker *broker, struct config_set *config)
+{
+    struct agreement agreement;
+    if (broker->caller == NULL || !agreement_is_used(broker->catalog))
+        return ERROR_NONE;
+    enum error error = agreement_load(broker->catalog, &agreement);
+    if (error == ERROR_NONE)
+        error = agreement_hold(&agreement, broker->node_id, broker->static_config, config);
+    agreement_done(&agreement);
+    return error;
+}
+
+/* Later layers win: the static configuration, the values that hold while the nodes differ, the
+ * dynamic default, and this node's dynamic values. */
 static enum error config_layers(const struct broker *broker, struct config_set **ret_config)
 {
     struct config_set *config;
@@ -395,6 +410,8 @@ static enum error config_layers(const struct broker *broker, struct config_set *
     if (error != ERROR_NONE)
         return error;
     error = config_set_merge(config, broker->static_config);
+    if (error == ERROR_NONE)
+        error = held_merge(broker, config);
     if (error == ERROR_NONE)
         error = config_set_merge(config, catalog_node_config(broker->catalog, -1));
     if (error == ERROR_NONE)
@@ -449,23 +466,39 @@ static void configure_parts(const struct broker *broker)
     struct partition_cleaner_options cleaner = broker_cleaner_options(broker->config);
     cleaner.enabled = cleaner.enabled && !broker->only_reads;
     partition_table_configure_cleaner(broker->partitions, &cleaner);
+    if (broker->groups != NULL)
+        group_coordinator_keep_offsets(
+            broker->groups,
+            config_node_number(broker->config, "offsets.retention.minutes") * 60000);
     if (broker->config_changed != NULL)
         broker->config_changed(broker);
 }
 
 /* Without memory the configuration stays as it was until the next change or start. */
-static void node_config_changed(struct broker_follower *follower)
+static void node_config_changed(struct broker_follower *follower, bool only_if_changed)
 {
     struct broker *broker = follower->broker;
     struct config_set *config;
     if (config_layers(broker, &config) != ERROR_NONE)
         return;
+    if (only_if_changed && config_set_equals(config, follower->config)) {
+        config_set_free(config);
+        return;
+    }
     broker->config = config;
     config_set_free(follower->config);
     follower->config = config;
     struct reconfiguring last = {broker, NULL, broker_partition_config(broker, NULL)};
     catalog_held_each(broker->catalog, reconfigure, &last);
     configure_parts(broker);
+}
+
+/* The held values depend on the nodes and their notes. */
+static void agreement_follow(struct catalog_watcher *watcher)
+{
+    struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
+    if (agreement_is_used(follower->broker->catalog))
+        node_config_changed(follower, true);
 }
 
 static bool closes_all(const struct catalog *catalog)
@@ -491,6 +524,8 @@ static void note_changed(struct catalog_watcher *watcher, struct slice name)
     }
     if (!catalog_note_of_name(name, &note))
         return;
+    if (uuid_is_zero(&note.topic_id))
+        agreement_follow(watcher);
     const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &note.topic_id);
     if (topic != NULL && note.partition == -1) {
         follow_topic(follower, topic);
@@ -511,7 +546,7 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
 {
     struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
     if (resource == CATALOG_RESOURCE_NODE)
-        node_config_changed(follower);
+        node_config_changed(follower, false);
     if (resource == CATALOG_RESOURCE_NOTE)
         note_changed(watcher, name);
     if (resource == CATALOG_RESOURCE_USER)
@@ -565,7 +600,8 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
                                                  .topic_deleted = topic_deleted,
                                                  .follows_trash = true,
                                                  .topic_renamed = topic_renamed,
-                                                 .config_changed = config_changed};
+                                                 .config_changed = config_changed,
+                                                 .nodes_changed = agreement_follow};
     follower->retry_timer.fire = retry;
     follower->is_all_closed = closes_all(broker->catalog);
     catalog_held_each(broker->catalog, take_up, follower);

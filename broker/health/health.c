@@ -20,6 +20,7 @@
 #include "health/producers.h"
 #include "health/rack_loss.h"
 #include "health/scrub_state.h"
+#include "health/setting_state.h"
 #include "health/sickness.h"
 #include "health/standing.h"
 #include "health/token_change.h"
@@ -505,6 +506,7 @@ static void add_nodes(struct health_survey *survey, struct broker *broker)
     struct health_lines *lines = &survey->lines;
     struct health health = {.lines = lines, .broker = broker};
     add_own_health(lines, broker, survey->offline);
+    setting_state_health(lines, broker);
     add_apart(lines, broker);
     hanging_write_health(lines, &survey->hanging);
     standing_write_health(lines, broker);

@@ -27,6 +27,7 @@ struct rules_survey {
     const struct broker *broker;
     int32_t enforcing, open; /* By their heartbeats. */
     int32_t with_key, held, exposed;
+    int32_t open_to_logins; /* Also on purpose. */
 };
 
 static void first_note(int32_t *first, int32_t node_id, bool is_such)
@@ -43,6 +44,7 @@ static void survey_node(void *context, const struct catalog_node *node)
     int32_t reported = enforcement_reported(survey->broker, node->id);
     first_note(&survey->enforcing, node->id, reported == NAMING_ON);
     first_note(&survey->open, node->id, reported == NAMING_OFF);
+    first_note(&survey->open_to_logins, node->id, reported == NAMING_OFF && note.has_logins);
     if (enforcement_is_default(catalog))
         return;
     first_note(&survey->with_key, node->id,
@@ -81,11 +83,22 @@ static void add_difference(struct health_lines *lines, const struct rules_survey
     }
 }
 
+static struct rules_survey rules_survey_take(const struct broker *broker)
+{
+    struct rules_survey survey = {.broker = broker,
+                                  .enforcing = -1,
+                                  .open = -1,
+                                  .with_key = -1,
+                                  .held = -1,
+                                  .exposed = -1,
+                                  .open_to_logins = -1};
+    catalog_node_each(broker->catalog, survey_node, &survey);
+    return survey;
+}
+
 static void add_rules(struct health_lines *lines, const struct broker *broker)
 {
-    struct rules_survey survey = {
-        .broker = broker, .enforcing = -1, .open = -1, .with_key = -1, .held = -1, .exposed = -1};
-    catalog_node_each(broker->catalog, survey_node, &survey);
+    struct rules_survey survey = rules_survey_take(broker);
     add_difference(lines, &survey);
     if (survey.exposed < 0)
         return;
@@ -95,6 +108,22 @@ static void add_rules(struct health_lines *lines, const struct broker *broker)
     text_add(health_remedy(lines, ": "),
              "set authorizer.class.name on every node (ACCESS RULES in topicfs(1)); an empty value "
              "keeps the cluster open");
+}
+
+void login_state_write_access(struct text *text, const struct broker *broker)
+{
+    struct rules_survey survey = rules_survey_take(broker);
+    if (survey.open >= 0 && survey.enforcing >= 0)
+        text_add(text, "partly open: node %d enforces the rules, but node %d does not\n",
+                 survey.enforcing, survey.open);
+    else if (survey.open_to_logins >= 0)
+        text_add(text, "open: clients log in, but every user may do everything\n");
+    else if (survey.enforcing < 0 && broker->access == NULL)
+        text_add(text, "open: every client may do everything\n");
+    else if (config_node_boolean(broker->config, "allow.everyone.if.no.acl.found"))
+        text_add(text, "rules are enforced, but everybody may use what no rule names\n");
+    else
+        text_add(text, "rules are enforced\n");
 }
 
 void login_state_health(struct health_lines *lines, const struct broker *broker)

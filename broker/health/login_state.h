@@ -9,4 +9,7 @@ struct broker;
 
 void login_state_health(struct health_lines *lines, const struct broker *broker);
 
+/* The file .cluster/access: one line that says whether the rules are enforced. */
+void login_state_write_access(struct text *text, const struct broker *broker);
+
 #endif

@@ -14,6 +14,7 @@ health_library = build_target('health', files(
     'reference.c',
     'reference_reports.c',
     'scrub_state.c',
+    'setting_state.c',
     'sickness.c',
     'standing.c',
     'token_change.c',

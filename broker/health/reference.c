@@ -120,9 +120,9 @@ static const struct reference_entry health_lines[] = {
                   "until you discard it. See "
                   "\"Records are set aside\" in topicfs-cluster(7)."},
     {"settings differ",
-     "The line names a key: give it the same value on all nodes. With authorizer.class.name, a "
-     "node is open or enforces the rules without the key. With another key, two nodes name users "
-     "or groups differently, so an existing DENY rule may miss a client on one of them."},
+     "The nodes have different values of a key that protects something. The line says which value "
+     "holds meanwhile. Give all nodes the same value: see SETTINGS OF A CLUSTER in "
+     "topicfs-cluster(7)."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If the line stays, check this node's disk and network."},
     {"stopping", "This node is about to end. Nothing to do."},

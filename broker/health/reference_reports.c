@@ -324,6 +324,9 @@ const struct reference_entry reference_reports[] = {
      "The scrub could not check some records of this partition, although the node finds no damage "
      "there. It goes on with the rest, and tries again in each pass. Check the disk. If the report "
      "repeats, have the replica copied anew: see AFTER A DISASTER in topicfs-cluster(7)."},
+    {"settings_not_stored",
+     "The node cannot store its keys in the metadata, and retries. Until then no change of a "
+     "retention or a guard can end. Look at .health for the cause."},
     {"setting_tolerated",
      "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
      "start reports at most eight such settings. For a key of consumer, share or streams groups, "

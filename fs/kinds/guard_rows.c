@@ -102,7 +102,9 @@ const struct guard_row guard_rows[] = {
     /* These, the metrics and the node's configuration tell of topics, groups and users. */
     {"cluster-events", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-quorum", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-access", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-backup", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-settings", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-clients", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-clients-partial", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-racks", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},

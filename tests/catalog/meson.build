@@ -5,6 +5,7 @@ foreach name : [
     test(name, executable(name, name + '.c', dependencies: [catalog_dep, cmocka]), suite: 'unit')
 endforeach
 foreach name : [
+    'agreement_test',
     'apply_feature_test',
     'apply_node_test',
     'apply_partition_test',

@@ -22,6 +22,7 @@ A default such as "1 or the node's KEY" means that the topic uses the node's KEY
 ## Keys of a node
 
 This is topicfs.conf(5). Write `key=value` into `/etc/topicfs/server.properties` and restart the service, or start a node with `--override key=value`.
+The marks "guard", "retention" and "watched" say [what holds while nodes differ](topicfs-cluster.7.md#settings-of-a-cluster).
 A group's own keys are in [topicfs-groups(7)](topicfs-groups.7.md#settings).
 
 {}

@@ -29,6 +29,13 @@ static void health_print(const struct status *status)
         tool_print("%-12s and %u more: topicfs files cat .health\n", "", count - FAULTS_SHOWN);
 }
 
+static void differences_print(const struct status *status)
+{
+    const char *label = "settings";
+    for (struct slice lines = slice_of(status->differences); lines.size > 0; label = "")
+        labelled_print(label, field_take(&lines, '\n'));
+}
+
 /* This is no fault, because an operator may want it. */
 static void unreplicated_print(const struct status *status)
 {
@@ -100,6 +107,9 @@ static void status_print(struct tool *tool, const struct status *status)
 {
     health_print(status);
     labelled_print("cluster", slice_of(status->cluster_id));
+    if (status->access[0] != '\0')
+        labelled_print("access", slice_of(status->access));
+    differences_print(status);
     tool_print("%-12s %" PRId64 " with %" PRId64 " partition%s\n", "topics", status->topics,
                status->partitions, plural(status->partitions));
     unreplicated_print(status);
@@ -139,6 +149,8 @@ static void status_output(const struct tool *tool, const struct status *status)
     output_lines(&json, "faults", slice_of(status->faults));
     output_lines(&json, "notices", status->notices);
     output_text(&json, "cluster", status->cluster_id);
+    output_text(&json, "access", status->access);
+    output_lines(&json, "settings_that_differ", slice_of(status->differences));
     output_number(&json, "controller", status->controller);
     output_number(&json, "topics", status->topics);
     output_number(&json, "partitions", status->partitions);

@@ -48,7 +48,14 @@ static const void *first_attempt(struct session *session, const void *request,
     return NULL;
 }
 
-/* NULL: the file is a node's, and that node was removed a moment ago. */
+/* A node may have been removed a moment ago, and releases before 0.7.0 lack two files. */
+static bool may_be_missing(const char *path)
+{
+    return strstr(path, ".brokers/") == path || strcmp(path, ".cluster/access") == 0 ||
+           strcmp(path, ".cluster/settings") == 0;
+}
+
+/* NULL: such a file is missing. */
 static const struct files_response *file_ask(struct session *session, enum files_action action,
                                              const char *path)
 {
@@ -58,7 +65,7 @@ static const struct files_response *file_ask(struct session *session, enum files
     int number = response->error_number;
     if (number == 0)
         return response;
-    if (number == ENOENT && action == FILES_OPEN && strstr(path, ".brokers/") == path)
+    if (number == ENOENT && action == FILES_OPEN && may_be_missing(path))
         return NULL;
     tool_fail(session->tool, "%s: %s%s%.*s%s", path, strerror(number),
               response->reason.size > 0 ? ": " : "", SLICE_PRINT(response->reason),
@@ -315,6 +322,8 @@ void status_gather(struct status *status)
     status->faults = is_ok ? "" : status->health;
     status->notices = is_ok ? rest : SLICE_EMPTY;
     status->cluster_id = file_read(status, ".cluster/id");
+    status->access = file_read(status, ".cluster/access");
+    status->differences = file_read(status, ".cluster/settings");
     status->controller = number_of(file_read(status, ".cluster/controller"));
     status->topics = number_of(file_read(status, ".cluster/topics"));
     status->partitions = number_of(file_read(status, ".cluster/partitions"));

@@ -314,6 +314,9 @@ static uint32_t add_node_places(const struct broker *broker, const char *key,
     const struct config_set *every = catalog_node_config(broker->catalog, -1);
     const struct config_set *fixed =
         broker->static_config != NULL ? broker->static_config : broker->config;
+    /* A value that holds while the nodes differ stands in for the file's. */
+    if (config_set_get(own, key) == NULL && config_set_get(every, key) == NULL)
+        fixed = broker->config;
     count = add_place(places, count, key, config_set_get(own, key), CONFIG_SOURCE_DYNAMIC_NODE);
     count = add_place(places, count, key, config_set_get(every, key),
                       CONFIG_SOURCE_DYNAMIC_DEFAULT_NODE);

@@ -8,7 +8,9 @@
 #include "handle/cluster/feature_table.h"
 #include "handle/cluster/quorum_describe.h"
 #include "health/backup_state.h"
+#include "health/login_state.h"
 #include "health/rack_loss.h"
+#include "health/setting_state.h"
 #include "health/token_change.h"
 #include "wire/api_describe_quorum.h"
 
@@ -198,12 +200,26 @@ static void cluster_backup_render(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
+static void cluster_access_render(struct node_op *op)
+{
+    login_state_write_access(&op->text, op->op.tree->broker);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void cluster_settings_render(struct node_op *op)
+{
+    setting_state_write(&op->text, op->op.tree->broker);
+    node_op_done(op, ERROR_NONE);
+}
+
 /* ---- the directory ---- */
 
 #define SMALL_FILE(variable, label, function)                                                      \
     static const struct inode_class variable = {                                                   \
         .name = label, .mode = S_IFREG | 0444, .file = &report_file_ops, .render = function}
 
+SMALL_FILE(cluster_access_class, "cluster-access", cluster_access_render);
+SMALL_FILE(cluster_settings_class, "cluster-settings", cluster_settings_render);
 SMALL_FILE(cluster_backup_class, "cluster-backup", cluster_backup_render);
 SMALL_FILE(cluster_features_class, "cluster-features", cluster_features_render);
 SMALL_FILE(cluster_quorum_class, "cluster-quorum", cluster_quorum_render);
@@ -217,6 +233,7 @@ SMALL_FILE(cluster_topics_class, "cluster-topics", cluster_topics_render);
 SMALL_FILE(cluster_partitions_class, "cluster-partitions", cluster_partitions_render);
 
 static const struct fixed_entry cluster_entries[] = {
+    {"access", &cluster_access_class, true},
     {"backup", &cluster_backup_class, true},
     {"clients", &clients_class, true},
     {"clients-partial", &clients_partial_class, true},
@@ -227,6 +244,7 @@ static const struct fixed_entry cluster_entries[] = {
     {"partitions", &cluster_partitions_class, false},
     {"quorum", &cluster_quorum_class, false},
     {"racks", &cluster_racks_class, false},
+    {"settings", &cluster_settings_class, true},
     {"token", &cluster_token_class, false},
     {"topics", &cluster_topics_class, false},
     {"version", &cluster_version_class, false},
