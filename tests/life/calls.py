@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two programs that keep one file open, and make only plain calls: calls.py read|write FILE"""
+"""Programs that make only plain calls: calls.py [UID] read FILE | write FILE | try MOUNT ACT..."""
 import os
 import sys
 import time
@@ -28,4 +28,39 @@ def write(path: str) -> None:
         os.write(1, answer.encode() + b"\n")
 
 
-{"read": read, "write": write}[sys.argv[1]](sys.argv[2])
+def act(verb: str, path: str, text: str = "") -> None:
+    if verb == "rmdir":
+        os.rmdir(path)
+        return
+    file = os.open(path, {"cat": os.O_RDONLY, "append": os.O_WRONLY | os.O_APPEND, "write": os.O_WRONLY | os.O_TRUNC}[verb])
+    try:
+        if verb == "cat":
+            os.read(file, 100)
+        else:
+            os.write(file, text.encode() + b"\n")
+    finally:
+        os.close(file)
+
+
+def try_acts(mount: str, *acts: str) -> None:
+    """An act is written as for `topicfs files`. It answers each with a line."""
+    os.chdir(mount)
+    if os.stat(".").st_dev == os.stat(os.path.dirname(mount)).st_dev:
+        sys.exit("nothing is mounted")  # An empty directory would seem to refuse.
+    for words in acts:
+        try:
+            act(*words.split(" ", 2))
+            print("ok")
+        except OSError as error:
+            print(error.strerror)
+
+
+arguments = sys.argv[1:]
+if arguments[0].isdigit():  # The user changes only now, because it may have no right to run this Python.
+    os.setgroups([])
+    os.setgid(uid := int(arguments.pop(0)))
+    os.setuid(uid)
+if arguments[0] == "try":
+    try_acts(*arguments[1:])
+else:
+    {"read": read, "write": write}[arguments[0]](arguments[1])

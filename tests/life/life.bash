@@ -14,6 +14,7 @@ run_stories() {
         *) fail "the coreutils of $tools are installed" && finish ;;
         esac
     done
+    chmod 711 "$TEST_DIR" # Users with limited rights must reach the mounts.
     mkdir "$TEST_DIR/memory"
     check 'the nodes have a disk' mount -t tmpfs memory "$TEST_DIR/memory"
     check 'the library builds' cc -O1 -D_GNU_SOURCE -Wall -Wextra -Werror -shared -fPIC -o "$TEST_DIR/later.so" "$source_root/tests/life/later.c"

@@ -18,15 +18,14 @@ from sweep.client import Failed, Wrong
 from sweep.nodes import TEST_DIR, enter_own_network
 
 from .draw import draw, meetings, next_seed, possible_meetings
-from .events import EVENTS, back
+from .events import EVENTS, back, correct
 from .known import explain
 from .stage import USERS, Stage
 from .story import Story, parse, text_of
 
 
 def play(stage: Stage, story: Story) -> None:
-    stage.cluster.start()
-    stage.settle()
+    stage.open()
     for line in story[1:]:
         stage.told.append(line)
         with (stage.home / "programs.log").open("a") as log:
@@ -41,6 +40,7 @@ def play(stage: Stage, story: Story) -> None:
             EVENTS[line.verb].happen(stage, **line.options)
             stage.turn()
     back(stage)  # A shortened story may end while a node is away.
+    correct(stage)
     stage.finish()
 
 

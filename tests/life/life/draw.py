@@ -6,11 +6,14 @@ from random import Random
 
 from .events import EVENTS
 from .readers import READERS
+from .rights import GUEST_WRITERS
+from .settings import POLICY, agreed_keys, policy_in
 from .stage import USERS
 from .story import Line, Options, Story
 from .writers import WRITERS
 
-DRAWN_EVENTS = [name for name in EVENTS if name != "back"]
+DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct")]
+MISTAKES = {"omit", "differ"}
 CANDIDATES = 10
 
 
@@ -23,33 +26,58 @@ def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
                      if name == "upgrade" or EVENTS[name].is_new or (name == "days" and "away" in names[:at]))
         names.insert(first, names.pop(names.index("upgrade")))
     lines: Story = []
-    is_away = False
+    is_away = is_wrong = False
+    keys = [key for key in agreed_keys(cluster) for _ in range(3 if key in ("authorizer.class.name", POLICY) else 1)]  # These do most harm.
     for name in names:
         if is_away and (EVENTS[name].needs_all_nodes or (lines[-1].verb != "away" and random.random() < 0.5)):
             lines.append(Line("back", {}))
             is_away = False
-        choices = EVENTS[name].choices.items()
+        if is_wrong and not is_away and random.random() < 0.3:
+            lines.append(Line("correct", {}))
+            is_wrong = False
+        choices = (EVENTS[name].choices | ({"key": keys} if name == "omit" else {})).items()
         lines.append(Line(name, {key: random.choice(values) for key, values in choices if key != "node" or cluster["nodes"] != "1"}))
         is_away |= name == "away"
+        is_wrong |= name in MISTAKES
     return lines + [Line("back", {})] * is_away
+
+
+def draw_files(random: Random, events: list[str]) -> Options:
+    """About half of the stories have rules, and about half have defaults."""
+    options = {}
+    if "omit" in events or random.random() < 0.4:
+        options["rules"] = random.choice(["key", "key", "default"])
+    if "omit" in events or random.random() < 0.4:
+        options["defaults"] = "delete" if "roll" in events else random.choice(["delete", "compact"])
+    return options
 
 
 def draw(seed: int) -> Story:
     """A story has only a few kinds of reader and of event, because one kind can hide the fault of another."""
     random = Random(seed)
     events, readers = random.sample(DRAWN_EVENTS, random.randint(2, 4)), random.sample(list(READERS), random.randint(2, 4))
-    cluster = {"nodes": random.choice("113")}
+    cluster = {"nodes": random.choice("113")} | draw_files(random, events)
     for needs in [EVENTS[name].needs for name in events] + [READERS[name].needs for name in readers]:
         cluster |= needs
     policies = [policy for name in events if (policy := EVENTS[name].policy)] or ["delete", "compact"]
+    inherited = policy_in(agreed_keys(cluster))
+    if inherited not in policies and not MISTAKES.isdisjoint(events):
+        policies.append(inherited)
+    has_rules = "rules" in cluster
+    # The first two topics have a stranger, and the next two a guest.
+    limited = dict(zip("abcd", ["stranger", "stranger", "guest", "guest"] * has_rules))
     opening, rest = [Line("cluster", cluster)], draw_events(random, events, cluster)
     for number, name in enumerate("abcdef"):
         replicas = random.sample("123", random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
         topic = {"topic": name, "replicas": ",".join(replicas), "policy": policies[number % len(policies)],
                  "partitions": random.choice("1112"), "size": random.choice(["100"] * 7 + ["1000"])}
-        verbs = [random.choice(list(WRITERS)), *random.sample(readers, random.choice([1, 1, 2]))]
+        if topic["policy"] == inherited and (number < len(policies) or random.random() < 0.7):
+            topic["inherits"] = "yes"
+        verbs = [random.choice([*WRITERS, *(GUEST_WRITERS if has_rules else [])]), *random.sample(readers, random.choice([1, 1, 2]))]
         writer, *lines = (Line(verb, {"topic": name} | USERS[verb].draw(random, topic)) for verb in verbs)
         opening += [Line("create", topic), writer]
+        if verb := limited.get(name):
+            opening.append(Line(verb, {"topic": name} | USERS[verb].draw(random, topic)))
         for first, second in itertools.permutations(lines, 2):  # Two readers meet at one file, if they can.
             if first.options.get("file") in USERS[second.verb].files:
                 second.options.update(file=first.options["file"], at=first.options["at"])

@@ -14,10 +14,15 @@ from sweep.topics import EARLIEST, LATEST
 
 from .contents import directory_of
 from .damage import Damage
+from .settings import POLICY, RETENTION_KEYS, harmful_value, policy_in
 from .stage import Stage
 from .story import Options
+from .witness import WITNESS, await_retention, check_guards, create_witness
 from .world import NEVER_MS, TOPICFS, Topic, require
 from .writers import BATCH_RECORDS, BATCHES
+
+HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
+ROLLED_BYTES = 8000  # A segment of the smallest records.
 
 
 def topics_of(stage: Stage, is_compacted: bool) -> list[Topic]:
@@ -31,7 +36,7 @@ def segments_of(node: Node, place: Place) -> list[int]:
 def retention(stage: Stage, by: str = "size") -> None:
     """By size it keeps about a segment. By age it may leave nothing."""
     stage.turn()  # Now each partition has more than that.
-    topics, key = topics_of(stage, False), {"size": "retention.bytes", "age": "retention.ms"}[by]
+    topics, key = topics_of(stage, False), RETENTION_KEYS[by]
     starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
     for topic in topics:
         for place in topic.places:
@@ -39,7 +44,7 @@ def retention(stage: Stage, by: str = "size") -> None:
         stage.configure(topic, key, topic.segment_bytes if by == "size" else 1)
     require("retention acts", lambda: all(stage.offset_at(place, EARLIEST) > start for place, start in starts.items()))
     for topic in topics:
-        stage.configure(topic, key, -1)
+        stage.configure(topic, key, None if topic.inherits else -1)
 
 
 def delete_records(stage: Stage, keep: str = "30") -> None:
@@ -103,18 +108,24 @@ def end(node: Node, number: signal.Signals) -> None:
 
 
 def start(stage: Stage, node: Node) -> None:
-    node.take_over()
-    if not node.wait_for_start():
-        raise Failed(f"node {node.number} does not start: {node.lines()[-1:]}")
-    stage.settle()
+    with stage.trying():
+        node.take_over()
+        if not node.wait_for_start():
+            raise Failed(f"node {node.number} does not start: {node.lines()[-1:]}")
+        stage.settle()
+
+
+def end_and_start(stage: Stage, node: Node, number: signal.Signals = signal.SIGUSR2) -> None:
+    with stage.trying():
+        end(node, number)
+        start(stage, node)
 
 
 def restart(stage: Stage, node: str = "each", number: signal.Signals = signal.SIGUSR2) -> None:
     """The mount and its open files stay."""
     for one in chosen(stage, node):
         with stage.writing():
-            end(one, number)
-            start(stage, one)
+            end_and_start(stage, one, number)
 
 
 def kill(stage: Stage, node: str = "each") -> None:
@@ -148,8 +159,9 @@ def stop(stage: Stage, node: str = "each") -> None:
         start(stage, one)
 
 
-def reassign(stage: Stage, change: Callable[[list[int]], list[int]]) -> None:
-    wanted = {place: change(stage.replicas_of(place)) for topic in stage.topics.values() for place in topic.places}
+def reassign(stage: Stage, change: Callable[[list[int]], list[int]], *others: Place) -> None:
+    places = [place for topic in stage.topics.values() for place in topic.places]
+    wanted = {place: change(stage.replicas_of(place)) for place in [*places, *others]}
 
     def is_done() -> bool:
         stage.client.ask_node(stage.client.informant.number, "elect_leaders", 1, {"TopicPartitions": None, "TimeoutMs": REQUEST_MS})
@@ -161,6 +173,10 @@ def reassign(stage: Stage, change: Callable[[list[int]], list[int]]) -> None:
             stage.administer("alter_partition_reassignments", 0,
                              Topics=[{"Name": name, "Partitions": [{"PartitionIndex": index, "Replicas": nodes}]}])
         require("the partitions have their new replicas and leaders", is_done)
+
+
+def let_lead(stage: Stage, node: Node, *others: Place) -> None:
+    reassign(stage, lambda nodes: sorted(nodes, key=lambda number: number != node.number), *others)
 
 
 def move(stage: Stage) -> None:
@@ -237,7 +253,7 @@ def lose(stage: Stage, node: str, segments: str = "oldest", also: str = "nothing
         start(stage, one)
     damage.await_repair()
     stage.settle()
-    reassign(stage, lambda nodes: sorted(nodes, key=lambda number: number != one.number))  # A leader's loss could spread.
+    let_lead(stage, one)  # A leader's loss could spread.
 
 
 def flip_everywhere(stage: Stage, batches: str) -> None:
@@ -259,6 +275,91 @@ def flip_everywhere(stage: Stage, batches: str) -> None:
     damage.await_repair()
 
 
+def write_key(node: Node, key: str, value: str | None) -> None:
+    node.settings.pop(key, None)
+    if value is not None:
+        node.settings[key] = value
+
+
+def wrong_keys(stage: Stage, node: Node) -> list[str]:
+    return [key for key in {*stage.agreed, *HARMFUL_KEYS} if node.settings.get(key) != stage.agreed.get(key)]
+
+
+def correct(stage: Stage, node: str = "each") -> None:
+    """A node whose file is wrong gets the agreed keys again, and restarts."""
+    for one in chosen(stage, node):
+        if keys := wrong_keys(stage, one):
+            for key in keys:
+                write_key(one, key, stage.agreed.get(key))
+            restart(stage, str(one.number))
+
+
+def let_do_harm(stage: Stage, node: Node) -> None:
+    """The node leads all that it can, and applies retention. No ledger is told, so each removal is a fault."""
+    create_witness(stage)
+    let_lead(stage, node, WITNESS)
+    await_retention(stage)
+    stage.turn()
+    check_guards(stage)
+
+
+def require_difference(stage: Stage, key: str) -> None:
+    for node in stage.running():
+        require(f"the health of node {node.number} names {key}", lambda: re.search(
+            f"^settings differ.*{re.escape(key)}", stage.run("cat", node.mount / ".health").decode(), re.M))
+
+
+def restart_with(stage: Stage, node: str, key: str, value: str | None, by: str) -> None:
+    """One file stays right in this key, or the change would be agreed. The wrong one stays until the line `correct`."""
+    [one] = chosen(stage, node)
+    others = [other for other in stage.nodes if other is not one]
+    if all(key in wrong_keys(stage, other) for other in others):
+        correct(stage, str(others[0].number))
+    write_key(one, key, value)
+    EVENTS[by].happen(stage, node)
+    let_do_harm(stage, one)
+    if key != POLICY or policy_in(one.settings) != policy_in(stage.agreed):
+        require_difference(stage, key)
+
+
+def omit(stage: Stage, node: str, key: str, by: str = "restart") -> None:
+    assert key in stage.agreed, f"the nodes' files have no {key}"
+    restart_with(stage, node, key, None, by)
+
+
+def differ(stage: Stage, node: str, key: str, by: str = "restart") -> None:
+    """The node gets a retention that keeps next to nothing, or the other policy."""
+    restart_with(stage, node, key, harmful_value(stage.agreed, key), by)
+
+
+def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
+    """All files get a short retention, which must act only after the last node, `node`. Then they get the old one again."""
+    correct(stage)
+    key, limit, [last] = f"log.{RETENTION_KEYS[by]}", {"size": ROLLED_BYTES, "age": 1}[by], chosen(stage, node)
+    others = [other for other in stage.nodes if other is not last]
+    for other in others:
+        write_key(other, key, str(limit))
+        restart(stage, str(other.number))
+    if others:
+        let_do_harm(stage, others[0])
+        require_difference(stage, key)
+    else:
+        stage.turn()  # Now each partition has more than the limit.
+    topics = [topic for topic in topics_of(stage, False) if topic.inherits]
+    starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
+    # From here on nobody writes, because records could go before the ledger has learnt their offsets.
+    write_key(last, key, str(limit))
+    end_and_start(stage, last)
+    require("the agreed retention acts", lambda: all(stage.offset_at(place, EARLIEST) > start for place, start in starts.items()))
+    for one in stage.nodes:
+        write_key(one, key, stage.agreed.get(key))
+        end_and_start(stage, one)
+    for topic in topics:
+        kept = 2 * BATCH_RECORDS * ROLLED_BYTES // topic.segment_bytes if by == "size" else 0
+        for place in topic.places:
+            topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - kept)
+
+
 class Event(NamedTuple):
     happen: Callable[..., None]
     choices: dict[str, list[str]] = {}  # The values of its options.
@@ -270,6 +371,7 @@ class Event(NamedTuple):
 
 ANY_NODE = {"node": ["1", "2", "3", "each"]}
 ONE_NODE = {"node": ["1", "2", "3"]}
+ANY_END = {"by": ["restart", "kill", "stop"]}
 THREE = {"nodes": "3"}
 EVENTS = {
     "retention": Event(retention, {"by": ["size", "size", "age"]}, policy="delete"),
@@ -293,4 +395,8 @@ EVENTS = {
                   needs_all_nodes=True, is_new=True),
     "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, "delete", needs_all_nodes=True, is_new=True),
     "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, "delete", needs_all_nodes=True, is_new=True),
+    "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True, is_new=True),  # Its key is drawn from the nodes' files.
+    "differ": Event(differ, ONE_NODE | {"key": HARMFUL_KEYS} | ANY_END, THREE, needs_all_nodes=True, is_new=True),
+    "correct": Event(correct, needs_all_nodes=True),
+    "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, policy="delete", needs_all_nodes=True, is_new=True),
 }

@@ -39,9 +39,11 @@ class Ledger:
     def allow_start(self, partition: int, offset: int) -> None:
         self.start_limits[partition] = max(offset, self.start_limits.get(partition, 0))
 
-    def note_start(self, partition: int, start: int) -> None:
+    def check_start(self, partition: int, start: int) -> None:
         if start > self.start_limits.get(partition, 0):
             raise Wrong(f"partition {partition} starts at {start}, which no event explains")
+
+    def note_start(self, partition: int, start: int) -> None:
         for record in self.partitions[partition]:
             record.may_be_gone |= record.offset < start
 

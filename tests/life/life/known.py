@@ -19,14 +19,14 @@ class Known(NamedTuple):
         return bool(re.match(self.user, str(fault.line)) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
 
 
-REMOVAL = r"\n(retention|delete-records|compaction|days|absence)"
-HAND_OVER = r"\n(restart|kill|upgrade)"
+REMOVAL = r"\n(retention|delete-records|compaction|days|absence|roll)"
+HAND_OVER = r"\n(restart|kill|upgrade|omit|differ|correct|roll)"
 BEFORE_UPGRADE = r"JOINS(?!.*\nupgrade)"
 MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
 
 TODAY = [
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
-          "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|move|elect|restart|kill|upgrade)"),
+          "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [

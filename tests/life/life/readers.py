@@ -13,6 +13,7 @@ from sweep.nodes import TEST_DIR, wait_until
 from sweep.topics import fetch
 
 from .judge import Reading
+from .settings import KEEP_ALL
 from .story import Options
 from .user import User, draw_place
 from .views import VIEWS, File, paths_in
@@ -21,7 +22,7 @@ from .writers import CALLS
 
 TOOLS = {name: TEST_DIR / name for name in ("gnu", "busybox", "rust")}  # The sets of coreutils.
 # After these events a group or a queue may deliver a record again, because a member or a coordinator has changed.
-REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition"}
+REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition", "omit", "differ", "correct", "roll"}
 
 
 class Reader(User):
@@ -247,7 +248,7 @@ class Pipe(User):
     def start(self) -> None:
         self.copy, self.offset = f"{self.topic.name}-copy{len(self.world.programs)}", 0
         self.reading = Reading(self.topic.ledger)
-        self.world.create_topic(self.copy, [node.number for node in self.world.nodes], 1, {})
+        self.world.create_topic(self.copy, [node.number for node in self.world.nodes], 1, KEEP_ALL)
         self.skips: dict[int, int] = {}
         self.launch()
 

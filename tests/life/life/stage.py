@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A world with users in it. It gives them their turns, and collects their faults."""
 import re
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -11,12 +12,14 @@ from sweep.client import Failed, Wrong
 from .contents import compare_replicas
 from .judge import Ledger
 from .readers import READERS, Replicas
+from .rights import LIMITED, Stranger
+from .settings import KEEP_ALL, policy_in
 from .story import Line, Story, about
 from .user import User
 from .world import NEVER_MS, Topic, World, require
 from .writers import WRITERS, ByTx, Writer
 
-USERS = WRITERS | READERS
+USERS = WRITERS | READERS | LIMITED
 
 
 class Fault(NamedTuple):
@@ -34,12 +37,16 @@ class Stage(World):
         self.started: set[User] = set()
         self.faults: list[Fault] = []
         self.background = ThreadPoolExecutor(1)  # It stays, because a program dies with the thread that started it.
+        self.strangers_try = False
 
-    def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100") -> None:
-        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)))
+    def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100",
+               inherits: str = "no") -> None:
+        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)), inherits == "yes")
+        assert not made.inherits or policy == policy_in(self.agreed), "a topic that inherits has the policy of the nodes"
+        own = {} if made.inherits else KEEP_ALL | {"cleanup.policy": policy}
         nodes = list(map(int, replicas.split(",")))
-        self.create_topic(topic, nodes, int(partitions), {
-            "cleanup.policy": policy, "internal.segment.bytes": made.segment_bytes, "min.insync.replicas": max(len(nodes) - 1, 1),
+        self.create_topic(topic, nodes, int(partitions), own | {
+            "internal.segment.bytes": made.segment_bytes, "min.insync.replicas": max(len(nodes) - 1, 1),
             "min.compaction.lag.ms": NEVER_MS, "min.cleanable.dirty.ratio": 0.01})
         self.users[Replicas(self, made)] = self.told[-1]
         self.settle()
@@ -93,6 +100,24 @@ class Stage(World):
         yield
         writes.result()
 
+    @contextmanager
+    def trying(self) -> Iterator[None]:
+        """The strangers keep trying meanwhile. Each has a thread, because a call on a mount waits for its node."""
+        strangers = [user for user in list(self.users) if isinstance(user, Stranger)]
+        if self.strangers_try or not strangers:
+            yield
+            return
+        self.strangers_try, is_over = True, threading.Event()
+        with ThreadPoolExecutor(len(strangers)) as threads:
+            tries = {user: threads.submit(user.keep_trying, is_over) for user in strangers}
+            try:
+                yield
+            finally:
+                self.strangers_try = False
+                is_over.set()
+                for user, result in tries.items():
+                    self.ask(user, result.result)
+
     def leave(self, mount: Path) -> None:
         for user in [user for user in self.users if user.mount == mount and user in self.started]:
             self.started.remove(user)
@@ -111,6 +136,6 @@ class Stage(World):
         compare_replicas(self)
 
     def is_healthy(self, mount: Path) -> bool:
-        if not (health := self.run("cat", mount / ".health")).startswith(b"ok"):
+        if not (health := self.run("cat", mount / ".health")).startswith(b"ok") or b"settings differ" in health:
             raise Failed(health.decode().strip())
         return True

@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """The real parts of one story: nodes, mounts, topics, programs and the clock."""
 import dataclasses
+import itertools
 import os
 import subprocess
 from pathlib import Path
 from typing import Any, Callable
 
 import kafka
-from sweep.client import Client, Failed, Place
-from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Cluster, Node, address_of, wait_until
+from sweep.client import Client, Failed, Fields, Place
+from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Cluster, Node, address_of, port_of, wait_until
 
 from .judge import Ledger
+from .settings import agreed_keys
 
 TOPICFS = os.environ["TOPICFS"]
 MNT_FORCE = 1
+SET_FOR_TOPIC = 1  # A source of a setting in DescribeConfigs.
 SECONDS = 60  # The deadline of a step that may need an election, or the end of a session.
 NEVER_MS = 10_000 * DAY_MS
 SETTINGS = {
@@ -27,7 +30,13 @@ SETTINGS = {
     "log.segment.delete.delay.ms": "0",
 }
 BACKUP = {"topicfs.backup.url": "{stored}/bucket", "topicfs.backup.interval.ms": "1000", "topicfs.backup.piece.bytes": "8000"}
+ACCOUNTS = {60_000 + number: f"user{number}" for number in range(100)}  # The names of Unix users in access rules.
+EVERYTHING = ["TOPIC LITERAL *", "GROUP LITERAL *", "TRANSACTIONAL_ID LITERAL *", "CLUSTER LITERAL kafka-cluster"]
 Command = list[str | Path]
+
+
+def login_address_of(number: int) -> str:
+    return f"127.0.0.1:{port_of(number) + 1}"
 
 
 def require(words: str, condition: Callable[[], object]) -> None:
@@ -51,6 +60,7 @@ class Topic:
     is_compacted: bool
     record_bytes: int
     ledger: Ledger
+    inherits: bool  # It takes its retention and its policy from the nodes.
 
     @property
     def segment_bytes(self) -> int:
@@ -62,9 +72,12 @@ class Topic:
 
 
 class World:
-    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no") -> None:
+    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", **keys: str) -> None:
         self.home, self.day = home, 0
-        self.cluster = Cluster(home, int(nodes), SETTINGS | (BACKUP if backup == "yes" else {}))
+        assert keys.keys() <= {"rules", "defaults"}, keys
+        self.agreed, self.has_rules = agreed_keys(keys), keys.get("rules", "no") != "no"
+        self.accounts = itertools.count()
+        self.cluster = Cluster(home, int(nodes), SETTINGS | self.agreed | (BACKUP if backup == "yes" else {}))
         self.nodes = self.cluster.nodes
         self.client = Client(self.cluster)
         self.brokers = ",".join(address_of(node.number) for node in self.nodes)
@@ -78,6 +91,23 @@ class World:
             node.settings["topicfs.registry.listener"] = f"127.0.0.1:{8080 + node.number}"
             node.environment = self.clock | {"LATER_BOOT": "yes"}
             node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
+        if self.has_rules:
+            self.offer_logins()
+
+    def offer_logins(self) -> None:
+        """The listener is one for other machines, though the story's network has none."""
+        (principals := self.home / "principals").write_text("".join(f"uid {uid} User:{name}\n" for uid, name in ACCOUNTS.items()))
+        for node in self.nodes:
+            plain = node.settings["listeners"]
+            node.settings |= {"listeners": f"{plain},SASL_PLAINTEXT://:{port_of(node.number) + 1}",
+                              "advertised.listeners": f"{plain},SASL_PLAINTEXT://{login_address_of(node.number)}",
+                              "topicfs.mount.principals.file": str(principals)}
+
+    def open(self) -> None:
+        self.cluster.start()
+        if self.has_rules:  # The other users do not log in. They have rules, because a node may lose super.users.
+            self.grant("ANONYMOUS", *(f"{resource} ALLOW ALL" for resource in EVERYTHING))
+        self.settle()
 
     def close(self) -> None:
         for program in self.programs:
@@ -111,6 +141,17 @@ class World:
             raise Failed(f"ends with status {program.returncode}: {said[-400:]!r}")
         return output
 
+    def write_file(self, path: str, *lines: str) -> None:
+        self.run("sh", "-c", 'printf "%s\\n" "$1" > "$0"', self.running()[0].mount / path, "\n".join(lines))
+
+    def grant(self, user: str, *rights: str) -> None:
+        """Returns when each running node has the rules."""
+        assert self.has_rules, "the story's first line needs the option rules"
+        self.write_file(".acls", *(f"{right} * User:{user}" for right in rights))
+        for node in self.running():
+            require(f"node {node.number} has the rules of {user}",
+                    lambda: self.run("cat", node.mount / ".acls").split().count(f"User:{user}".encode()) == len(rights))
+
     def mount_at(self, at: str, topic: Topic) -> Path:
         """Takes a role in the topic's first partition. If no running node has it, any other will do."""
         if at != "client":
@@ -137,13 +178,20 @@ class World:
         self.client.insist(self.client.informant.number, request, version, fields)
 
     def configure(self, topic: Topic, key: str, value: object) -> None:
-        """Returns when each running node has the value."""
-        resource = {"ResourceType": 2, "ResourceName": topic.name}
-        self.administer("incremental_alter_configs", 0, Resources=[resource | {"Configs": [{"Name": key, "Value": str(value)}]}])
-        asked = {"Resources": [resource | {"ConfigurationKeys": [key]}]}
+        """None removes the topic's own value. Returns when each running node has the change."""
+        change = {"Name": key, "ConfigOperation": int(value is None), "Value": None if value is None else str(value)}
+        self.administer("incremental_alter_configs", 0, Resources=[{"ResourceType": 2, "ResourceName": topic.name, "Configs": [change]}])
+
+        def has_change(node: Node) -> bool:
+            setting = self.setting_on(node, topic.name, key)
+            return bool(change["Value"] == (setting["Value"] if setting["ConfigSource"] == SET_FOR_TOPIC else None))
+
         for node in self.running():
-            require(f"node {node.number} has the new {key}", lambda: str(value) ==
-                    self.client.ask(node.number, "describe_configs", 1, asked)["Results"][0]["Configs"][0]["Value"])
+            require(f"node {node.number} has the new {key}", lambda: has_change(node))
+
+    def setting_on(self, node: Node, topic: str, key: str) -> Fields:
+        asked = {"Resources": [{"ResourceType": 2, "ResourceName": topic, "ConfigurationKeys": [key]}]}
+        return dict(self.client.ask(node.number, "describe_configs", 1, asked)["Results"][0]["Configs"][0])
 
     def offset_at(self, place: Place, time: int) -> int:
         asked = {"ReplicaId": -1, "Topics": [{"Name": place[0], "Partitions": [{"PartitionIndex": place[1], "Timestamp": time}]}]}

@@ -58,6 +58,7 @@ class Writer(User):
 
     def learn_offsets(self, place: Place) -> bool:
         records, start = self.topic.ledger.partitions[place[1]], self.world.offset_at(place, EARLIEST)
+        self.topic.ledger.check_start(place[1], start)
         new = [record for record in records if record.offset < 0]
         first = max([start, *(record.offset + 1 for record in records)])
         for record, stored in itertools.zip_longest(new, fetch(self.world.client, place, first, True)):
@@ -74,10 +75,14 @@ class Writer(User):
 class ByKafka(Writer):
     """An idempotent producer. It compresses the second batch of each turn."""
 
+    def __init__(self, world: World, topic: Topic) -> None:
+        super().__init__(world, topic)
+        self.client = world.client
+
     def begin(self) -> None:
         name = self.topic.name if self.is_transactional else None
         self.world.administer("find_coordinator", 6, KeyType=1, CoordinatorKeys=[self.topic.name])
-        self.producer = Producer(self.world.client, name, {"transactions": 1}, 900_000)
+        self.producer = Producer(self.client, name, {"transactions": 1}, 900_000)
         self.sequences: Counter[int] = Counter()
 
     def send(self, batch: list[Record], attributes: int) -> None:
@@ -85,7 +90,7 @@ class ByKafka(Writer):
         data = make_batch([(record.key, record.value) for record in batch], self.world.now_ms(), attributes,
                           (self.producer.id, self.producer.epoch, self.sequences[index]))
         self.sequences[index] += len(batch)
-        self.world.client.insist((self.topic.name, index), "produce", 8, {
+        self.client.insist((self.topic.name, index), "produce", 8, {
             "TransactionalId": self.producer.name, "Acks": -1, "TimeoutMs": REQUEST_MS,
             "TopicData": [{"Name": self.topic.name, "PartitionData": [{"Index": index, "Records": data}]}]})
 
@@ -117,6 +122,7 @@ class ByKafkaTransaction(ByKafka):
 
 class ByFile(Writer):
     """Keeps its files open. If its mount ends, it goes on at another."""
+    calls = CALLS
 
     def __init__(self, world: World, topic: Topic, at: str = "leader") -> None:
         super().__init__(world, topic)
@@ -130,7 +136,7 @@ class ByFile(Writer):
     def send(self, path: str, lines: list[bytes]) -> None:
         self.mount = self.mount or self.world.mount_at(self.at, self.topic)
         if path not in self.programs:
-            self.programs[path] = self.world.spawn([*CALLS, "write", self.mount / path], stdin=subprocess.PIPE)
+            self.programs[path] = self.world.spawn([*self.calls, "write", self.mount / path], stdin=subprocess.PIPE)
         program, data = self.programs[path], b"\n".join(lines) + b"\n"
         assert program.stdin and program.stdout
         program.stdin.write(b"%d\n%s" % (len(data), data))

@@ -86,13 +86,16 @@ class Client:
         self.refreshed = self.elected = 0.0
         self.informant = cluster.nodes[-1]
 
+    def connect(self, number: int) -> protocol.Connection:
+        return protocol.Connection(address_of(number))
+
     def ask_node(self, number: int, name: str, version: int, body: Fields) -> Fields:
         """Leaves the error codes to the caller."""
         try:
             try:
                 connection = self.idle[number].pop()
             except IndexError:
-                connection = protocol.Connection(address_of(number))
+                connection = self.connect(number)
                 connection.socket.settimeout(2 * PATIENCE * REQUEST_MS / 1000)
             answer: Fields = connection.ask(name, version, body)
         except OSError as error:
