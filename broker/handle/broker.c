@@ -12,6 +12,7 @@
 #include "group/expiry.h"
 #include "group/group.h"
 #include "handle/cluster/noted_rewinds.h"
+#include "handle/config_layers.h"
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
 #include "handle/records/write_checks.h"
@@ -387,41 +388,6 @@ static void topic_renamed(struct catalog_watcher *watcher, const struct catalog_
     struct partition_config config = config_of(broker, topic);
     follow_topic(follower, topic);
     partition_table_configure_id(broker->partitions, &topic->id, &config);
-}
-
-static enum error held_merge(const struct broker *broker, struct config_set *config)
-{
-    struct agreement agreement;
-    if (broker->caller == NULL || !agreement_is_used(broker->catalog))
-        return ERROR_NONE;
-    enum error error = agreement_load(broker->catalog, &agreement);
-    if (error == ERROR_NONE)
-        error = agreement_hold(&agreement, broker->node_id, broker->static_config, config);
-    agreement_done(&agreement);
-    return error;
-}
-
-/* Later layers win: the static configuration, the values that hold while the nodes differ, the
- * dynamic default, and this node's dynamic values. */
-static enum error config_layers(const struct broker *broker, struct config_set **ret_config)
-{
-    struct config_set *config;
-    enum error error = config_set_new(&config);
-    if (error != ERROR_NONE)
-        return error;
-    error = config_set_merge(config, broker->static_config);
-    if (error == ERROR_NONE)
-        error = held_merge(broker, config);
-    if (error == ERROR_NONE)
-        error = config_set_merge(config, catalog_node_config(broker->catalog, -1));
-    if (error == ERROR_NONE)
-        error = config_set_merge(config, catalog_node_config(broker->catalog, broker->node_id));
-    if (error != ERROR_NONE) {
-        config_set_free(config);
-        return error;
-    }
-    *ret_config = config;
-    return ERROR_NONE;
 }
 
 static void configure_topic(struct broker *broker, const struct catalog_topic *topic)

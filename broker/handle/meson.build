@@ -6,6 +6,7 @@ handle_library = build_target('handle', files(
     'ask/request.c',
     'ask/target.c',
     'broker.c',
+    'config_layers.c',
     'clients/requests.c',
     'clients/roster.c',
     'cluster/alter_partition_reassignments.c',
