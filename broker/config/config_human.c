@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Units of values that people type: 90s, 7d, 512k, 10GB. */
-#include "config/config.h"
+#include "config/config_mistakes.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -85,4 +85,22 @@ const char *config_from_human(const struct config_row *row, const char *value,
         return value;
     (void)snprintf(ret_text, CONFIG_HUMAN_BYTES, "%" PRId64, number * unit / own);
     return ret_text;
+}
+
+int64_t config_ambiguous_minutes(const struct config_row *row, const char *value)
+{
+    const struct config_row *of_node = row;
+    if (row->scope == CONFIG_TOPIC && row->synonym != NULL)
+        of_node = config_find(CONFIG_NODE, row->synonym);
+    char plain[CONFIG_HUMAN_BYTES], *end;
+    int64_t own;
+    if (of_node == NULL || of_node->reach != CONFIG_REACH_KEEPS || units_of(row, &own) != times ||
+        config_from_human(row, value, plain) != plain)
+        return -1;
+    int64_t number = strtoll(value, &end, 10);
+    const char *rest = end;
+    struct slice unit;
+    /* Zero minutes are zero months. */
+    return number > 0 && config_list_next(&rest, &unit) && slice_equals_text(unit, "M") ? number
+                                                                                        : -1;
 }

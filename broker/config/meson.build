@@ -6,6 +6,7 @@ config_library = build_target('config', files(
     'config_group.c',
     'config_human.c',
     'config_listener.c',
+    'config_mistakes.c',
     'config_properties.c',
     'config_rows.c',
     'config_set.c',

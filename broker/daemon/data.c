@@ -8,6 +8,7 @@
 #include "base/syncfs.h"
 #include "base/tree_move.h"
 #include "config/node/data_origin.h"
+#include "config/node/settings_mistakes.h"
 #include "daemon/reserve.h"
 #include "log/producer_budget.h"
 
@@ -226,6 +227,8 @@ static enum error directory_open(const struct settings *settings, struct executo
     error = settings->earlier_data ? ERROR_NONE : data_origin_mark(data->storage);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "mark %s as new", settings->data_directory);
+    /* A node starts on a full disk too. The list only decides whether a mistake is an old one. */
+    (void)settings_mistakes_store(settings, data->storage);
     if (log_directory_was_clean(data->directory)) /* A mark that stays only costs time. */
         (void)storage_remove(data->storage, LOST_PAGES_MARK);
     error = log_directory_had_deleted(data->directory) ? log_directory_sweep(data->storage)

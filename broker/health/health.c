@@ -17,6 +17,7 @@
 #include "health/hanging.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
+#include "health/mistakes.h"
 #include "health/producers.h"
 #include "health/rack_loss.h"
 #include "health/scrub_state.h"
@@ -563,6 +564,7 @@ static bool stage_run(struct health_survey *survey, struct broker *broker, uint3
     default:
         backup_write_health(lines, broker);
         mirror_write_health(lines, broker);
+        mistakes_write_health(lines, broker);
     }
     return true;
 }

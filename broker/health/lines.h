@@ -71,7 +71,8 @@ enum health_audience {
     X(TRANSACTION_HANGS, "transaction hangs", OPERATORS)                                           \
     X(UNDER_REPLICATED, "under-replicated", TOPIC)                                                 \
     X(WAITING, "waiting", OPERATORS)                                                               \
-    X(WRITES_REFUSED, "writes refused", ALL)
+    X(WRITES_REFUSED, "writes refused", ALL)                                                       \
+    X(WRONG_SETTING, "wrong setting", OPERATORS)
 
 enum health_kind {
 #define HEALTH_KIND_ROW(name, words, audience) HEALTH_##name,

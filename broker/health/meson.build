@@ -8,6 +8,7 @@ health_library = build_target('health', files(
     'lines.c',
     'login_state.c',
     'mirror_state.c',
+    'mistakes.c',
     'notices.c',
     'producers.c',
     'rack_loss.c',

@@ -160,6 +160,10 @@ static const struct reference_entry health_lines[] = {
      "most voters are full. Or the node started without a majority of the voters, and serves only "
      "reads until the majority returns. If it never returns, see \"A majority is lost\" in "
      "topicfs-cluster(7)."},
+    {"wrong setting",
+     "A key that protects something is misspelt on this node, so the protection is missing. Or a "
+     "retention is written as 6M, which means minutes. The line says what to write. See "
+     "\"Misspelt keys\" in topicfs(1)."},
     {0},
 };
 

@@ -317,6 +317,10 @@ const struct reference_entry reference_reports[] = {
     {"restored_without_offsets",
      "A single topic was restored, but this group's offsets in it were not, for example because "
      "the group has members. The line says why. See RESTORING in topicfs-backup(7)."},
+    {"retention_lowered",
+     "A user has changed a setting so that a topic, a node or the cluster keeps less. The line has "
+     "the old value. If that was a mistake, set it again at once: the next check of the retention "
+     "removes the records. With confirmed=no the change has timed out, but may still take effect."},
     {"schemas_topic_deleted",
      "The topic _schemas was deleted, so the registry is empty and stored records cannot be "
      "decoded. If that was a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
@@ -327,6 +331,8 @@ const struct reference_entry reference_reports[] = {
     {"settings_not_stored",
      "The node cannot store its keys in the metadata, and retries. Until then no change of a "
      "retention or a guard can end. Look at .health for the cause."},
+    {"setting_mistaken", "The node has started with a misspelt key or an ambiguous retention. See "
+                         "the health line \"wrong setting\"."},
     {"setting_tolerated",
      "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
      "start reports at most eight such settings. For a key of consumer, share or streams groups, "

@@ -26,8 +26,8 @@ check_empty 'no node warns about its keys' grep -E 'event=(token_|settings_witho
 
 issue token ec
 logs_in() { [ "$(verdict "$sasl" token)" = ann ]; }
-start_node "$listeners" "${token_settings[@]}" "$keys_in_file" ${own}max.connections=1 listener.name.typo.sasl.oauthbearer.expected.issuer=x
-check 'a prefix that names no listener is reported' wait_for 10 grep -q 'settings_without_effect.*listener.name.typo' "$NODE_LOG"
+start_node "$listeners" "${token_settings[@]}" "$keys_in_file" ${own}max.connections=1 listener.name.gone.ssl.client.auth=required
+check 'a key that no listener could use is reported' wait_for 10 grep -q 'settings_without_effect.*listener.name.gone' "$NODE_LOG"
 exec 5<> "/dev/tcp/${sasl/://}"
 check_equal "a listener's max.connections holds" 'no verdict' "$(verdict "$sasl" token)"
 check 'and is named' wait_for 10 grep -q 'connection_refused.*listener SASL_PLAINTEXT has 1 connections' "$NODE_LOG"

@@ -3,11 +3,13 @@
 #include "base/text.h"
 #include "base/typed_text.h"
 #include "config/node/environment_internal.h"
+#include "config/node/listener_keys.h"
 #include "config/node/unknown_keys.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
+#include <strings.h>
 
 enum { NAME_BYTES = 256 };
 
@@ -166,15 +168,26 @@ static void put_variable(struct translation *translation, const char *name, char
         translation_refuse(translation, name, "it names no listener of this node");
     else if (key_is_risky_mistake(own_key))
         translation_refuse(translation, name, "unknown key %.60s; the nearest known one is %s",
-                           own_key, config_nearest(CONFIG_NODE, own_key));
+                           own_key, key_suggested(own_key));
     else
         translation_put(translation, name, key, value);
 }
 
-static bool is_ignored(const char *key)
+/* Many compose files have a line such as KAFKA_DELETE_TOPIC_ENABLED=true, which misspells a guard
+ * but only asks for its default. */
+static bool may_lose_guard(const char *key, const char *value)
+{
+    const struct config_row *meant = key_meant(key);
+    if (meant == NULL)
+        return listener_key_is(key);
+    return meant->default_text == NULL || strcasecmp(value, meant->default_text) != 0;
+}
+
+/* A possible mistake is kept as a key, so that settings_check judges it like a line of a file. */
+static bool is_ignored(const char *key, const char *value)
 {
     return key_matches_any(keys_without_effect, key) ||
-           (key_is_unknown(key) && !key_is_risky_mistake(key));
+           (key_is_unknown(key) && !key_is_risky_mistake(key) && !may_lose_guard(key, value));
 }
 
 /* NAME_FILE gives NAME the text of a file, unless ".file" is a part of the key itself. */
@@ -221,7 +234,7 @@ static void apply_variable(struct translation *translation, const char *variable
     if (fnmatch("*.command", key, 0) == 0 && equals[1] != '\0')
         translation_refuse(translation, name,
                            "only topicfs-start runs commands: give the value itself");
-    if (is_ignored(key)) {
+    if (is_ignored(key, equals + 1)) {
         if (equals[1] != '\0')
             translation_without_effect(translation, name);
         return;

@@ -9,11 +9,13 @@ settings_library = build_target('settings', files(
     'environment_defaults.c',
     'environment_security.c',
     'environment_steps.c',
+    'listener_keys.c',
     'resources.c',
     'settings.c',
     'settings_checks.c',
     'settings_file.c',
     'settings_listeners.c',
+    'settings_mistakes.c',
     'settings_quorum.c',
     'unknown_keys.c',
 ), dependencies: settings_needs, target_type: room_type)

@@ -4,9 +4,11 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "config/config_mistakes.h"
 #include "config/node/data_origin.h"
 #include "config/node/environment.h"
 #include "config/node/settings_file.h"
+#include "config/node/settings_mistakes.h"
 #include "config/node/unknown_keys.h"
 #include "fs/kernel/mount.h"
 #include "net/address.h"
@@ -59,7 +61,7 @@ static enum error put_foreign(const struct loading *loading, const char *key, co
         return failure_because(loading->failure, ERROR_INVALID_CONFIG,
                                "an unknown key, not shown because it may be part of a secret: to "
                                "continue the line before, end it with a backslash and no blank");
-    const char *nearest = config_nearest(CONFIG_NODE, key);
+    const char *nearest = key_suggested(key);
     if (nearest == NULL)
         return failure_because(loading->failure, ERROR_INVALID_CONFIG,
                                "unknown key %s: topicfs --help=config lists those there are", key);
@@ -109,7 +111,7 @@ static enum error put(const struct loading *loading, const char *key, const char
                                       config_from_human(row, value, number), reason);
     if (error == ERROR_INVALID_CONFIG)
         return failure_because(loading->failure, error, "%s=%s %s", key, shown(row, value), reason);
-    return error;
+    return error == ERROR_NONE ? settings_mistakes_note_value(loading->config, row, value) : error;
 }
 
 enum error settings_put_key(struct config_set *config, const char *key, const char *value,
@@ -521,6 +523,8 @@ static void add_without_effect(void *context, const char *key, const char *value
     struct key_list *list = context;
     const struct config_row *row = config_find(CONFIG_NODE, key);
     const struct config_row *behind = config_find_for_listener(key);
+    if (config_entry_is_mistake(key))
+        return;
     if (behind != NULL && some_listener_reads(list->settings, behind, value))
         row = behind;
     if (row != NULL && (has_effect(list, row) ||

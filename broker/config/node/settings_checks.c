@@ -4,6 +4,7 @@
 #include "config/node/settings.h"
 
 #include "base/report.h"
+#include "config/node/settings_mistakes.h"
 #include "net/address.h"
 
 #include <arpa/inet.h>
@@ -54,6 +55,7 @@ void settings_report_tolerated(const struct settings *settings)
                "an earlier release did\"",
                reason);
     }
+    settings_mistakes_report(settings);
 }
 
 /* ---- protection that is not here ---- */
@@ -253,6 +255,8 @@ enum error settings_check(struct settings *settings, struct failure *failure)
     struct key_check check = {.settings = settings, .failure = failure};
     config_set_each(settings->config, check_key, &check);
     enum error error = check.error;
+    if (error == ERROR_NONE)
+        error = settings_mistakes_check(settings, failure);
     if (error == ERROR_NONE)
         error = check_advertised(settings, failure);
     if (error == ERROR_NONE)

@@ -4,6 +4,7 @@ foreach name : [
     'data_origin_test',
     'endpoint_test',
     'environment_test',
+    'mistakes_test',
     'prefixes_test',
     'resources_test',
     'settings_quorum_test',

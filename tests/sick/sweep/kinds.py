@@ -56,6 +56,7 @@ OF_NODE = [
     named("raft/snapshot", is_vital=True, is_rewritten=False),
     Kind("journal", r"topicfs\.journal\.\d+", is_vital=True),
     named(".kafka_cleanshutdown"),
+    named("topicfs.ignored", is_rewritten=False),
     named("topicfs.applied"),
     named("topicfs.scrub"),
     named("topicfs.pid", is_rewritten=False),

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* These lines are notices, because an upgrade brings old mistakes to light. */
+#include "health/mistakes.h"
+
+#include "config/config_mistakes.h"
+#include "handle/broker.h"
+#include "health/notices.h"
+
+struct survey {
+    struct health_lines *lines;
+    const struct broker *broker;
+};
+
+static void mistake_add(void *context, const char *key, const char *finding)
+{
+    const struct survey *survey = context;
+    (void)key;
+    text_add(health_notice_add(survey->lines, HEALTH_WRONG_SETTING, survey->broker),
+             "on node %d, %s", survey->broker->node_id, finding);
+    text_add(health_remedy(survey->lines, "; "), "then restart the node");
+}
+
+void mistakes_write_health(struct health_lines *lines, const struct broker *broker)
+{
+    config_mistake_each(broker->static_config, mistake_add, &(struct survey){lines, broker});
+}

@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A misspelt guard or a retention of "6M" stops a node, unless the node has run with it: then health names it.
+# The many spellings are in tests/config/node/mistakes_test.c.
+. "$(dirname "$0")/../harness.sh"
+# shellcheck source=../older_release.sh
+older_release=d7456f18 . "$source_root/tests/older_release.sh"
+mount=no
+choose_port
+typo=ssl.client.auht=required
+right='ssl.client.auht has no effect: write ssl.client.auth'
+months='log.retention.ms=6M means minutes, not months: write 6min, or 186d'
+
+# refused WORDS TEXT KEY=VALUE...
+refused() {
+    printf '%s\r\n' "log.dirs=$TEST_DIR/data" "listeners=PLAINTEXT://$BOOTSTRAP" "${@:3}" > "$TEST_DIR/server.properties"
+    check_error "$1" "$2" timeout $((5 * ${PATIENCE:-1})) "$TOPICFS" -f --no-mount -c "$TEST_DIR/server.properties"
+}
+health() { "$TOPICFS" files -b "$BOOTSTRAP" cat .health; }
+
+refused 'a new node is refused, with the line and the right key' "line 3: $right" $typo
+check_not 'and makes no data directory' test -e "$TEST_DIR/data"
+
+if has_older_release; then
+    TOPICFS=$TOPICFS_OLD start_node $typo log.retention.ms=6M
+    stop_node
+else
+    start_node
+    stop_node
+    rm "$TEST_DIR/data/topicfs.ignored" # Release 0.6.0 did not write it.
+fi
+for start in first second; do
+    start_node $typo log.retention.ms=6M
+    said=$(health)
+    check "at the $start start after the upgrade, a script that waits for ok goes on" grep -q ^ok <<< "$said"
+    check 'health names the key and the right one' grep -q "^wrong setting: on node 1, $right" <<< "$said"
+    check 'and the unit' grep -q "^wrong setting: on node 1, $months" <<< "$said"
+    stop_node
+done
+check 'the log names the key too' grep -q 'event=setting_mistaken key="ssl.client.auht"' "$NODE_LOG"
+refused 'a further mistake is refused' 'write sasl.oauthbearer.expected.audience' $typo sasl.oauthbearer.audience=shop
+
+start_node log.retention.ms=6M log.retention.ms=6min
+check_equal 'corrected settings end the lines' ok "$(health)"
+stop_node
+refused 'a corrected mistake cannot come back' "$right" $typo
+refused 'nor can the unit' "$months" log.retention.ms=6M
+
+rm -r "$TEST_DIR/data"
+start_node log.retention.ms=6M
+check 'a new node has no records to lose, and only names the unit' grep -q "$months" <<< "$(health)"
+stop_node
+finish
