@@ -133,6 +133,7 @@ handle_library = build_target('handle', files(
     'topics/logger.c',
     'topics/metadata.c',
     'topics/restore_topic.c',
+    'topics/retention_change.c',
     'topics/tier_keys.c',
     'topics/topic_creation.c',
     'topics/trash.c',

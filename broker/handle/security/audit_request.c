@@ -3,6 +3,7 @@
 #include "handle/security/audit_request.h"
 
 #include "base/memory.h"
+#include "base/report.h"
 #include "base/text.h"
 #include "config/config.h"
 #include "handle/clients/requests.h"
@@ -33,6 +34,18 @@ static struct slice host_of(const struct requester *by)
 static struct slice principal_of(const struct requester *by)
 {
     return by->listener_name == NULL && !by->asks_for_user ? by->file_user : by->principal;
+}
+
+const char *audit_requester_text(const struct requester *by, char ret_text[AUDIT_REQUESTER_BYTES])
+{
+    char user[120], host[72];
+    struct slice name = principal_of(by), origin = host_of(by);
+    if (name.size == 0)
+        name = slice_of("an unknown user");
+    (void)snprintf(ret_text, AUDIT_REQUESTER_BYTES, "%s (%s)",
+                   report_escape(name.data, name.size, user, sizeof user),
+                   report_escape(origin.data, origin.size, host, sizeof host));
+    return ret_text;
 }
 
 static void tell(const struct request *request, const char *resource_type, struct slice resource,

@@ -8,6 +8,11 @@
 #include "handle/request.h"
 #include "handle/security/audit.h"
 
+enum { AUDIT_REQUESTER_BYTES = 200 };
+
+/* The user and the origin as the audit names them, escaped: "User:ann (10.0.0.7)". */
+const char *audit_requester_text(const struct requester *by, char ret_text[AUDIT_REQUESTER_BYTES]);
+
 /* An access rule, or none, has refused it. */
 void audit_refusal(const struct request *request, const char *resource_type, struct slice resource,
                    enum error outcome);

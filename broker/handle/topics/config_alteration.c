@@ -9,6 +9,7 @@
 #include "handle/security/access.h"
 #include "handle/topics/config_edit.h"
 #include "handle/topics/logger.h"
+#include "handle/topics/retention_change.h"
 
 struct alter_one {
     struct config_change change;
@@ -18,6 +19,7 @@ struct alter_one {
     struct config_key_change *changes;
     uint32_t change_count;
     struct config_answer answer;
+    struct retention_change *lowered;
 };
 
 struct config_alteration {
@@ -43,6 +45,8 @@ static void one_done(struct config_change *change)
     else
         config_tell_without_effect(one->request->broker, config_edit_scope(&one->edit),
                                    one->edit.resource_name, one->edit.pairs, one->edit.pair_count);
+    if (change->error == ERROR_NONE || change->error == ERROR_REQUEST_TIMED_OUT)
+        retention_changes_tell(one->request, &one->edit, one->lowered, change->error == ERROR_NONE);
     request_release(one->request);
 }
 
@@ -222,6 +226,8 @@ static void alter_start(const struct config_alteration *all, struct alter_one *o
         error = access_config_check(all->request, one->edit.resource_type, one->edit.resource_name);
         if (error == ERROR_NONE)
             error = make_edit(all, one, &reason);
+        if (error == ERROR_NONE && !all->validate_only && one->edit.pair_count > 0)
+            error = retention_changes_find(all->request, &one->edit, &one->lowered);
     }
     if (error != ERROR_NONE) {
         refuse(one, error, reason);

@@ -3,6 +3,7 @@
  * node's .config. */
 #include "config/config.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/status/ambiguous_unit.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
@@ -125,7 +126,7 @@ static void key_store_await(struct node_op *op)
     /* A copy that is put back has the defaults too: they stay the defaults. */
     if (op->by_maker && slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
         node_op_done(op, ERROR_NONE);
-    else
+    else if (row == NULL || ambiguous_unit_check_await(op, row))
         config_key_store_await(op, row != NULL ? row : &unknown, slice_of(op->topic_name));
 }
 
