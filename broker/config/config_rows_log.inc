@@ -31,7 +31,7 @@ NODE_NUMBER(LONG, "log.flush.scheduler.interval.ms", LONG_MAX_TEXT, 0, INT64_MAX
             IGNORED("Takes the place of log.flush.interval.ms when that is not set.", NO_FLUSHING)),
 NODE_NUMBER(INT, "log.index.interval.bytes", "4096", 0, INT32_MAX, LIVE, OWN,
             "Default of the topic key index.interval.bytes."),
-NODE_NUMBER(LONG, "log.cleaner.max.compaction.lag.ms", LONG_MAX_TEXT, 1, INT64_MAX, LIVE, SAME,
+NODE_NUMBER(LONG, "log.cleaner.max.compaction.lag.ms", LONG_MAX_TEXT, 1, INT64_MAX, LIVE, GUARD,
             "Default of the topic key max.compaction.lag.ms."),
 NODE_NUMBER(INT, "max.decompressed.message.bytes", "2147483639", 1, INT32_MAX - 8, LIVE, SAME,
             "Default of the topic key max.decompressed.message.bytes."),

@@ -88,7 +88,7 @@ NODE_NUMBER(INT, "producer.purgatory.purge.interval.requests", "1000", 0, INT32_
             NO_EFFECT),
 NODE_NUMBER(INT, "delete.records.purgatory.purge.interval.requests", "1", 0, INT32_MAX, FIXED, OWN,
             NO_EFFECT),
-NODE_NUMBER(INT, "producer.id.expiration.ms", "86400000", 1, INT32_MAX, LIVE, SAME,
+NODE_NUMBER(INT, "producer.id.expiration.ms", "86400000", 1, INT32_MAX, LIVE, KEEPS,
             "Milliseconds after which the state of a producer that sent nothing is dropped."),
 NODE_NUMBER(INT, "producer.id.expiration.check.interval.ms", "600000", 1, INT32_MAX, FIXED, OWN,
             "The longest time between two checks for expired producers, in milliseconds."),

@@ -13,6 +13,7 @@
  * for new topics but no mark, because an upgrade must not start to copy data. */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/agreement.h"
 #include "catalog/growth.h"
 #include "catalog/roles.h"
 #include "handle/cluster/reassignment.h"
@@ -107,13 +108,22 @@ static struct brokers brokers_of(const struct controller *controller)
     return brokers;
 }
 
-/* The cluster's value, or else that of this node's configuration. 0: nobody has set it. */
+/* The cluster's value, or else that of this node's configuration, or else the brokers' agreed one:
+ * a default for the cluster would override their files for good. 0: nobody has set it. */
 static int64_t chosen(const struct controller *controller, const char *key)
 {
     const struct config_set *config = catalog_node_config(controller->options.catalog, -1);
     if (config_set_get(config, key) == NULL)
         config = controller->options.static_config;
-    return config_set_get(config, key) == NULL ? 0 : config_node_number(config, key);
+    if (config_set_get(config, key) != NULL)
+        return config_node_number(config, key);
+    struct config_set *agreed;
+    if (agreement_note_read(controller->options.catalog, catalog_cluster_note(AGREEMENT_NOTE),
+                            &agreed) != ERROR_NONE)
+        return 1; /* Nothing is decided before the next look. */
+    int64_t value = config_set_get(agreed, key) == NULL ? 0 : config_node_number(agreed, key);
+    config_set_free(agreed);
+    return value;
 }
 
 /* The eligible leader replicas go by the cluster-wide min.insync.replicas (KIP-966), so it has to

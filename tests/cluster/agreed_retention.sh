@@ -9,7 +9,7 @@ needs jq
 
 cluster_open 3
 for number in 1 2 3; do
-    member_launch $number "$cluster_list" log.retention.check.interval.ms=200 delete.topic.enable=false
+    member_launch $number "$cluster_list" log.retention.check.interval.ms=200 delete.topic.enable=false default.replication.factor=2
 done
 for number in 1 2 3; do member_await $number || finish; done
 cluster_settings=(log.retention.check.interval.ms=200)
@@ -42,6 +42,9 @@ member_start 4 "listeners=PLAINTEXT://$(address_of 4)" log.retention.ms=7d
 check 'its leader returns after the crash' wait_for 30 first_replicas_lead ledger
 retention_pass 1
 check 'the records stay meanwhile' records_are 2 ledger 10
+
+check_equal 'a controller without a key sets no default over the agreed value' 2 \
+    "$(mkdir "$(mount_of 2)/made" && cat "$(mount_of 2)/made/.config/replication.factor")"
 
 configure_all() { "$TOPICFS-tools" kafka-configs --bootstrap-server "$(address_of 1)" --alter --entity-type brokers --entity-default "$@"; }
 check 'the cluster-wide setting is taken' configure_all --add-config log.retention.ms=604800000
