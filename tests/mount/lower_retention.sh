@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # "6M" is refused where six minutes would remove records, and each change that keeps less names its user and the old value.
 . "$(dirname "$0")/../harness.sh"
+# shellcheck source=tests/foreign/mounts.bash
+. "$source_root/tests/foreign/mounts.bash"
 
 start_node
 cd "$MOUNT" || exit 1
@@ -25,7 +27,10 @@ tells() {
 
 check_error '6M is refused on a topic with older records' 'Invalid argument' set_key old retention.ms 6M
 check 'with the reason' grep -q '6M means minutes, not months, and would remove records of partition 2' .errors
-check_equal 'and changes nothing' -1 "$(cat old/.config/retention.ms)"
+mount_remote far "$BOOTSTRAP" -o write
+check_error 'also in a mount from another machine' 'Invalid argument' set_key "$TEST_DIR/far/old" retention.ms 6M
+check 'which takes it for an empty topic' set_key "$TEST_DIR/far/empty" retention.ms 7M
+check_equal 'the old topic keeps its retention' -1 "$(cat old/.config/retention.ms)"
 tells '' set_key empty retention.ms 6M
 tells "topic fresh keeps less: retention.ms changed from -1 to 360000 by $me" set_key fresh retention.ms 6M
 tells "topic old keeps less: retention.ms changed from -1 to 7200000 by $me" set_key old retention.ms 120M
