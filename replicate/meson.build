@@ -72,6 +72,7 @@ replication_library = build_target('replication', files(
     'core/route.c',
     'core/session.c',
     'core/sightings.c',
+    'core/strangers.c',
     'core/timekeeper.c',
     'core/upkeep.c',
     'core/voters.c',

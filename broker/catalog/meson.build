@@ -10,6 +10,7 @@ catalog_sources = files(
     'apply_trash.c',
     'bytes.c',
     'catalog.c',
+    'clones.c',
     'command.c',
     'command_kinds.c',
     'deletions.c',
@@ -38,6 +39,7 @@ catalog_sources = files(
     'repeated.c',
     'snapshot.c',
     'setback.c',
+    'solitude.c',
     'survivors.c',
     'unclean.c',
 )

@@ -3,6 +3,7 @@
  * only gain fields at its end. */
 #include "catalog/note_kinds.h"
 
+#include "catalog/clones.h"
 #include "catalog/loss_notes.h"
 #include "catalog/restoring.h"
 
@@ -33,6 +34,7 @@ const struct note_kind note_kinds[] = {
      "the offsets of skipped records may be given again"},
 
     {NOTE_DIFFERS, NOTE_OF_PARTITION, &difference_note_format, "the replicas are compared again"},
+    {NOTE_CLONE, NOTE_OF_MIRROR, &clone_note_format, "a clone is not named"},
 
     {"_schemas", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
     {"__consumer_offsets", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
@@ -109,6 +111,15 @@ FORMAT(text_note, NOTE_IN_ORDER, NULL,
 FORMAT(deletion_note, NOTE_IN_ORDER, NULL,
     NUMBER("", deletion_note, time_ms),
     FIELD(ID, " ", deletion_note, topic_id),
+    END(""));
+
+_Static_assert(sizeof(struct clone_note) <= sizeof(union note_value), "any note fits the union");
+FORMAT(clone_note, NOTE_IN_ORDER, NULL,
+    NUMBER("", clone_note, named_ms),
+    NUMBER(" ", clone_note, has_met),
+    FIELD(ID, " ", clone_note, directory_id),
+    NUMBER(" ", clone_note, port),
+    FIELD(WORD, " ", clone_note, host),
     END(""));
 
 /* ---- the backup ---- */

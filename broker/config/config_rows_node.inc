@@ -79,6 +79,9 @@ NODE_NUMBER(LONG, "topicfs.trash.retention.ms", "86400000", 0, INT64_MAX, LIVE, 
 NODE_TEXT(BOOLEAN, "topicfs.trash.anonymous", "false", BOOLEANS, FIXED, WATCHED,
           "Lets callers without a login read and restore deleted topics with the command topicfs "
           "files, and use the command topicfs set-aside."),
+NODE_NUMBER(LONG, "topicfs.clones.accepted.ms", "0", 0, INT64_MAX, LIVE, SAME,
+            "A time in milliseconds since 1970. If a clone of a node was found at or before this "
+            "time, .health no longer shows the line node cloned for it."),
 NODE_NUMBER(LONG, "topicfs.deletions.accepted.ms", "0", 0, INT64_MAX, LIVE, SAME,
             "A time in milliseconds since 1970. If _schemas or an internal topic was deleted at or "
             "before this time, .health no longer shows the line topic deleted for it."),

@@ -59,7 +59,7 @@ static enum error run_once(struct node *node)
         node->stopping.control = &node->control;
         node_readiness_watch(node);
         node_start(node);
-        if (node->minority.catalog != NULL)
+        if (node->minority.catalog != NULL && !node->alone.is_stray)
             node_minority_wait_for_majority(node);
         (void)node_wait(node, NULL, CONTROL_FOREVER);
         node_shut_down(node);
@@ -77,6 +77,7 @@ static void node_reset(struct node *node)
                           .data = node->data,
                           .http = node->http,
                           .gates = node->gates,
+                          .alone.found = node->alone.found,
                           .access.next = node->access.next,
                           .registry_refusal_is_reported = node->registry_refusal_is_reported,
                           .mounter = node->mounter,

@@ -36,6 +36,7 @@
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"
 #include "fs/process/toucher.h"
+#include "handle/proposal.h"
 #include "net/listener.h"
 #include "partition/producer_expiry.h"
 #include "replicate/engine/engine.h"
@@ -77,6 +78,29 @@ struct node_gates {
     struct config_set *wanted; /* The held values of the next start. */
 };
 
+/* See node_alone.c. */
+struct node_alone {
+    bool asks;      /* It has never had another member, and its list names other nodes. */
+    bool is_unused; /* Only with `asks`: daemon/unused_data.h. */
+    bool is_stray;  /* This start has found a node of another cluster. */
+    uint64_t found; /* Of strangers_options. It outlasts node_restart. */
+    struct peer_doorkeeper guest;
+    struct node_prover prover;
+    struct lane_threads links;
+    struct strangers *strangers;
+    struct catalog_watcher watcher;
+    struct control_event looked;
+    struct control_call change, growth;
+};
+
+/* See node_clone.c. */
+struct node_clone {
+    struct catalog_node before; /* For clone_signs, until the note is stored. */
+    bool has_before, is_behind;
+    struct proposal proposal;
+    bool is_proposing;
+};
+
 /* See node_readiness.c. */
 struct node_readiness {
     uv_timer_t timer;
@@ -106,6 +130,8 @@ struct node {
     struct engine *engine;
     struct node_cluster cluster;
     struct node_minority minority;
+    struct node_alone alone;
+    struct node_clone clone;
     struct node_access access;
     struct node_gates *gates;
     struct core core;
@@ -219,6 +245,31 @@ enum error node_gates_apply(struct node *node);
 void node_gates_blame(struct node *node);
 
 void node_gates_done(struct node_gates *gates);
+
+/* ---- node_alone.c ---- */
+
+/* Does data_open. An unused directory with other ids is moved away instead of being refused. */
+enum error node_alone_open_data(struct node *node);
+
+/* Call it after node_cluster_open. It sets alone.asks and alone.is_unused. */
+enum error node_alone_open(struct node *node);
+
+/* Waits for the list's first answers. With alone.is_stray it sets minority.catalog. False: the node
+ * is to stop or to start again. */
+bool node_alone_look(struct node *node);
+
+void node_alone_report(struct node *node);
+
+/* Inside the monitor. Again is harmless. */
+void node_alone_stop(struct node *node);
+
+/* ---- node_clone.c: inside the monitor ---- */
+
+/* Call it when the catalog is current, before the node registers. */
+void node_clone_prepare(struct node *node);
+
+/* The node has started, or another one with its data has called. */
+void node_clone_consider(struct node *node);
 
 /* ---- node_haste.c ---- */
 

@@ -298,7 +298,7 @@ static void search_ended(void *context, enum error error, const struct failure *
     control_event_end(&node->cluster_found, error);
 }
 
-static struct bootstrap_address advertised_of(struct node *node)
+struct bootstrap_address node_cluster_advertised(struct node *node)
 {
     struct bootstrap_address address = {.port = (uint16_t)node_advertised_port(node)};
     (void)snprintf(address.host, sizeof address.host, "%s",
@@ -330,7 +330,7 @@ static enum error sightings_make(struct node *node)
         .addresses = settings->nodes,
         .address_count = settings->node_count,
         .self = settings->self,
-        .advertised = advertised_of(node),
+        .advertised = node_cluster_advertised(node),
         .is_kafkas_list = settings->kafka_key != NULL,
         .reminds = settings->kafka_key != NULL && settings->self < 0 && settings->node_count < 3,
         .node_id = cluster->founding.node_id,
@@ -388,7 +388,7 @@ static enum error bootstrap_begin(struct node *node)
         .self = settings->self,
         .wanted_node_id =
             cluster->founding.agreed ? cluster->founding.node_id : settings->wanted_node_id,
-        .advertised = advertised_of(node),
+        .advertised = node_cluster_advertised(node),
         .rack = config_node_value(node->settings->config, "broker.rack", NULL),
         .cluster_name = settings->name,
         .is_kafkas_list = settings->kafka_key != NULL,
@@ -501,6 +501,7 @@ void node_cluster_free_transport(struct node *node)
 void node_cluster_done(struct node *node)
 {
     lane_threads_done(&node->cluster.links);
+    lane_threads_done(&node->alone.links);
     peer_token_done(&node->cluster.token);
     peer_token_done(&node->cluster.retiring_token);
 }

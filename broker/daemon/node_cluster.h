@@ -61,6 +61,9 @@ enum error node_cluster_tokens(const struct settings *settings, struct peer_toke
  * bound and not served yet. */
 enum error node_cluster_open(struct node *node);
 
+/* Where other nodes reach this one. */
+struct bootstrap_address node_cluster_advertised(struct node *node);
+
 /* The port is served: looks for the cluster; or looks around, and goes on with the one that was
  * agreed before. It waits for the result. False: the node is to stop. */
 bool node_cluster_find(struct node *node);

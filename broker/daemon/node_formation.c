@@ -59,7 +59,7 @@ static void copy_seen(struct node_cluster *cluster, struct slice address)
     (void)snprintf(cluster->copy_address, sizeof cluster->copy_address, "%s", text);
     report(REPORT_WARNING, "data_copied", "",
            "at=%s reason=\"a node was started there on a copy of this node's data\" lost=nothing "
-           "do=\"to add a node start it with an empty log.dirs\"",
+           "do=\"to add a node start it with an empty log.dirs, unless .health says node cloned\"",
            text);
 }
 
@@ -99,8 +99,10 @@ static enum error query_answered(struct formation *formation, struct arena *aren
     bool is_own_request =
         node->settings->cluster.kafka_key != NULL && uuid_is_zero(&request->incarnation_id);
     if (!is_own_request && uuid_equals(&request->node_uuid, &cluster->founding.node_uuid) &&
-        !uuid_equals(&request->incarnation_id, &cluster->incarnation_id))
+        !uuid_equals(&request->incarnation_id, &cluster->incarnation_id)) {
         copy_seen(cluster, request->address);
+        node_clone_consider(node);
+    }
     if (peer_node_id >= 0 && cluster->sightings != NULL)
         sightings_note(cluster->sightings, peer_node_id, request->address);
     if (request->apart && cluster->sightings != NULL)
@@ -113,8 +115,9 @@ static enum error query_answered(struct formation *formation, struct arena *aren
         ret_response->metadata_term = catalog_applied_term(node->core.broker.catalog);
     }
     ret_response->asker_removed = was_removed(node, peer_node_id);
-    /* A founder that was not registered yet must find itself among the founders. */
-    if (cluster->founding.founder &&
+    /* A founder that was not registered yet must find itself among the founders. A member
+     * needs the present addresses, and only a member tells its incarnation. */
+    if (cluster->founding.founder && uuid_is_zero(&request->incarnation_id) &&
         founding_member_of(&cluster->founding, &request->node_uuid) != NULL)
         return ERROR_NONE;
     ret_response->as_founded = false;

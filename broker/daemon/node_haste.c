@@ -8,9 +8,8 @@
 
 #include "base/report.h"
 #include "daemon/crash_file.h"
+#include "daemon/data_move.h"
 #include "log/set_aside.h"
-
-#include <limits.h>
 
 /* The first name marks a move that a crash has cut short. */
 #define MOVING SET_ASIDE_DIRECTORY "/founded.moving"
@@ -18,72 +17,40 @@
 
 enum { DOUBT_MS = 5000 };
 
-struct listing {
-    char name[NAME_MAX + 1]; /* It is one entry that may belong to a cluster, or empty. */
-    bool has_set_aside;
-};
-
-static void entry_note(void *context, const struct storage_entry *entry)
+static bool may_belong_to_cluster(const char *name)
 {
     static const char *const staying[] = {"lost+found", "topicfs.pid", "topicfs.origin", CRASH_FILE,
                                           SET_ASIDE_DIRECTORY};
-    struct listing *listing = context;
-    bool stays = entry->name[0] == '.';
+    bool stays = name[0] == '.';
     for (size_t i = 0; i < sizeof staying / sizeof *staying; i++)
-        stays |= strcmp(entry->name, staying[i]) == 0;
-    if (!stays)
-        (void)snprintf(listing->name, sizeof listing->name, "%s", entry->name);
-    listing->has_set_aside |= strcmp(entry->name, SET_ASIDE_DIRECTORY) == 0;
+        stays |= strcmp(name, staying[i]) == 0;
+    return !stays;
 }
 
-static enum error list(struct storage *storage, const char *path, struct listing *ret_listing)
+static bool shows_earlier_life(const char *name)
 {
-    *ret_listing = (struct listing){0};
-    return storage_list(storage, path, entry_note, ret_listing);
-}
-
-static enum error move_finish(struct storage *storage)
-{
-    struct listing listing;
-    enum error error = list(storage, MOVING, &listing);
-    if (error != ERROR_NONE)
-        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
-    error = storage_sync_directory(storage, SET_ASIDE_DIRECTORY);
-    while (error == ERROR_NONE) {
-        char target[sizeof MOVING + sizeof listing.name];
-        error = list(storage, "", &listing);
-        if (error != ERROR_NONE || listing.name[0] == '\0')
-            break;
-        (void)snprintf(target, sizeof target, MOVING "/%s", listing.name);
-        error = storage_rename(storage, listing.name, target);
-    }
-    if (error == ERROR_NONE)
-        error = storage_sync_directory(storage, MOVING);
-    if (error == ERROR_NONE)
-        error = storage_sync_directory(storage, "");
-    if (error == ERROR_NONE)
-        error = storage_rename(storage, MOVING, MOVED);
-    return error == ERROR_NONE ? storage_sync_directory(storage, SET_ASIDE_DIRECTORY) : error;
+    return may_belong_to_cluster(name) || strcmp(name, SET_ASIDE_DIRECTORY) == 0;
 }
 
 enum error node_haste_decide(struct node *node)
 {
     const struct settings *settings = node->settings;
     const struct cluster_settings *cluster = &settings->cluster;
-    struct listing listing = {0};
+    static const struct data_move move = {SET_ASIDE_DIRECTORY, MOVING, MOVED,
+                                          may_belong_to_cluster};
+    bool has_lived = false;
     if (cluster->kafka_key == NULL)
         return ERROR_NONE;
-    enum error error = move_finish(node->data.storage);
+    enum error error = data_move_finish(node->data.storage, &move);
     if (error == ERROR_NONE)
-        error = list(node->data.storage, "", &listing);
+        error = data_move_look(node->data.storage, "", shows_earlier_life, &has_lived);
     if (error != ERROR_NONE)
         return failure_at(&node->failure, error, "look for %s/" MOVING ", and finish it",
                           settings->data_directory);
     /* A token is a sign of other nodes, and a backup must never hear of a second cluster. */
     node->is_hasty = cluster->node_count == 1 && cluster->self == 0 && cluster->roles == 0 &&
                      cluster->token_file == NULL && node->bucket == NULL &&
-                     settings_key_of_several_brokers(settings) == NULL && listing.name[0] == '\0' &&
-                     !listing.has_set_aside;
+                     settings_key_of_several_brokers(settings) == NULL && !has_lived;
     return ERROR_NONE;
 }
 

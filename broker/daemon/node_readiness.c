@@ -76,6 +76,10 @@ static void judge_running(struct node *node, struct probes *probes)
         probes_set_unready(probes, "the other nodes refuse this node: check topicfs.token.file");
         return;
     }
+    if (node->alone.is_stray) {
+        probes_set_unready(probes, "a node of the list is in another cluster; serving reads only");
+        return;
+    }
     if (node->core.broker.only_reads) {
         probes_set_unready(probes, "waiting for a majority of the nodes; serving reads only");
         return;

@@ -265,7 +265,7 @@ static enum error parts_open(struct node *node)
     if (error == ERROR_NONE)
         error = node_haste_decide(node);
     if (error == ERROR_NONE)
-        error = data_open(node->settings, executor, &node->data, &node->failure);
+        error = node_alone_open_data(node);
     if (error == ERROR_NONE)
         error = registry_port_bind(node);
     if (error == ERROR_NONE)
@@ -291,11 +291,7 @@ static enum error parts_open(struct node *node)
     if (!in_cluster(node))
         return ERROR_NONE;
     error = node_cluster_open(node);
-    if (error == ERROR_NONE)
-        error = port_serve(node); /* The other nodes ask before there is a cluster. */
-    if (error == ERROR_NONE)
-        http_port_announce(node->http); /* The node may wait for the others for long. */
-    return error;
+    return error == ERROR_NONE ? node_alone_open(node) : error;
 }
 
 /* ---- serving ---- */
@@ -396,6 +392,7 @@ static void serve(struct node *node)
                "reason=\"a listener without a host serves this machine only\" lost=nothing "
                "do=\"set topicfs.insecure=true to let every machine in\"");
     node_access_report(node);
+    node_alone_report(node);
     monitor_enter(node->control.monitor);
     shadowed_passwords_watch(&node->shadowed_passwords, node->settings, node->core.broker.catalog);
     unused_keys_report_stored(&node->core.broker);
@@ -404,6 +401,7 @@ static void serve(struct node *node)
         config_node_number(node->settings->config, "producer.id.expiration.check.interval.ms"));
     dead_rules_watch(&node->dead_rules, &node->core.broker);
     node_access_watch(node);
+    node_clone_consider(node);
     monitor_leave(node->control.monitor);
     notify_service_manager("READY=1");
     if (node->settings->container)
@@ -497,6 +495,8 @@ static enum error core_begin(struct node *node)
     };
     storage_directory_guard(node->data.disk, node->control.monitor);
     monitor_enter(node->control.monitor);
+    if (cluster && !only_reads)
+        node_clone_prepare(node);
     node->core.broker.has_crashed = data_has_crashed(&node->data);
     error =
         only_reads ? core_start_reading(&node->core, &options) : core_start(&node->core, &options);
@@ -512,17 +512,28 @@ static bool step_take(struct node *node, enum error error, const char *step)
     return node->state == NODE_STARTING;
 }
 
+/* An unused node asks before it answers. A growing node would take it for another cluster. */
+static bool cluster_enter(struct node *node)
+{
+    http_port_announce(node->http); /* The node may wait for the others for long. */
+    if (node->alone.is_unused && !node_alone_look(node))
+        return false;
+    /* The other nodes ask before there is a cluster. */
+    return step_take(node, port_serve(node), "start") &&
+           (node->alone.is_unused || node_alone_look(node)) && node_cluster_find(node);
+}
+
 void node_start(struct node *node)
 {
     node->engine_ready.control = node->core_started.control = &node->control;
     if (!step_take(node, parts_open(node), "start"))
         return;
-    if (in_cluster(node) && !node_cluster_find(node))
+    if (in_cluster(node) && !cluster_enter(node))
         return;
     if (!step_take(node, engine_begin(node), "start") ||
         !step_take(node, data_watch(node->settings, &node->data, &node->probe), "watch log.dirs"))
         return;
-    if (in_cluster(node) && node_minority_wait_for_leader(node)) {
+    if (in_cluster(node) && (node->alone.is_stray || node_minority_wait_for_leader(node))) {
         if (step_take(node, core_begin(node), "put the node together") && node_access_confirm(node))
             serve(node);
         return;

@@ -108,6 +108,7 @@ static void requests_stop(struct node *node)
 {
     monitor_enter(node->control.monitor);
     node_cluster_stop_finding(node);
+    node_alone_stop(node);
     node_access_unwatch(node);
     rest_stop(node->registry_port.rest);
     core_stop_requests(&node->core);
@@ -191,14 +192,20 @@ static void quorum_leave(struct node *node)
     }
 }
 
+static void threads_close(struct node *node, struct lane_threads *threads)
+{
+    struct control_event closed = {.control = &node->control};
+    if (threads->peers[0] == NULL)
+        return;
+    lane_threads_close(threads, control_event_set, &closed);
+    event_wait(&closed);
+}
+
 /* Every call to another node ends, also at a node that does not answer. */
 static void links_close(struct node *node)
 {
-    struct control_event closed = {.control = &node->control};
-    if (node->cluster.links.peers[0] != NULL) {
-        lane_threads_close(&node->cluster.links, control_event_set, &closed);
-        event_wait(&closed);
-    }
+    threads_close(node, &node->alone.links);
+    threads_close(node, &node->cluster.links);
     (void)core_wait(node, is_quiet, INT64_MAX);
     node_cluster_free_transport(node);
 }

@@ -106,10 +106,9 @@ static uint32_t voters(struct quorum_describe *seam, struct quorum_voter *ret_vo
     return count;
 }
 
-static bool apart(struct quorum_describe *seam, const char **ret_host, int32_t *ret_port)
+static bool address_tell(const struct bootstrap_address *address, const char **ret_host,
+                         int32_t *ret_port)
 {
-    const struct bootstrap_address *address =
-        sightings_apart(*container_of(seam, struct quorum_description, describe)->sightings);
     if (address == NULL)
         return false;
     *ret_host = address->host;
@@ -117,7 +116,20 @@ static bool apart(struct quorum_describe *seam, const char **ret_host, int32_t *
     return true;
 }
 
-static const struct quorum_describe_ops ops = {describe, voters, apart};
+static bool apart(struct quorum_describe *seam, const char **ret_host, int32_t *ret_port)
+{
+    return address_tell(
+        sightings_apart(*container_of(seam, struct quorum_description, describe)->sightings),
+        ret_host, ret_port);
+}
+
+static bool stranger(struct quorum_describe *seam, const char **ret_host, int32_t *ret_port)
+{
+    return address_tell(container_of(seam, struct quorum_description, describe)->stranger, ret_host,
+                        ret_port);
+}
+
+static const struct quorum_describe_ops ops = {describe, voters, apart, stranger};
 
 void quorum_description_init(struct quorum_description *description, struct engine_quorum *quorum,
                              struct sightings *const *sightings,

@@ -7,6 +7,7 @@
 #include "handle/cluster/quorum_describe.h"
 
 struct broker;
+struct bootstrap_address;
 struct engine_quorum;
 struct cluster_settings;
 struct sightings;
@@ -17,6 +18,7 @@ struct quorum_description {
     struct sightings *const *sightings; /* NULL behind it until the node is in a cluster. */
     const struct cluster_settings *settings;
     const struct broker *broker;
+    const struct bootstrap_address *stranger; /* Set by node_alone.c; NULL: none. */
 };
 
 void quorum_description_init(struct quorum_description *description, struct engine_quorum *quorum,

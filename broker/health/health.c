@@ -13,6 +13,7 @@
 #include "health/aftermath.h"
 #include "health/backup_state.h"
 #include "health/clocks.h"
+#include "health/clone_state.h"
 #include "health/damage_state.h"
 #include "health/hanging.h"
 #include "health/login_state.h"
@@ -139,15 +140,9 @@ static void add_dead_letters(struct health_lines *lines, const struct broker *br
 
 static void add_own_state(struct health_lines *lines, struct broker *broker)
 {
-    char cause[CLUSTER_CAUSE_BYTES];
     if (broker->stopping)
         (void)health_add(lines, HEALTH_STOPPING);
-    if (broker->only_reads && !cluster_cause_locked_out(broker, cause)) {
-        text_add(health_add(lines, HEALTH_WRITES_REFUSED),
-                 "this node started without a majority, and only serves reads");
-        text_add(health_remedy(lines, "; "), "start the other nodes, or, if they are gone for "
-                                             "good, run topicfs recover (man topicfs-cluster)");
-    }
+    standing_write_reading(lines, broker);
     if (broker->no_mount != NULL && broker->no_mount_is_fault)
         text_add(health_add(lines, HEALTH_NOT_MOUNTED), "%s", broker->no_mount);
     sickness_write_health(lines, broker);
@@ -509,6 +504,7 @@ static void add_nodes(struct health_survey *survey, struct broker *broker)
     add_own_health(lines, broker, survey->offline);
     setting_state_health(lines, broker);
     add_apart(lines, broker);
+    clone_write_health(lines, broker);
     hanging_write_health(lines, &survey->hanging);
     standing_write_health(lines, broker);
     if (broker_controller_id(broker) >= 0) { /* Else the state of other nodes is unknown. */

@@ -48,10 +48,12 @@ enum health_audience {
     X(NO_LEASE, "no lease", ALL)                                                                   \
     X(NO_MAJORITY, "no majority", ALL)                                                             \
     X(NO_TOKEN_KEYS, "no token keys", OPERATORS)                                                   \
+    X(NODE_CLONED, "node cloned", OPERATORS)                                                       \
     X(NODE_DOWN, "node down", ALL)                                                                 \
     X(NOT_MOUNTED, "not mounted", OPERATORS)                                                       \
     X(NOT_REACHED, "not reached", ALL)                                                             \
     X(OFFLINE, "offline", TOPIC)                                                                   \
+    X(OTHER_CLUSTER, "other cluster", ALL)                                                         \
     X(OUT_OF_DESCRIPTORS, "out of descriptors", ALL)                                               \
     X(OUT_OF_MEMORY, "out of memory", ALL)                                                         \
     X(PERMISSION_DENIED, "permission denied", ALL)                                                 \

@@ -2,6 +2,7 @@ health_library = build_target('health', files(
     'aftermath.c',
     'backup_state.c',
     'clocks.c',
+    'clone_state.c',
     'damage_state.c',
     'hanging.c',
     'health.c',

@@ -83,6 +83,10 @@ static const struct reference_entry health_lines[] = {
     {"no token keys",
      "This node cannot fetch the keys of the OAuth provider and has no recent copy, so no client "
      "can log in with an OAuth token. Fix that before you restart another node."},
+    {"node cloned",
+     "A node runs at a new address on a copy of another node's disk, and has taken that node's "
+     "place. Topics with their only replica there lack the records that were written after the "
+     "copy was made. See \"A clone has taken a node's place\" in topicfs-cluster(7)."},
     {"node down",
      "A node does not answer. Start it; if it is gone for good, drain and remove it. If a new node "
      "has taken over its address, the cluster removes the old node automatically."},
@@ -92,6 +96,10 @@ static const struct reference_entry health_lines[] = {
                     "and the reason."},
     {"offline",
      "A partition has no leader: it cannot be written. Start the nodes that have its replicas."},
+    {"other cluster",
+     "This node has only run alone and has data of its own, and a node of its list is in another "
+     "cluster with the same token. It takes no writes, because that cluster would never get them. "
+     "See \"A node that has run alone\" in topicfs-cluster(7)."},
     {"out of descriptors, out of memory",
      "The system has refused this node file descriptors or memory. Raise the limit. After ten "
      "seconds without a refusal the line disappears, and the log says shortage_over."},

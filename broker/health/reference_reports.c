@@ -81,7 +81,8 @@ const struct reference_entry reference_reports[] = {
      "max.connection.creation.rate, the address's quota connection_creation_rate, and the limit of "
      "open files."},
     {"data_copied", "Two nodes were started on copies of the same data directory. To add a node, "
-                    "start it with an empty log.dirs instead."},
+                    "start it with an empty log.dirs instead. But if .health says node cloned, the "
+                    "refused node is the original: keep its data."},
     {"disk_call_in_monitor", "All requests of the node waited for one call to the disk. Nothing is "
                              "lost; report it as a bug."},
     {"disk_full, disk_almost_full",
@@ -259,6 +260,7 @@ const struct reference_entry reference_reports[] = {
      "Reading works as usual. The line says which files are affected, and what to do."},
     {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
                       "command that does it."},
+    {"other_cluster", "This node takes no writes. See the health line other cluster."},
     {"password_shadowed",
      "The user has a password in .users, and one in KAFKA_CLIENT_PASSWORDS or the Helm chart's "
      "Secret. Only the password in .users logs in, even after the other is changed or removed. To "
@@ -426,6 +428,10 @@ const struct reference_entry reference_reports[] = {
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
      "disk. The replica takes no writes until it is copied anew, or the node restarts."},
+    {"unused_data_moved",
+     "This node had only run alone and held nothing of a user, as after the package's first start. "
+     "It has moved its files to topicfs.unused.N in log.dirs, and joins the nodes of its list. You "
+     "may remove that directory."},
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "
      "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},

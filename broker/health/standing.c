@@ -3,6 +3,7 @@
 #include "health/standing.h"
 
 #include "handle/broker.h"
+#include "handle/cluster/quorum_describe.h"
 
 static void add_lease(struct health_lines *lines, const struct broker *broker)
 {
@@ -31,9 +32,29 @@ static void add_lease(struct health_lines *lines, const struct broker *broker)
     }
 }
 
+void standing_write_reading(struct health_lines *lines, const struct broker *broker)
+{
+    struct controller_absence absence;
+    char cause[CLUSTER_CAUSE_BYTES];
+    if (!broker->only_reads || cluster_cause_locked_out(broker, cause))
+        return;
+    if (quorum_stranger(broker->quorum_describe, NULL, NULL) &&
+        cluster_controller_absence(broker, &absence)) {
+        text_add(health_add(lines, HEALTH_OTHER_CLUSTER), "%s", absence.finding);
+        text_add(health_remedy(lines, ". "), "%s", absence.remedy);
+        return;
+    }
+    text_add(health_add(lines, HEALTH_WRITES_REFUSED),
+             "this node started without a majority, and only serves reads");
+    text_add(health_remedy(lines, "; "), "start the other nodes, or, if they are gone for "
+                                         "good, run topicfs recover (man topicfs-cluster)");
+}
+
 void standing_write_health(struct health_lines *lines, const struct broker *broker)
 {
     struct controller_absence absence;
+    if (quorum_stranger(broker->quorum_describe, NULL, NULL))
+        return; /* standing_write_reading has named the cause. */
     if (!cluster_controller_absence(broker, &absence)) {
         add_lease(lines, broker);
         return;

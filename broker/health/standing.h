@@ -7,6 +7,9 @@
 
 struct broker;
 
+/* Adds one line if this node only serves reads, unless the others lock it out. */
+void standing_write_reading(struct health_lines *lines, const struct broker *broker);
+
 /* Adds one line if this node may not lead. */
 void standing_write_health(struct health_lines *lines, const struct broker *broker);
 

@@ -34,6 +34,7 @@ struct sightings {
     struct sightings_options options;
     struct place places[FOUNDING_MEMBERS_MAX];
     struct place leader; /* The controller, where it is not on the list. */
+    struct place twin;   /* Where this node is registered, if that is elsewhere. */
     struct place parted; /* For sightings_ask. */
     uint64_t list_hash;
     char own_address[FOUNDING_HOST_BYTES + 8];
@@ -228,11 +229,11 @@ static void found_copy(struct sightings *sightings, const struct place *place, b
     bool is_later = sightings->looking || (knows_leader && !sightings->has_known_leader);
     if (!is_later || sightings->error != ERROR_NONE)
         return;
-    sightings->error =
-        failure_because(&sightings->failure, ERROR_DUPLICATE_BROKER_REGISTRATION,
-                        "node %d runs already, at %.200s:%u: this is a copy of its data; to add a "
-                        "node start it with an empty log.dirs",
-                        (int)options->node_id, place->address.host, place->address.port);
+    sightings->error = failure_because(
+        &sightings->failure, ERROR_DUPLICATE_BROKER_REGISTRATION,
+        "node %d runs already, at %.200s:%u: this is a copy of its data, unless .health "
+        "says node cloned; to add a node start it with an empty log.dirs",
+        (int)options->node_id, place->address.host, place->address.port);
     if (!sightings->looking && options->original_met != NULL)
         options->original_met(options->context, &sightings->failure);
 }
@@ -248,26 +249,33 @@ static void found_removed(struct sightings *sightings)
                             "node %d was removed from its cluster", (int)options->node_id);
 }
 
-/* Only the controller knows for certain whether this node is still in the cluster. */
-static void ask_leader(struct sightings *sightings, const struct cluster_query_response *response)
+/* Asks a member at its registered address, unless that is on the list. */
+static void ask_member(struct sightings *sightings, struct place *place,
+                       const struct cluster_query_response *response, int32_t node_id)
 {
-    struct place *place = &sightings->leader;
-    const struct cluster_query_response_member *leader = NULL;
+    const struct cluster_query_response_member *member = NULL;
     for (uint32_t i = 0; i < response->members_count; i++) {
-        if (response->members[i].node_id == response->leader_id)
-            leader = &response->members[i];
+        if (response->members[i].node_id == node_id)
+            member = &response->members[i];
     }
-    if (place->asked || leader == NULL || leader->node_id == response->node_id ||
-        leader->node_id == sightings->options.node_id ||
-        leader->host.size >= sizeof place->address.host)
+    if (place->asked || member == NULL || member->host.size >= sizeof place->address.host)
         return;
-    place->address = (struct bootstrap_address){.port = (uint16_t)leader->port};
-    memcpy(place->address.host, leader->host.data, leader->host.size);
-    for (uint32_t i = 0; i < sightings->options.address_count; i++) {
-        if (same_address(&sightings->places[i].address, &place->address))
-            return;
-    }
-    query(sightings, place);
+    place->address = (struct bootstrap_address){.port = (uint16_t)member->port};
+    memcpy(place->address.host, member->host.data, member->host.size);
+    if (listed_at(sightings, place->address.host, place->address.port) < 0 &&
+        !same_address(&place->address, &sightings->options.advertised))
+        query(sightings, place);
+}
+
+/* Only the controller knows for certain whether this node is still in the cluster. And a clone may
+ * have registered under this node's id, at an address that no list names. */
+static void ask_unlisted(struct sightings *sightings, const struct cluster_query_response *response)
+{
+    const struct sightings_options *options = &sightings->options;
+    if (response->leader_id != response->node_id && response->leader_id != options->node_id)
+        ask_member(sightings, &sightings->leader, response, response->leader_id);
+    if (options->original_met != NULL && response->node_id != options->node_id)
+        ask_member(sightings, &sightings->twin, response, options->node_id);
 }
 
 /* A node of another lineage counts as not reached, and nothing else that it says is believed. */
@@ -315,8 +323,8 @@ static void query_ended(struct call *call)
             note(sightings, response->node_id, &response->node_uuid, &place->address);
         if (!itself && !place->foreign && response->asker_removed)
             found_removed(sightings);
-        else if (!itself && !place->foreign)
-            ask_leader(sightings, response);
+        else if (!itself && !place->foreign && place != &sightings->twin)
+            ask_unlisted(sightings, response);
     }
     call_done(call);
     look_over(sightings);
@@ -429,7 +437,8 @@ enum error sightings_new(const struct sightings_options *options, struct sightin
         sightings->places[i].sightings = sightings;
         sightings->places[i].address = options->addresses[i];
     }
-    sightings->leader.sightings = sightings->parted.sightings = sightings;
+    sightings->leader.sightings = sightings->twin.sightings = sightings;
+    sightings->parted.sightings = sightings;
     bool colon = strchr(options->advertised.host, ':') != NULL;
     (void)snprintf(sightings->own_address, sizeof sightings->own_address,
                    colon ? "[%s]:%u" : "%s:%u", options->advertised.host, options->advertised.port);
@@ -473,6 +482,8 @@ void sightings_stop(struct sightings *sightings)
     }
     if (sightings->leader.asked)
         call_cancel(&sightings->leader.call);
+    if (sightings->twin.asked)
+        call_cancel(&sightings->twin.call);
     if (sightings->parted.asked)
         call_cancel(&sightings->parted.call);
     free_when_over(sightings);

@@ -13,6 +13,7 @@ foreach name : [
     'apply_topic_test',
     'apply_trash_test',
     'catalog_test',
+    'clones_test',
     'command_test',
     'election_test',
     'note_kinds_test',
@@ -26,6 +27,7 @@ foreach name : [
     'roles_test',
     'repeated_test',
     'snapshot_test',
+    'solitude_test',
     'survivors_test',
 ]
     test(name, executable(name, name + '.c', link_with: catalog_fixture, dependencies: [catalog_dep, simulation_dep]),

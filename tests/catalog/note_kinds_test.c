@@ -3,6 +3,7 @@
  * chooses the random values. */
 #include "catalog/note_kinds.h"
 
+#include "catalog/clones.h"
 #include "catalog/deletions.h"
 #include "catalog_fixture.h"
 #include "sim/random.h"
@@ -97,6 +98,8 @@ static const struct sample {
     /* c8bb96ed */
     SAMPLE("fork", "2 30 4", fork_note, .turn = 2, .offset = 30, .adopted_ms = 4),
     /* d7456f18 */
+    SAMPLE("clone.", "5 1 " ID_TEXT " 9092 a.b", clone_note, .named_ms = 5, .has_met = true,
+           .directory_id = ID, .port = 9092, .host = "a.b"),
     SAMPLE("drill", "5", drill_note, .switched_ms = 5),
     SAMPLE("emptied", "3", text_note, .text = TEXT("3")),
     SAMPLE("skipped", "AAAAAAAAAAAAAAAAAAAAAKsAAAAAAAAAAAAAAAAAAAEAAA"

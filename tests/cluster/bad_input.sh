@@ -95,6 +95,7 @@ nsenter --net="/run/netns/$cluster_name-4" -- "$TOPICFS" -f --no-mount --overrid
     --override "listeners=PLAINTEXT://$(address_of 4)" > "$TEST_DIR/alone.log" 2>&1 &
 alone=$!
 check 'a cluster of one is formed' wait_for 15 grep -q event=node_started "$TEST_DIR/alone.log"
+echo own | kcat -P -b "$(address_of 4)" -t own # A node that holds nothing would join.
 kill $alone
 wait $alone
 cp -a "$TEST_DIR/4/data" "$TEST_DIR/alone"
@@ -110,7 +111,7 @@ nsenter --net="/run/netns/$cluster_name-4" -- "$TOPICFS" -f --no-mount --overrid
     --override "topicfs.token.file=$TEST_DIR/token" --override "topicfs.nodes=$cluster_list,$(address_of 4)" \
     > "$TEST_DIR/alone.log" 2>&1 &
 alone=$!
-check 'a cluster that names another one beside itself serves' wait_for 15 grep -q event=node_started "$TEST_DIR/alone.log"
+check 'a cluster that names another one beside itself serves reads' wait_for 15 grep -q event=node_started "$TEST_DIR/alone.log"
 check_equal 'and tells of each of its nodes, once' 3 "$(grep -c 'it is of cluster' "$TEST_DIR/alone.log")"
 kill $alone
 wait $alone

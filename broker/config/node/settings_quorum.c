@@ -55,13 +55,14 @@ static uint32_t element_count(const struct settings *settings, const char *key)
 }
 
 /* Earlier releases ran a node alone when the list had one controller. Its directory stays alone,
- * unless it is a container's. A container's directory may become a cluster of one. */
+ * unless it is a container's. A container's directory may become a cluster of one. A node
+ * with only one role cannot run alone, so the package's first start does not bind it. */
 static bool stays_alone(const struct settings *settings)
 {
     if (!settings->container && settings->cluster.token_file == NULL)
         return true;
-    return settings->data_origin.is_apache ||
-           ((!settings->container || settings->earlier_data) && settings->data_origin.ran_alone);
+    bool may_stay = settings->earlier_data || (!settings->container && roles_read(settings) == 0);
+    return settings->data_origin.is_apache || (may_stay && settings->data_origin.ran_alone);
 }
 
 static enum error list_read(struct settings *settings, struct failure *failure)

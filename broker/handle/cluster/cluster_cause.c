@@ -81,6 +81,24 @@ static void add_old_voters(struct sentence *sentence, const struct broker *broke
                 cluster_node_name(broker->catalog, voters[i].node_id, name));
 }
 
+/* False: no node of another cluster keeps this one from taking writes. */
+static bool stranger_describe(struct quorum_describe *quorum, struct controller_absence *absence)
+{
+    const char *host;
+    int32_t port;
+    if (!quorum_stranger(quorum, &host, &port))
+        return false;
+    *absence = (struct controller_absence){.lacks_majority = true}; /* No leader will come. */
+    add(&(struct sentence){.text = absence->finding},
+        "this node has only run alone, and %s:%d in its list of nodes is in another cluster, so it "
+        "takes no writes",
+        host, (int)port);
+    add(&(struct sentence){.text = absence->remedy},
+        "To join that cluster, stop this node, move its data out of log.dirs, and start it again. "
+        "To keep it apart, take that cluster's nodes off its list");
+    return true;
+}
+
 bool cluster_controller_absence(const struct broker *broker, struct controller_absence *ret_absence)
 {
     struct quorum_describe *quorum = broker->quorum_describe;
@@ -89,6 +107,8 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
                     remedy = {.text = ret_absence->remedy};
     if (broker_controller_id(broker) >= 0)
         return false;
+    if (stranger_describe(quorum, ret_absence))
+        return true;
     uint32_t count = quorum == NULL ? 0 : quorum->ops->voters(quorum, voters, VOTERS_MAX);
     uint32_t silent = 0, old = 0, refusing = 0;
     bool votes = false;
@@ -129,8 +149,10 @@ bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_C
     struct controller_absence absence;
     if (!cluster_controller_absence(broker, &absence))
         return false;
-    add(&(struct sentence){.text = out}, "%s: %s. %s",
-        absence.lacks_majority ? "no majority" : "no controller", absence.finding, absence.remedy);
+    const char *kind = absence.lacks_majority ? "no majority" : "no controller";
+    if (quorum_stranger(broker->quorum_describe, NULL, NULL))
+        kind = "other cluster";
+    add(&(struct sentence){.text = out}, "%s: %s. %s", kind, absence.finding, absence.remedy);
     return true;
 }
 

@@ -7,6 +7,7 @@
 #include "base/error.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct quorum_describe_member {
@@ -44,10 +45,24 @@ struct quorum_describe_ops {
     /* Where a node answers that was recovered separately from this one; false: nowhere. The host is
      * borrowed. May be NULL. */
     bool (*apart)(struct quorum_describe *, const char **ret_host, int32_t *ret_port);
+    /* Where a node of another cluster answers that keeps this node from taking writes
+     * (daemon/node_alone.c). The rest is as above. */
+    bool (*stranger)(struct quorum_describe *, const char **ret_host, int32_t *ret_port);
 };
 
 struct quorum_describe {
     const struct quorum_describe_ops *ops;
 };
+
+/* Accepts NULL for each argument. */
+static inline bool quorum_stranger(struct quorum_describe *quorum, const char **ret_host,
+                                   int32_t *ret_port)
+{
+    const char *host;
+    int32_t port;
+    return quorum != NULL && quorum->ops->stranger != NULL &&
+           quorum->ops->stranger(quorum, ret_host != NULL ? ret_host : &host,
+                                 ret_port != NULL ? ret_port : &port);
+}
 
 #endif
