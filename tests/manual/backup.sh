@@ -54,6 +54,8 @@ check_same 'and are still read' <(seq -f %0999g 20000) "$one/clicks/0"
 
 check 'all is saved' on 1 topicfs backup now
 member_kill 1
+umount -l "$one" 2> /dev/null
+rm -r "$TEST_DIR/1/data"
 for number in 2 3; do cp -p "$TEST_DIR/1/etc/s3.credentials" "$TEST_DIR/$number/etc/"; done
 for block in 1 2; do type_block guides/production.md $block; done
 grep ^topicfs.backup "$TEST_DIR/1/etc/server.properties" >> "$TEST_DIR/1/home/template"

@@ -9,10 +9,20 @@ limit_seconds=240
 . "$source_root/tests/manual/machines.bash"
 
 lose_disk() {
-    member_kill "$1"
+    ! member_runs "$1" || member_kill "$1"
     umount -l "$(mount_of "$1")" 2> /dev/null
     rm -rf "${TEST_DIR:?}/$1/data"
     mkdir "$TEST_DIR/$1/data"
+}
+
+# The package's node is running when the operator brings the old configuration.
+replace_machine() {
+    local file=$TEST_DIR/$1/etc/server.properties
+    lose_disk "$1"
+    mv "$file" "$TEST_DIR/kept.properties"
+    cp "$source_root/examples/debian/server.properties" "$file"
+    package_starts "$1"
+    mv "$TEST_DIR/kept.properties" "$file"
 }
 
 health_says() {
@@ -31,7 +41,7 @@ mkdir "$(mount_of 1)/kept"
 check 'all replicas are in sync' wait_for 20 isr_is_full kept 0 3
 seq 100 >> "$(mount_of 1)/kept/0"
 
-lose_disk 2
+replace_machine 2
 type_on 2 guides/disk_lost.md 1
 check_equal 'the cluster has the same nodes' '1 2 3' "$(cd "$(mount_of 2)/.brokers" && echo *)"
 check 'the controller reports it' grep -q 'event=node_disk_replaced node=2' "$TEST_DIR"/[13]/node.log
@@ -40,7 +50,9 @@ check 'and holds the records' grep -qa 100 "$TEST_DIR"/2/data/kept-0/*.log
 member_kill 1
 check 'it votes: without node 1 a topic is made' wait_for 30 mkdir "$(mount_of 2)/later"
 check 'and no record is lost' wait_for 20 holds_all "$(mount_of 2)/kept/0"
-member_start 1
+replace_machine 1
+type_on 1 guides/disk_lost.md 1
+check "a new machine with the id of the package's node has the records too" holds_all "$(mount_of 1)/kept/0"
 
 member_open 4
 member_launch 4 "$cluster_list" "listeners=PLAINTEXT://$(address_of 4)" node.id=3
@@ -63,9 +75,9 @@ check 'once the operator gave its records up it takes new ones' wait_for 20 appe
 # The same without node.id: a new node replaces the old one at its address.
 check 'the cluster is healthy' wait_for 30 health_says ^ok
 only=$(settled leader_of orders 0)
-lose_disk "$only"
+replace_machine "$only"
 sed -i /^node.id=/d "$TEST_DIR/$only/etc/server.properties"
-member_start "$only"
+type_on "$only" guides/disk_lost.md 1 /until/d
 check 'health says that the disk of the replaced node is gone' wait_for 30 health_says "^node down: node $only .*its disk is gone"
 check 'and what gives the partition up' wait_for 20 health_says '^disk lost: .* 1 offline partition .*unclean.leader.election.enable'
 check_not 'it does not ask to start that node' health_says '^waiting'

@@ -3,6 +3,7 @@
 # after whatever needs the network: it runs the script anew in namespaces of its own.
 #
 #   machines_open COUNT       all of tests/cluster/cluster.sh then works. A bare `$` of a page is node1
+#   package_starts N...       runs the node with the default configuration, as the installation does
 #   on N COMMAND...           runs it as root on machine N, where machine/ stands in for systemd and ssh
 #   type_on N GUIDE BLOCK     type_block of blocks.bash, on machine N
 #
@@ -55,6 +56,11 @@ member_open() {
 
 on() {
     "$source_root/tests/manual/machine/enter" "node$1" "${@:2}"
+}
+
+package_starts() {
+    local number
+    for number; do on "$number" systemctl start topicfs || { fail "the package starts a node on machine $number"; finish; }; done
 }
 
 type_on() {

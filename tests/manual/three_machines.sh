@@ -18,12 +18,13 @@ export jars
 machines_open 4
 # Debian's installer gives a machine's own name a loopback address.
 for number in "${NODES[@]}"; do on "$number" sed -i "s/.* node$number\$/127.0.1.1 node$number/" /etc/hosts; done
-for number in "${NODES[@]}"; do on "$number" systemctl start topicfs; done # As the package does.
+package_starts "${NODES[@]}"
 one=$(mount_of 1)
 type_guide guides/production.md
 check_not 'another machine needs a login' on 4 kcat -L -m 2 -b node1:9092 2> /dev/null
 mkdir "$one/orders"
 seq 100 >> "$one/orders/0"
+check_equal 'the template keeps records for ever' '-1 -1' "$(cat "$one"/orders/.config/retention.{ms,bytes} | xargs)"
 check 'the cluster is healthy' wait_for 30 health_has 1 ^ok
 type_guide guides/check_cluster.md
 type_guide guides/rolling_restart.md

@@ -96,7 +96,7 @@ grow() {
     type_block guides/production.md 2
     printf '%s\n' topicfs.registry.listener=SASL_SSL://:8081 topicfs.backup.url=/run/backup-east \
         topicfs.backup.piece.bytes=500000 log.retention.check.interval.ms=1000 >> "$home/template"
-    type_block guides/production.md 3 's/rm -rf [^ ]*/{ hostname | grep -q node1 || &; }/'
+    type_block guides/production.md 3
     type_block guides/production.md 4
     use_site 3 1 2 3
     create_topic returns

@@ -32,7 +32,7 @@ resources:
   requests: {cpu: 250m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# These are keys of `topicfs --help=config`, such as `log.retention.hours: 168`. Secret ones belong in extraEnv.
+# These are keys of `topicfs --help=config`, such as `num.partitions: 6`. Secret ones belong in extraEnv.
 settings: {}
 # With true, an upgrade does not first ask the image whether a node would accept the settings.
 skipSettingsCheck: false
