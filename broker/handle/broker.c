@@ -20,6 +20,7 @@
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
 #include "handle/share/share_state.h"
+#include "handle/topics/internal_topics.h"
 #include "handle/topics/tier_keys.h"
 #include "partition/mirrored.h"
 #include "partition/repair/repairing.h"
@@ -301,20 +302,12 @@ static struct partition_config config_adjusted(const struct broker *broker,
                                                const struct catalog_topic *topic,
                                                struct partition_config config)
 {
-    /* Only its coordinator knows which of its records are outdated, whatever an operator sets. */
-    bool is_share_state = strcmp(topic->name, SHARE_STATE_TOPIC) == 0;
-    if (is_share_state) {
-        config.compacted = config.log.compact_enabled = false;
-        config.log.delete_enabled = true;
-    }
-    /* Records of any age name the ids of schemas. */
-    bool has_schemas = strcmp(topic->name, "_schemas") == 0;
+    internal_config_apply(topic, &config);
     /* A mirror's log starts where the source's does. */
     struct mirrored_topic mirrored;
     bool is_mirror =
         mirrored_topic_find(broker->catalog, &topic->id, &mirrored) && !mirrored.is_switched;
-    if (topic->deleted_ms != 0 || broker->only_reads || is_mirror || is_share_state ||
-        has_schemas) {
+    if (topic->deleted_ms != 0 || broker->only_reads || is_mirror) {
         config.log.retention_ms = -1;
         config.log.retention_bytes = -1;
     }

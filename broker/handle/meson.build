@@ -129,6 +129,7 @@ handle_library = build_target('handle', files(
     'topics/describe_configs.c',
     'topics/describe_topic_partitions.c',
     'topics/incremental_alter_configs.c',
+    'topics/internal_topics.c',
     'topics/list_config_resources.c',
     'topics/logger.c',
     'topics/metadata.c',

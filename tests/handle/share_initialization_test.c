@@ -74,6 +74,7 @@ static void topic_lose(struct broker_fixture *f, const char *name)
 {
     struct exchange exchange;
     struct slice topic = slice_of(name);
+    fixture_set(f, "topicfs.trash.retention.ms", "0"); /* Otherwise it is refused. */
     struct delete_topics_request *body = exchange_begin(f, &exchange, API_DELETE_TOPICS, 5);
     body->topic_names = &topic;
     body->topic_names_count = 1;

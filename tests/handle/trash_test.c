@@ -9,8 +9,9 @@
 #include "wire/api_restore_topic.h"
 
 #include <cmocka.h>
+#include <stdio.h>
 
-static void delete_topic(struct broker_fixture *f, const char *name)
+static void delete_from(struct broker_fixture *f, const char *name, const char *host)
 {
     struct exchange exchange;
     struct delete_topics_request *body = exchange_begin(f, &exchange, API_DELETE_TOPICS, 5);
@@ -19,10 +20,15 @@ static void delete_topic(struct broker_fixture *f, const char *name)
     body->topic_names = names;
     body->topic_names_count = 1;
     exchange.request.requester.client_id = slice_of("kafka-topics");
-    exchange.request.requester.client_host = slice_of("/10.0.0.7");
+    exchange.request.requester.client_host = slice_of(host);
     const struct delete_topics_response *answer = exchange_run(f, &exchange);
     assert_kafka_error(answer->responses[0].error_code, ERROR_NONE);
     exchange_done(&exchange);
+}
+
+static void delete_topic(struct broker_fixture *f, const char *name)
+{
+    delete_from(f, name, "/10.0.0.7");
 }
 
 static enum error restore_topic(struct broker_fixture *f, const char *in_trash, const char *name)
@@ -179,6 +185,60 @@ static void room_comes_first(void **state)
     trash_keeper_free(keeper);
 }
 
+/* Another user deletes topics of 50 partitions, each with `records` records. */
+static void clean_up(struct broker_fixture *f, int count, int records)
+{
+    for (int i = 0; i < count; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof name, "test-%d", i);
+        fixture_topic(f, name, 50);
+        fixture_append(f, name, 0, records, -1);
+        delete_from(f, name, "/10.0.0.8");
+    }
+}
+
+static bool is_kept(struct broker_fixture *f, const char *name)
+{
+    return catalog_trash_former(f->broker.catalog, slice_of(name)) != NULL;
+}
+
+static void many_partitions_stay_up_to_the_limit(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct trash_keeper *keeper;
+    fixture_raise_level(f);
+    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    (void)discard(f, "mistake");
+    simulated_executor_run_for(f->executor, 5000);
+    clean_up(f, 60, 1);
+    simulated_executor_run_for(f->executor, 60000);
+    assert_int_equal(catalog_trash_count(f->broker.catalog), 61);
+    fixture_set(f, "topicfs.partitions.max", "2901");
+    simulated_executor_run_for(f->executor, 60000);
+    assert_int_equal(catalog_trash_count(f->broker.catalog), 59);
+    assert_true(is_kept(f, "mistake"));
+    trash_keeper_free(keeper);
+}
+
+static void the_user_who_fills_the_disk_makes_room(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct trash_keeper *keeper;
+    struct storage_space space;
+    fixture_raise_level(f);
+    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    (void)discard(f, "mistake");
+    simulated_executor_run_for(f->executor, 5000);
+    clean_up(f, 2, 100);
+    assert_int_equal(storage_space(f->broker.storage, &space), ERROR_NONE);
+    uint64_t used = space.total_bytes - space.free_bytes;
+    simulated_storage_limit(f->storage, used + used / 40);
+    simulated_executor_run_for(f->executor, 60000);
+    assert_true(is_kept(f, "mistake"));
+    assert_int_equal(catalog_trash_count(f->broker.catalog), 2);
+    trash_keeper_free(keeper);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +250,8 @@ int main(void)
         WITH_BROKER(nothing_is_kept_for_no_time),
         WITH_BROKER(its_time_comes),
         WITH_BROKER(room_comes_first),
+        WITH_BROKER(many_partitions_stay_up_to_the_limit),
+        WITH_BROKER(the_user_who_fills_the_disk_makes_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,7 +48,7 @@ static enum error deletion_check(struct request *request, struct slice topic, in
         leader_hint_absent(broker, catalog_topic_find(broker->catalog, topic), index);
     if (partition == NULL && error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         return error;
-    if (topic_is_internal(topic))
+    if (topic_is_internal(topic) || slice_equals_text(topic, "_schemas"))
         return ERROR_INVALID_TOPIC; /* Kafka: ReplicaManager.deleteRecordsOnLocalLog. */
     if (partition == NULL)
         return error;

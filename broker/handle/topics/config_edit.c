@@ -7,6 +7,7 @@
 #include "config/config_group.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/audit_request.h"
+#include "handle/topics/internal_topics.h"
 #include "handle/topics/tier_keys.h"
 
 #include <stdio.h>
@@ -223,6 +224,8 @@ static enum error check_pairs(struct broker *broker, struct arena *arena,
     const char *refusal = error == ERROR_NONE && scope == CONFIG_TOPIC
                               ? tier_keys_refusal(broker, edit->resource_name, present, set)
                               : NULL;
+    if (error == ERROR_NONE && scope == CONFIG_TOPIC && refusal == NULL)
+        refusal = internal_config_refusal(edit->resource_name, present, set);
     if (refusal != NULL) {
         *ret_reason = slice_of(refusal);
         error = ERROR_INVALID_CONFIG;

@@ -10,6 +10,7 @@
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
 #include "handle/topics/assignment.h"
+#include "handle/topics/internal_topics.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_create_partitions.h"
 
@@ -133,6 +134,11 @@ static enum error plan(struct request *request, uint32_t index, const struct cat
     enum error error = check_count(request, asked, topic, ret_reason);
     if (error != ERROR_NONE)
         return error;
+    const char *refusal = internal_growth_refusal(request->broker, topic);
+    if (refusal != NULL) {
+        *ret_reason = slice_of(refusal);
+        return ERROR_INVALID_PARTITIONS;
+    }
     struct catalog_partition first;
     bool found = catalog_partition_find(request->broker->catalog, topic, 0, &first);
     ASSERT(found);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DeleteTopics by name or, from version 6, by id (KIP-516). A topic with records goes into the
  * trash; one that is named as it is there goes for good. */
-#include "base/report.h"
 #include "catalog/deletions.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/handlers.h"
@@ -9,12 +8,10 @@
 #include "handle/records/duplicates.h"
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
-#include "handle/security/audit.h"
 #include "handle/security/quotas.h"
+#include "handle/topics/internal_topics.h"
 #include "handle/topics/trash.h"
 #include "wire/api_delete_topics.h"
-
-#include <stdio.h>
 
 enum { STRICT_QUOTA_SINCE = 5 }; /* Of the API's versions: KIP-599. */
 
@@ -37,36 +34,15 @@ static void refuse(struct delete_one *one, enum error error, const char *reason)
     one->answer->error_message = slice_of(reason == NULL ? error_text(error) : reason);
 }
 
-enum { BY_BYTES = CATALOG_DELETED_BY_BYTES_MAX + 1 };
-
-static const char *describe(const struct requester *by, char out[BY_BYTES])
-{
-    char client[128], host[64];
-    if (slice_is_null(by->program))
-        (void)snprintf(
-            out, BY_BYTES, "DeleteTopics of client \"%s\" at %s",
-            report_escape(by->client_id.data, by->client_id.size, client, sizeof client),
-            report_escape(by->client_host.data, by->client_host.size, host, sizeof host));
-    else
-        (void)snprintf(out, BY_BYTES, "%.*s", SLICE_PRINT(by->program));
-    /* The description of a program names its user already. */
-    if (slice_is_null(by->program) && by->principal.size > 0 &&
-        !slice_equals_text(by->principal, "User:ANONYMOUS"))
-        (void)snprintf(
-            out + strlen(out), BY_BYTES - strlen(out), " as %s",
-            report_escape(by->principal.data, by->principal.size, client, sizeof client));
-    return out;
-}
-
 /* The cluster's events say who did it, and where the records are. */
 static void note_deletion(const struct delete_one *one)
 {
-    char by[BY_BYTES];
+    char by[DELETER_BYTES];
     struct broker *broker = one->request->broker;
     const struct catalog_topic *kept =
         catalog_held_find_id(broker->catalog, &one->answer->topic_id);
     cluster_view_note(broker->cluster_view, "topic %.*s deleted by %s%s",
-                      SLICE_PRINT(one->answer->name), describe(&one->request->requester, by),
+                      SLICE_PRINT(one->answer->name), trash_deleter(one->request, by),
                       kept == NULL ? "" : "; .trash has it for a while");
 }
 
@@ -176,22 +152,19 @@ static enum error check(const struct request *request, uint32_t index, bool dupl
         return ERROR_REQUEST_TIMED_OUT;
     if (topic_of(request, one) == NULL)
         return has_name ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_UNKNOWN_TOPIC_ID;
-    if (topic_is_audit(slice_of(topic_of(request, one)->name))) {
-        *ret_reason = "Records of the audit go by their retention only.";
-        return ERROR_POLICY_VIOLATION;
-    }
-    return ERROR_NONE;
+    *ret_reason = internal_deletion_refusal(request->broker, topic_of(request, one));
+    return *ret_reason == NULL ? ERROR_NONE : ERROR_POLICY_VIOLATION;
 }
 
 static void deletion_propose(struct delete_one *one, const struct catalog_topic *topic)
 {
     struct request *request = one->request;
-    char by[BY_BYTES];
+    char by[DELETER_BYTES];
     struct catalog_command command = {
         .kind = trash_takes(request->broker, topic) ? CATALOG_TOPIC_TRASH : CATALOG_TOPIC_DELETE,
         .topic_id = topic->id,
         .deleted_ms = topic->deleted_ms,
-        .deleted_by = slice_of(describe(&request->requester, by))};
+        .deleted_by = slice_of(trash_deleter(request, by))};
     one->proposal.done = one_done;
     proposal_start(request->broker, &command, timeout_ms_of(request), &one->proposal);
 }

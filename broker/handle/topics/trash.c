@@ -5,9 +5,13 @@
 #include "base/assertion.h"
 #include "base/future_stamps.h"
 #include "base/memory.h"
+#include "base/report.h"
 #include "catalog/restoring.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
+#include "handle/request.h"
+
+#include <stdio.h>
 
 enum {
     LOOK_MS = 500,
@@ -16,8 +20,11 @@ enum {
     /* Groups are loaded meanwhile: those that are not keep the offsets of what is deleted, and a
      * new topic of the name would meet them. */
     BEGINNING_MS = 10000,
-    /* Tests and stream programs delete topics by the thousand. */
-    PARTITIONS_MAX = 2000
+    /* The trash may hold so many even in a cluster that is at its limit. */
+    PARTITIONS_GRANTED = 2000,
+    GUESSED_RECORD_BYTES = 200,
+    USERS_MAX = 64, /* More users than these count as one. */
+    REASON_BYTES = DELETER_BYTES + 200,
 };
 
 /* A disk has room while so much is free: a fast producer needs a while to fill it. */
@@ -54,22 +61,44 @@ bool topic_was_never_written(const struct broker *broker, const struct catalog_t
     return true;
 }
 
-static int64_t retention_ms(const struct broker *broker)
+int64_t trash_retention_ms(const struct broker *broker)
 {
     return config_node_number(broker->config, "topicfs.trash.retention.ms");
+}
+
+const char *trash_deleter(const struct request *request, char out[DELETER_BYTES])
+{
+    const struct requester *by = &request->requester;
+    char client[128], host[64];
+    if (slice_is_null(by->program))
+        (void)snprintf(
+            out, DELETER_BYTES, "%s of client \"%s\" at %s", request->api->name,
+            report_escape(by->client_id.data, by->client_id.size, client, sizeof client),
+            report_escape(by->client_host.data, by->client_host.size, host, sizeof host));
+    else
+        (void)snprintf(out, DELETER_BYTES, "%.*s", SLICE_PRINT(by->program));
+    /* The description of a program names its user already. */
+    if (slice_is_null(by->program) && by->principal.size > 0 &&
+        !slice_equals_text(by->principal, "User:ANONYMOUS"))
+        (void)snprintf(
+            out + strlen(out), DELETER_BYTES - strlen(out), " as %s",
+            report_escape(by->principal.data, by->principal.size, client, sizeof client));
+    return out;
 }
 
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic)
 {
     return catalog_level(broker->catalog) >= CATALOG_LEVEL_TRASH && topic->deleted_ms == 0 &&
-           !topic->internal && retention_ms(broker) > 0 && !topic_was_never_written(broker, topic);
+           !topic->internal && trash_retention_ms(broker) > 0 &&
+           !topic_was_never_written(broker, topic);
 }
 
 int64_t trash_until_ms(const struct broker *broker, const struct catalog_topic *topic)
 {
     int64_t until_ms;
-    return __builtin_add_overflow(topic->deleted_ms, retention_ms(broker), &until_ms) ? INT64_MAX
-                                                                                      : until_ms;
+    return __builtin_add_overflow(topic->deleted_ms, trash_retention_ms(broker), &until_ms)
+               ? INT64_MAX
+               : until_ms;
 }
 
 /* ---- what goes out ---- */
@@ -86,7 +115,7 @@ struct trash_keeper {
     struct future_stamps future;
     struct proposal proposal;
     char name[TOPIC_NAME_BYTES_MAX + 1]; /* Of the topic that is proposed. */
-    const char *reason;
+    char reason[REASON_BYTES];
 };
 
 static bool mark_add(void *context, const struct catalog_topic *topic)
@@ -109,36 +138,132 @@ static int64_t deleted_ms_of(const struct trash_keeper *keeper, const struct cat
     return future_stamps_correct(&keeper->future, keeper->broker->executor, topic->deleted_ms);
 }
 
+static bool is_older(const struct trash_keeper *keeper, const struct catalog_topic *topic,
+                     const struct catalog_topic *other)
+{
+    return other == NULL || deleted_ms_of(keeper, topic) < deleted_ms_of(keeper, other);
+}
+
 struct oldest {
     const struct trash_keeper *keeper;
-    bool is_here; /* Only one that this node has a replica of. */
     const struct catalog_topic *topic;
 };
-
-static bool is_here(const struct broker *broker, const struct catalog_topic *topic)
-{
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        if (partition_table_find_id(broker->partitions, &topic->id, i) != NULL)
-            return true;
-    }
-    return false;
-}
 
 static bool consider(void *context, const struct catalog_topic *topic)
 {
     struct oldest *oldest = context;
-    if ((oldest->topic == NULL ||
-         deleted_ms_of(oldest->keeper, topic) < deleted_ms_of(oldest->keeper, oldest->topic)) &&
-        (!oldest->is_here || is_here(oldest->keeper->broker, topic)))
+    if (is_older(oldest->keeper, topic, oldest->topic))
         oldest->topic = topic;
     return true;
 }
 
-static const struct catalog_topic *find_oldest(const struct trash_keeper *keeper, bool here)
+static const struct catalog_topic *find_oldest(const struct trash_keeper *keeper)
 {
-    struct oldest oldest = {.keeper = keeper, .is_here = here};
+    struct oldest oldest = {.keeper = keeper};
     catalog_trash_each(keeper->broker->catalog, consider, &oldest);
     return oldest.topic;
+}
+
+/* ---- making room ---- */
+
+/* The part of trash_deleter's text that all deletions of one user have in common: a client's login
+ * or else its host, or a program's user without its process. */
+static struct slice user_of(const struct catalog_topic *topic)
+{
+    const char *by = topic->deleted_by, *quote = strrchr(by, '"');
+    const char *login = strstr(by, " as User:"), *program = strstr(by, " of ");
+    if (login != NULL)
+        return slice_of(login + strlen(" as "));
+    if (quote != NULL && strncmp(quote, "\" at ", strlen("\" at ")) == 0)
+        return slice_of(quote + strlen("\" at "));
+    by = program == NULL ? by : program + strlen(" of ");
+    return slice_from(by, strcspn(by, ","));
+}
+
+/* 0: this node has no replica. The size of a log that is not open is guessed. */
+static int64_t bytes_here(const struct broker *broker, const struct catalog_topic *topic)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        struct partition *local = partition_table_find_id(broker->partitions, &topic->id, i);
+        struct partition_glance glance;
+        if (local == NULL)
+            continue;
+        partition_glance(local, &glance);
+        int64_t records = glance.high_watermark - glance.log_start_offset;
+        if (glance.size_bytes < 0 && records > 0)
+            bytes += (records < INT32_MAX ? records : INT32_MAX) * GUESSED_RECORD_BYTES;
+        bytes += glance.size_bytes > 0 ? glance.size_bytes : 1;
+    }
+    return bytes;
+}
+
+static int64_t partitions_of(const struct broker *broker, const struct catalog_topic *topic)
+{
+    (void)broker;
+    return topic->partition_count;
+}
+
+struct shares {
+    const struct trash_keeper *keeper;
+    int64_t (*weigh)(const struct broker *broker, const struct catalog_topic *topic);
+    struct user_share {
+        struct slice user;
+        int64_t weight;
+        const struct catalog_topic *oldest;
+    } each[USERS_MAX];
+    uint32_t count;
+};
+
+static bool share_add(void *context, const struct catalog_topic *topic)
+{
+    struct shares *shares = context;
+    int64_t weight = shares->weigh(shares->keeper->broker, topic);
+    struct slice user = user_of(topic);
+    if (weight == 0)
+        return true;
+    uint32_t at = 0;
+    while (at < shares->count && at < USERS_MAX - 1 && !slice_equals(shares->each[at].user, user))
+        at++;
+    struct user_share *share = &shares->each[at];
+    shares->count += at == shares->count;
+    share->user = user;
+    share->weight += weight;
+    if (is_older(shares->keeper, topic, share->oldest))
+        share->oldest = topic;
+    return true;
+}
+
+/* One user's clean-up must not push out what another has deleted by mistake. NULL: no topic in the
+ * trash takes any of what is short. */
+static const struct catalog_topic *find_fairest(struct trash_keeper *keeper, const char *shortage,
+                                                int64_t (*weigh)(const struct broker *broker,
+                                                                 const struct catalog_topic *topic))
+{
+    struct shares shares = {.keeper = keeper, .weigh = weigh};
+    catalog_trash_each(keeper->broker->catalog, share_add, &shares);
+    const struct user_share *most = &shares.each[0];
+    for (uint32_t i = 1; i < shares.count; i++) {
+        const struct user_share *share = &shares.each[i];
+        if (share->weight > most->weight ||
+            (share->weight == most->weight && is_older(keeper, share->oldest, most->oldest)))
+            most = share;
+    }
+    if (most->oldest != NULL)
+        (void)snprintf(keeper->reason, sizeof keeper->reason,
+                       "room was needed: %s, and the topics that %.*s deleted took the most",
+                       shortage, SLICE_PRINT(user_of(most->oldest)));
+    return most->oldest;
+}
+
+/* A deleted partition costs the memory of any other, so the limit that bounds those bounds it too.
+ * It holds no descriptor while it is idle. */
+static bool lacks_partitions(const struct broker *broker)
+{
+    int64_t most = config_node_number(broker->config, "topicfs.partitions.max");
+    int64_t deleted = catalog_trash_partition_count(broker->catalog);
+    return most >= 0 && deleted > PARTITIONS_GRANTED && catalog_trash_count(broker->catalog) > 1 &&
+           deleted + catalog_partition_count(broker->catalog) > most;
 }
 
 static bool lacks_room(const struct broker *broker)
@@ -150,6 +275,8 @@ static bool lacks_room(const struct broker *broker)
     return space.free_bytes < (needed < ROOM_BYTES ? needed : ROOM_BYTES);
 }
 
+/* ---- the keeper ---- */
+
 /* NULL: nothing is due. */
 static const struct catalog_topic *find_due(struct trash_keeper *keeper)
 {
@@ -159,23 +286,24 @@ static const struct catalog_topic *find_due(struct trash_keeper *keeper)
         return NULL;
     if (executor_monotonic_ms(broker->executor) >= keeper->room_rests_until_ms &&
         lacks_room(broker)) {
-        keeper->reason = "room was needed";
-        const struct catalog_topic *topic = find_oldest(keeper, true);
+        char shortage[64];
+        (void)snprintf(shortage, sizeof shortage, "the disk of node %d was nearly full",
+                       broker->node_id);
+        const struct catalog_topic *topic = find_fairest(keeper, shortage, bytes_here);
         if (topic != NULL)
             return topic;
     }
-    const struct catalog_topic *topic = find_oldest(keeper, false);
+    const struct catalog_topic *topic = find_oldest(keeper);
     if (topic == NULL || broker_controller_id(broker) != broker->node_id ||
         executor_monotonic_ms(broker->executor) - keeper->began_ms < BEGINNING_MS)
         return NULL;
-    keeper->reason = "its time was over";
+    (void)snprintf(keeper->reason, sizeof keeper->reason, "its time was over");
     if (executor_expiry_clock_ms(broker->executor) - deleted_ms_of(keeper, topic) >=
-        retention_ms(broker))
+        trash_retention_ms(broker))
         return topic;
-    keeper->reason = "the trash was full";
-    return catalog_trash_partition_count(broker->catalog) > PARTITIONS_MAX &&
-                   catalog_trash_count(broker->catalog) > 1
-               ? topic
+    return lacks_partitions(broker)
+               ? find_fairest(keeper, "the cluster was beyond topicfs.partitions.max",
+                              partitions_of)
                : NULL;
 }
 

@@ -3,14 +3,23 @@
  *
  *   deleted --retention 0, internal, never written--> gone
  *      '--> trash --topicfs.trash.retention.ms is over (the controller looks)--> gone
- *             |---- a node that holds a replica is short of room --> the oldest is gone
- *             '---- it holds too many partitions (the controller) -> the oldest is gone
+ *             |---- a node that holds a replica is short of disk space --> one is gone
+ *             '---- the cluster is beyond topicfs.partitions.max (the controller) --> one is gone
  *
+ * That one is the oldest topic of the user whose deleted topics take the most of what is short.
  * Inside the monitor. */
 #ifndef BROKER_HANDLE_TRASH_H
 #define BROKER_HANDLE_TRASH_H
 
 #include "handle/broker.h"
+
+struct request;
+
+int64_t trash_retention_ms(const struct broker *broker);
+
+/* Describes the sender of a request that deletes something. Returns `out`. */
+enum { DELETER_BYTES = CATALOG_DELETED_BY_BYTES_MAX + 1 };
+const char *trash_deleter(const struct request *request, char out[DELETER_BYTES]);
 
 /* Whether a topic that is deleted now goes into the trash. */
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic);
