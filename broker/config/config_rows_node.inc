@@ -75,7 +75,8 @@ NODE_TEXT(BOOLEAN, "auto.create.topics.enable", "true", BOOLEANS, FIXED, SAME,
 NODE_TEXT(BOOLEAN, "delete.topic.enable", "true", BOOLEANS, FIXED, GUARD,
           "Whether topics may be deleted."),
 NODE_NUMBER(LONG, "topicfs.trash.retention.ms", "86400000", 0, INT64_MAX, LIVE, KEEPS,
-            "Milliseconds a deleted topic can be brought back from .trash; 0: not at all."),
+            "Milliseconds for which a deleted topic or a group's deleted offsets can be brought "
+            "back from .trash; 0: not at all."),
 NODE_TEXT(BOOLEAN, "topicfs.trash.anonymous", "false", BOOLEANS, FIXED, WATCHED,
           "Lets callers without a login read and restore deleted topics with the command topicfs "
           "files, and use the command topicfs set-aside."),
@@ -84,7 +85,8 @@ NODE_NUMBER(LONG, "topicfs.clones.accepted.ms", "0", 0, INT64_MAX, LIVE, SAME,
             "time, .health no longer shows the line node cloned for it."),
 NODE_NUMBER(LONG, "topicfs.deletions.accepted.ms", "0", 0, INT64_MAX, LIVE, SAME,
             "A time in milliseconds since 1970. If _schemas or an internal topic was deleted at or "
-            "before this time, .health no longer shows the line topic deleted for it."),
+            "before this time, .health no longer shows the line topic deleted for it. Until this "
+            "time a client may delete the internal topics of groups and transactions."),
 NODE_NUMBER(INT, "fetch.purgatory.purge.interval.requests", "1000", 0, INT32_MAX, FIXED, OWN,
             NO_EFFECT),
 NODE_NUMBER(INT, "producer.purgatory.purge.interval.requests", "1000", 0, INT32_MAX, FIXED, OWN,

@@ -75,6 +75,11 @@ static struct slice topic_name(void *context, struct slice kept)
     return offsets_topic_name(broker->catalog, kept);
 }
 
+static int64_t groups_trash_retention_ms(void *context)
+{
+    return trash_retention_ms(context);
+}
+
 static enum error groups_make(struct core *core)
 {
     const struct config_set *config = core->options.config;
@@ -102,6 +107,7 @@ static enum error groups_make(struct core *core)
         .rule = group_rule,
         .catalog = &broker_group_catalog,
         .topic_name = topic_name,
+        .trash_retention_ms = groups_trash_retention_ms,
         .member_removed = core->options.member_removed,
         .context = &core->broker,
     };

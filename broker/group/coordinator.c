@@ -246,6 +246,7 @@ void group_coordinator_free(struct group_coordinator *coordinator)
         group_free(coordinator->groups);
     while (coordinator->leaving != NULL)
         group_free(coordinator->leaving);
+    group_trash_forget(coordinator, -1);
     state_shards_done(&coordinator->shards);
     memory_free(coordinator);
 }
@@ -265,6 +266,7 @@ void group_coordinator_elected(struct group_coordinator *coordinator, int32_t pa
 void group_shard_forget(struct group_coordinator *coordinator, int32_t shard)
 {
     table_cursors_mark_short(&coordinator->cursors);
+    group_trash_forget(coordinator, shard);
     list_for_each_safe(link, state_shards_list(&coordinator->shards, shard))
     {
         struct group *group = container_of(link, struct group, shard_link);

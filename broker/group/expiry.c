@@ -188,6 +188,7 @@ void group_offsets_expire(struct timer *timer)
     }
     if (group_rule(coordinator) == GROUP_RULE_KAFKA) /* Before, their new place still needs them. */
         leaving_expire(coordinator, now_ms);
+    group_trash_expire(coordinator);
     executor_timer_start(executor, timer,
                          coordinator->options.config.offsets_retention_check_interval_ms);
 }

@@ -50,6 +50,8 @@ struct group_coordinator_options {
     /* What the topic is called whose offsets are kept under that name; null: it is deleted. NULL:
      * always the same. */
     struct slice (*topic_name)(void *context, struct slice kept);
+    /* How long deleted offsets are kept now (group/trash.h). NULL: not at all. */
+    int64_t (*trash_retention_ms)(void *context);
     const struct group_catalog *catalog; /* Needed by all types but the classic. */
     /* Tells the operator of a member that a group with epochs has lost. May be NULL. */
     void (*member_removed)(struct slice group_id, struct slice member_id, const char *reason);
@@ -218,10 +220,12 @@ struct group_offset {
 struct group_commit {
     bool taken_over; /* What GROUP_RULE_OLD had elsewhere: while others still have to wait. */
     bool is_copy;    /* From a mirror's source. copies.c has looked at the members. */
+    bool is_restore; /* Out of the trash. The offsets have their stamps already. */
     struct list link;
     struct task task;
     struct slice group_id, member_id, instance_id;
-    int32_t generation_id; /* -1: a consumer without membership. */
+    struct slice deleted_by; /* With `remove`, for the trash. */
+    int32_t generation_id;   /* -1: a consumer without membership. */
     bool knows_epochs; /* OffsetCommit v9+, TxnOffsetCommit v6+: the client knows member epochs. */
     bool remove;       /* Tombstones: OffsetDelete's rules. */
     bool is_transactional; /* TxnOffsetCommit: invisible until the producer's transaction is
@@ -296,6 +300,7 @@ struct group_delete {
     struct list link;
     struct task task;
     struct slice group_id;
+    struct slice deleted_by; /* For the trash. */
     enum error error;
     void (*done)(struct group_delete *request);
     struct group_commit_write *write;

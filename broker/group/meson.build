@@ -44,6 +44,7 @@ group_sources = files(
     'share/records.c',
     'share/simple.c',
     'share/topics.c',
+    'share/trash.c',
     'store.c',
     'streams/checks.c',
     'streams/describe.c',
@@ -55,6 +56,7 @@ group_sources = files(
     'streams/sticky.c',
     'streams/tasks.c',
     'streams/topology.c',
+    'trash.c',
 )
 group_library = build_target('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep],
     target_type: room_type)

@@ -190,12 +190,16 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
         if (offset->error != ERROR_NONE)
             continue;
         offset->commit_timestamp_ms = now_ms;
-        offset->stamp = offset_stamp_now(group, offset);
-        offset_stamp_author(group, commit->is_copy, offset);
-        pipe_offset_mark_reset(group, commit, offset);
+        if (!commit->is_restore) {
+            offset->stamp = offset_stamp_now(group, offset);
+            offset_stamp_author(group, commit->is_copy, offset);
+            pipe_offset_mark_reset(group, commit, offset);
+        }
         error = group_write_offset(write, offset, commit->remove);
         count++;
     }
+    if (error == ERROR_NONE && commit->remove && !commit->is_copy)
+        error = group_trash_write_offsets(write, commit, commit->deleted_by);
     if (error != ERROR_NONE || count == 0) {
         group_write_free(write);
         memory_free(context);
@@ -237,7 +241,8 @@ static enum error commit_now(struct group_coordinator *coordinator, struct group
     int32_t metadata_max = coordinator->options.config.offset_metadata_max_bytes;
     for (uint32_t i = 0; i < commit->offset_count; i++) {
         struct group_offset *offset = &commit->offsets[i];
-        if (offset->metadata.size > (size_t)metadata_max && !commit->taken_over && !commit->is_copy)
+        if (offset->metadata.size > (size_t)metadata_max && !commit->taken_over &&
+            !commit->is_copy && !commit->is_restore)
             offset->error = ERROR_OFFSET_METADATA_TOO_LARGE;
     }
     group->writes++; /* Our own hold: a write that ends in here would free a new group below us. */
@@ -433,7 +438,8 @@ static enum error delete_now(struct group_coordinator *coordinator, struct group
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     write->context = deletion;
     write->done = delete_stored;
-    if (group->epochs != NULL)
+    error = group_trash_write_offsets(write, NULL, deletion->deleted_by);
+    if (error == ERROR_NONE && group->epochs != NULL)
         error = epoch_group_delete(group->epochs);
     if (error == ERROR_NONE)
         error = group_write_tombstones_of_topic(write, SLICE_NULL);

@@ -9,6 +9,7 @@
 
 #include "base/byteorder.h"
 #include "base/report.h"
+#include "group/trash.h"
 
 #include <stdio.h>
 
@@ -38,9 +39,9 @@ static bool log_find(const struct group *group, struct slice topic, int32_t part
     return logs != NULL && logs->find(logs, topic, partition, ret_log);
 }
 
-static uint64_t topic_mark(const struct group_log *log)
+uint64_t offset_stamp_topic(const struct uuid *topic_id)
 {
-    uint64_t mark = load_be64(log->topic_id.bytes) ^ load_be64(log->topic_id.bytes + 8);
+    uint64_t mark = load_be64(topic_id->bytes) ^ load_be64(topic_id->bytes + 8);
     return mark == 0 ? 1 : mark;
 }
 
@@ -59,7 +60,7 @@ static int32_t epoch_of(const struct stored_offset *offset, const struct group_l
 static enum offset_standing standing_in(const struct stored_offset *offset,
                                         const struct group_log *log)
 {
-    if (offset->stamp.topic != 0 && offset->stamp.topic != topic_mark(log))
+    if (offset->stamp.topic != 0 && offset->stamp.topic != offset_stamp_topic(&log->topic_id))
         return OFFSET_ORPHANED;
     if (offset->offset < 0 || log->setback_epoch == 0 ||
         epoch_of(offset, log) >= log->setback_epoch)
@@ -92,7 +93,8 @@ struct offset_stamp offset_stamp_now(struct group *group, const struct group_off
     if (!log_find(group, offset->topic, offset->partition, &log))
         return (struct offset_stamp){0};
     struct group_offset_entry *entry = offset_find(group, offset->topic, offset->partition);
-    struct offset_stamp stamp = {.topic = topic_mark(&log), .epoch = log.leader_epoch};
+    struct offset_stamp stamp = {.topic = offset_stamp_topic(&log.topic_id),
+                                 .epoch = log.leader_epoch};
     /* No client can have read the new log yet. */
     if (log.setback_epoch > 0 && log.setback_epoch == log.leader_epoch && !log.is_open)
         stamp.epoch = log.setback_epoch - 1;
@@ -163,7 +165,7 @@ static void entry_compare(struct group *group, struct group_offset_entry *entry,
                       "the log lacks the leader epoch that the group has read last, so it may have "
                       "other records before this offset");
     }
-    stored->stamp.topic = topic_mark(log);
+    stored->stamp.topic = offset_stamp_topic(&log->topic_id);
     stored->stamp.epoch = log->setback_epoch;
     stored->stamp.fork = (struct setback_fork){log->setback_epoch, fork.offset};
     stored->storing = OFFSET_UNSTORED;

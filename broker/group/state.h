@@ -29,6 +29,8 @@ enum group_state {
 
 struct group;
 struct group_call;
+struct deleted_offsets_value;
+struct reader;
 struct writer;
 
 struct group_member {
@@ -156,6 +158,7 @@ struct group {
     char *leader_id;
     int64_t state_timestamp_ms; /* Wall clock of the last change to Empty, for offset retention. */
     struct future_stamps future;
+    int64_t trashed_ms; /* The time of its last deletion, which may still be under way. */
     struct list members;
     struct group_member *members_by_id;
     uint32_t member_count;
@@ -194,6 +197,7 @@ struct group_coordinator {
                                    that belong to it. */
     struct topic_matcher *matcher; /* NULL while no group has a regular expression. */
     struct group_logs *logs;       /* NULL: offsets are not compared with their logs. */
+    struct trashed *trash;
     struct offset_topic *topics;
     struct group_reading *readings;
     struct list committing;  /* The groups with commits under way. */
@@ -303,7 +307,8 @@ struct group_write {
     void *context;
     void (*done)(struct group_write *write, enum error error);
     bool forgets_topic;
-    struct arena scratch; /* For one offset at a time. */
+    struct trashed *trashed; /* It enters the trash when the batch is committed. */
+    struct arena scratch;    /* For one offset at a time. */
     /* The rest belongs to sequence.c. */
     struct list link;
     struct list calls; /* Answered when it is committed. */
@@ -329,6 +334,9 @@ void group_write_append(struct group_write *write, bool is_wanted);
 void group_write_forget_offsets(const struct group_write *write);
 /* As if no classic member had ever joined. The offsets stay. */
 void group_forget_classic(struct group *group);
+/* A stamp as the header of a record. */
+enum { STAMP_HEADER_BYTES = 48 };
+struct slice offset_stamp_write(const struct offset_stamp *stamp, uint8_t out[STAMP_HEADER_BYTES]);
 /* Applies one record found in the log. Damaged or newer records are skipped and counted. */
 enum error group_store_apply(struct group_coordinator *coordinator, int32_t shard,
                              const struct record *record, const struct batch_header *header);
@@ -383,6 +391,23 @@ void group_deletion_due(struct timer *timer);
 /* Submits the tombstones that are still due in the commit's topics, so that they come before it.
  * False: the commit would overtake them, and its client must try again. */
 bool group_deletion_precede(struct group *group, const struct group_commit *commit);
+
+/* ---- trash.c ---- */
+enum { RECORD_DELETED_OFFSETS = 20000 }; /* Far from Kafka's own types. */
+/* Whether offsets that are deleted now are kept. */
+bool group_trash_takes(const struct group_coordinator *coordinator);
+/* Adds the record that keeps the offsets of `removal`, or with NULL all of the group's. It adds
+ * nothing if there are none, or if the trash is off. */
+enum error group_trash_write_offsets(struct group_write *write, const struct group_commit *removal,
+                                     struct slice deleted_by);
+enum error group_trash_write(struct group_write *write, const struct deleted_offsets_value *value);
+/* The write is committed. */
+void group_trash_stored(struct group_write *write);
+enum error group_trash_apply(struct group_coordinator *coordinator, int32_t shard,
+                             struct reader *key, struct arena *arena, struct slice value);
+/* Drops the entries of a partition from memory; -1: of all. */
+void group_trash_forget(struct group_coordinator *coordinator, int32_t shard);
+void group_trash_expire(struct group_coordinator *coordinator);
 
 /* ---- expiry.c ---- */
 /* Takes a write of tombstones for offsets. It is dropped if it is empty or `error` is set. */

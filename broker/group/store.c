@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "group/epochs/inside.h"
+#include "group/trash.h"
 #include "record/walk.h"
 #include "wire/group_records.h"
 #include "wire/reader.h"
@@ -21,7 +22,6 @@ enum {
     STAMP_BYTES = 12,
     STAMP_WITH_FORK_BYTES = 24,
     STAMP_WITH_AUTHOR_BYTES = 29,
-    STAMP_HEADER_BYTES = 48,
 };
 
 static const char offsets_topic[] = "__consumer_offsets";
@@ -53,6 +53,7 @@ void group_write_free(struct group_write *write)
     write->coordinator->writes--;
     state_log_write_done(&write->log);
     arena_done(&write->scratch);
+    memory_free(write->trashed);
     memory_free(write);
     group_drop_if_unused(group);
 }
@@ -66,7 +67,7 @@ void group_write_in_transaction(struct group_write *write, int64_t producer_id,
     write->log.builder.options.base_sequence = 0; /* As Apache Kafka's coordinator writes it. */
 }
 
-static struct slice stamp_write(const struct offset_stamp *stamp, uint8_t out[STAMP_HEADER_BYTES])
+struct slice offset_stamp_write(const struct offset_stamp *stamp, uint8_t out[STAMP_HEADER_BYTES])
 {
     uint8_t bytes[STAMP_WITH_AUTHOR_BYTES];
     store_be64(bytes, stamp->topic);
@@ -80,7 +81,7 @@ static struct slice stamp_write(const struct offset_stamp *stamp, uint8_t out[ST
     return slice_from(out, record_header_write(out, slice_of(stamp_key), value));
 }
 
-static struct offset_stamp stamp_read(struct slice headers)
+struct offset_stamp offset_stamp_read(struct slice headers)
 {
     struct offset_stamp stamp = {0};
     struct slice key, value;
@@ -152,8 +153,9 @@ enum error group_write_offset(struct group_write *write, const struct group_offs
         offset_commit_value_encode(&value, OFFSET_VALUE_VERSION, &body);
     }
     uint8_t bytes[STAMP_HEADER_BYTES];
-    struct slice header =
-        tombstone || offset->stamp.topic == 0 ? SLICE_EMPTY : stamp_write(&offset->stamp, bytes);
+    struct slice header = tombstone || offset->stamp.topic == 0
+                              ? SLICE_EMPTY
+                              : offset_stamp_write(&offset->stamp, bytes);
     enum error error = record_add(write, &write->scratch, &key, tombstone ? NULL : &value, header);
     arena_reset(&write->scratch);
     return error;
@@ -225,6 +227,8 @@ static void write_done(struct state_log_write *log, enum error error)
     /* It was committed, and then this node resigned: the next coordinator has read it. */
     if (error == ERROR_NONE && state_shards_look(shards, write->group->shard) != SHARD_ACTIVE)
         error = ERROR_NOT_COORDINATOR;
+    if (error == ERROR_NONE && write->trashed != NULL)
+        group_trash_stored(write);
     write->done(write, error);
     group_write_free(write);
 }
@@ -278,7 +282,7 @@ static enum error apply_offset(struct group_coordinator *coordinator, int32_t sh
                                   .leader_epoch = body.leader_epoch,
                                   .metadata = body.metadata,
                                   .commit_timestamp_ms = body.commit_timestamp,
-                                  .stamp = stamp_read(record->headers)};
+                                  .stamp = offset_stamp_read(record->headers)};
     if (version == 1)
         origin->expire_timestamp_ms = body.expire_timestamp;
     return offset_put(group, &offset, origin);
@@ -412,6 +416,8 @@ enum error group_store_apply(struct group_coordinator *coordinator, int32_t shar
         error = apply_offset(coordinator, shard, &reader, &arena, record, &origin);
     } else if (kind == RECORD_GROUP_METADATA) {
         error = apply_metadata(coordinator, shard, &reader, &arena, record->value);
+    } else if (kind == RECORD_DELETED_OFFSETS) {
+        error = group_trash_apply(coordinator, shard, &reader, &arena, record->value);
     } else {
         error = epoch_record_apply(coordinator, shard, kind, &reader, &arena, record->value);
     }

@@ -42,6 +42,7 @@ handle_library = build_target('handle', files(
     'groups/find_coordinator.c',
     'groups/group_catalog.c',
     'groups/group_takeover.c',
+    'groups/group_trash.c',
     'groups/describe_by_type.c',
     'groups/consumer_group_heartbeat.c',
     'groups/group_call.c',

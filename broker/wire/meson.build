@@ -104,6 +104,7 @@ wire_others = [
     'consumer_group_records',
     'consumer_protocol',
     'group_records',
+    'group_trash_records',
     'header',
     'kraft_records',
     'share_group_records',

@@ -24,6 +24,8 @@ static const struct hint hints[] = {
     {"root",
      "acls brokers cluster errors groups health help metrics mirrors schemas trash tx users",
      "there is no such topic: ls lists the topics, and mkdir makes one", true},
+    {"trash-groups", "list",
+     "there is no such deletion: ls .trash/.groups shows each as GROUP@TIME", true},
     {"groups", "", "there is no such group: ls .groups lists the groups, and mkdir makes one",
      true},
     {"group", "config lag members state type",
@@ -36,7 +38,8 @@ static const struct hint hints[] = {
     {"/", "", "a view has the topic's partitions; to follow one, put .follow before the view",
      false},
     {"-configs", "", "there is no such setting: topicfs --help=config lists the keys", false},
-    {"trash", "list", "there is no such deleted topic: ls .trash shows each as NAME@TIME", true},
+    {"trash", "groups list", "there is no such deleted topic: ls .trash shows each as NAME@TIME",
+     true},
 };
 
 /* They open only the names that their user has typed. */

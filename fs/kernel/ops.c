@@ -204,8 +204,10 @@ static struct node_op *removal_op(fuse_req_t request, fuse_ino_t parent, const c
                                   const char *verb)
 {
     struct node_op *op = name_op(request, parent, name, verb, op_reply_status);
-    if (op != NULL)
-        op->op.removes_name = true;
+    if (op == NULL)
+        return NULL;
+    op->op.removes_name = true;
+    op->thread = fuse_req_ctx(request)->pid > 0 ? fuse_req_ctx(request)->pid : -1; /* Unseen. */
     return op;
 }
 

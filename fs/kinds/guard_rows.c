@@ -90,10 +90,13 @@ const struct guard_row guard_rows[] = {
     {"mirrors",
      {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
 
-    /* Deleted topics. */
+    /* Deleted topics and offsets. */
     {"trash",
      {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
     {"trash-topic",
+     {ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER),
+      ON(CLUSTER, ALTER)}},
+    {"trash-group",
      {ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER),
       ON(CLUSTER, ALTER)}},
 

@@ -4,6 +4,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/groups/groups.h"
+#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
@@ -88,7 +89,7 @@ static void root_lookup(struct node_op *op)
         node_op_found(op, own_errors(op));
         return;
     }
-    if (fixed_lookup(op, entries))
+    if (fixed_lookup(op, entries) || restored_entry_lookup(op))
         return;
     char name[FILE_NAME_BYTES_MAX + 1];
     if (topic_named(op->op.tree, op->name) == NULL && name_to_topic(op->name, name))
@@ -276,6 +277,7 @@ static void empty_topic_delete_run(struct node_op *op)
 static void root_remove_directory(struct node_op *op)
 {
     char *name = op->topic_name;
+    (void)tidying_note_rmdir(op);
     if (op->name[0] == '.') {
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "this directory is part of the mount and cannot be removed");

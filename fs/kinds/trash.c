@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .trash/: deleted topics, to be read, brought back (mv .trash/orders@TIME orders) or deleted for
  * good (rmdir). Not listed in the root: `find -delete` and `rm -r` are not to empty it, and `cp -r`
- * and `tar` not to copy it. */
+ * and `tar` not to copy it. Deleted offsets are in kinds/groups/group_trash.c. */
 #include "handle/topics/trash.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
+#include "fs/kinds/groups/groups.h"
 #include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
 #include "wire/api_restore_topic.h"
@@ -40,6 +41,7 @@ static const struct inode_class list_class = {
 /* ---- .trash/ ---- */
 
 static const struct fixed_entry entries[] = {
+    {".groups", &trash_groups_class, true},
     {".list", &list_class, true},
     {NULL, NULL, false},
 };
@@ -140,9 +142,11 @@ static void topic_restore_run(struct node_op *op)
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     op->request.program = slice_of(op->program);
     const struct restore_topic_response *response = node_op_response_await(op);
-    if (response != NULL &&
-        !node_op_creation_refused(op, response->error_code, response->error_message))
-        node_op_done(op, ERROR_NONE);
+    if (response == NULL ||
+        node_op_creation_refused(op, response->error_code, response->error_message))
+        return;
+    restored_entry_note(op);
+    node_op_done(op, ERROR_NONE);
 }
 
 static void trash_move(struct node_op *op)

@@ -47,11 +47,16 @@ done
 for command in 'stat -c %s .trash/$1 .trash/$1/0' 'rmdir .trash/$1' 'mv .trash/$1 mine'; do
     looks_missing "$deleted" "$command"
 done
+mkdir "$MOUNT/.groups/former" && echo 0 > "$MOUNT/.groups/former/secret/0" && rmdir "$MOUNT/.groups/former"
+former=$(ls "$MOUNT/.trash/.groups")
+for command in 'stat -c %s .trash/.groups/$1{,/offsets}' 'rmdir .trash/.groups/$1' 'mv .trash/.groups/$1 .groups/hers'; do
+    looks_missing "$former" "$command"
+done
 looks_missing theirs 'stat .groups/$1; mkdir .groups/$1; rmdir .groups/$1'
 looks_missing secret-value 'stat -c %s .schemas/$1{,/1,/latest,/compatibility}'
 looks_missing secret-value 'cat .schemas/$1/{.versions,.mode}; rmdir .schemas/$1'
-check_not 'no file that she can list or read names them' grep -E 'secret|theirs|old@' \
-    <(eve 'ls -AR . .trash .schemas; cat .health .metrics .acls .trash/.list .cluster/* .groups/hers/.lag')
+check_not 'no file that she can list or read names them' grep -E 'secret|theirs|old@|former@' \
+    <(eve 'ls -AR . .trash .trash/.groups .schemas; cat .health .metrics .acls .trash/{,.groups/}.list .cluster/* .groups/hers/.lag')
 
 # ---- WRITE without READ ----
 allow TOPIC log WRITE
@@ -72,6 +77,9 @@ check_equal 'and a selector has a size' '9 status 0' "$(eve 'stat -c %s log/0@0:
 allow CLUSTER kafka-cluster DESCRIBE
 check_equal 'DESCRIBE on the cluster shows the trash and the schemas' 'status 0' \
     "$(eve 'test -e .trash/$1/0 -a -e .schemas/secret-value/1' "$deleted")"
+for command in 'cat .trash/.groups/$1/offsets' 'rmdir .trash/.groups/$1' 'mv .trash/.groups/$1 .groups/hers'; do
+    check "but $command needs ALTER" grep -q 'Permission denied' <(eve "$command" "$former")
+done
 check_equal 'and the totals' "$(cat "$MOUNT/.cluster/topics") status 0" "$(eve 'cat .cluster/topics' | xargs)"
 stop_node
 finish

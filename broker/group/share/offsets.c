@@ -122,16 +122,16 @@ static enum error report_delete(struct share_job *job)
 
 void share_delete_offsets_start(struct group_coordinator *coordinator,
                                 struct state_service *service, struct group_call *call,
-                                struct slice group_id,
+                                struct slice group_id, struct slice deleted_by,
                                 struct delete_share_group_offsets_response *response)
 {
     static const struct share_job_kind kind = {.plan = plan_delete, .report = report_delete};
-    share_job_start(&(struct share_job){.kind = &kind,
-                                        .coordinator = coordinator,
-                                        .service = service,
-                                        .outer = call,
-                                        .response = response},
-                    group_id);
+    share_deletion_start(&(struct share_job){.kind = &kind,
+                                             .coordinator = coordinator,
+                                             .service = service,
+                                             .outer = call,
+                                             .response = response},
+                         group_id, deleted_by);
 }
 
 /* ---- deleting all of it ---- */
@@ -155,12 +155,13 @@ static enum error report_delete_all(struct share_job *job)
 }
 
 void share_delete_state_start(struct group_coordinator *coordinator, struct state_service *service,
-                              struct group_call *call, struct slice group_id)
+                              struct group_call *call, struct slice group_id,
+                              struct slice deleted_by)
 {
     static const struct share_job_kind kind = {.plan = plan_delete_all,
                                                .report = report_delete_all};
-    share_job_start(
+    share_deletion_start(
         &(struct share_job){
             .kind = &kind, .coordinator = coordinator, .service = service, .outer = call},
-        group_id);
+        group_id, deleted_by);
 }

@@ -33,14 +33,16 @@ void share_alter_offsets_start(struct group_coordinator *coordinator, struct sta
                                struct group_call *call,
                                const struct alter_share_group_offsets_request *request,
                                struct alter_share_group_offsets_response *response);
-/* Deletes the state of the topics of `response` that have no error. */
+/* Deletes the state of the topics of `response` that have no error. As in the next one, the
+ * trash gets their start offsets, and the slices are borrowed until `done`. */
 void share_delete_offsets_start(struct group_coordinator *coordinator,
                                 struct state_service *service, struct group_call *call,
-                                struct slice group_id,
+                                struct slice group_id, struct slice deleted_by,
                                 struct delete_share_group_offsets_response *response);
 /* Deletes the state of all topics. The caller deletes the group from inside `done`. */
 void share_delete_state_start(struct group_coordinator *coordinator, struct state_service *service,
-                              struct group_call *call, struct slice group_id);
+                              struct group_call *call, struct slice group_id,
+                              struct slice deleted_by);
 
 bool share_group_exists(struct group_coordinator *coordinator, struct slice group_id);
 /* Whether the partition's state is initialized. False if there is no such share group. */

@@ -107,4 +107,11 @@ bool share_job_delete(struct share_job *job, struct share_topic *topic);
 /* The group is about to be freed. Accepts NULL. */
 void share_job_abandon(struct share_job *job);
 
+/* ---- trash.c ---- */
+
+/* Starts a job that deletes state, once the trash has the start offsets. They are those of the
+ * topics in the model's DeleteShareGroupOffsets response, or without one those of all topics. */
+void share_deletion_start(const struct share_job *model, struct slice group_id,
+                          struct slice deleted_by);
+
 #endif

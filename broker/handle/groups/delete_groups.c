@@ -8,6 +8,7 @@
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "handle/share/share_state.h"
+#include "handle/topics/trash.h"
 #include "wire/api_delete_groups.h"
 
 struct delete_one {
@@ -43,7 +44,8 @@ static void one_start(struct delete_one *one)
     one->state_deletion = (struct group_call){.arena = &one->request->arena, .done = state_deleted};
     if (share_group_exists(broker->groups, one->deletion.group_id))
         share_delete_state_start(broker->groups, &broker->share_state->service,
-                                 &one->state_deletion, one->deletion.group_id);
+                                 &one->state_deletion, one->deletion.group_id,
+                                 one->deletion.deleted_by);
     else
         group_delete_start(broker->groups, &one->deletion);
 }
@@ -56,9 +58,10 @@ static bool delete_step(struct request_walk *walk, uint32_t index)
     struct delete_one *one = (struct delete_one *)walk->context + index;
     struct slice id = body->groups_names[index];
     uint32_t topic_count;
-    *one = (struct delete_one){.request = request,
-                               .answer = &response->results[index],
-                               .deletion = {.group_id = id, .done = one_done}};
+    one->request = request;
+    one->answer = &response->results[index];
+    one->deletion.group_id = id;
+    one->deletion.done = one_done;
     one->answer->group_id = id;
     if (!access_allowed(request, ACL_GROUP, id)) {
         one->answer->error_code = error_to_kafka(ERROR_GROUP_AUTHORIZATION_FAILED);
@@ -76,14 +79,18 @@ void handle_delete_groups(struct request *request)
     struct arena *arena = &request->arena;
     struct delete_groups_response *response = request_response(request);
     struct delete_one *each = arena_allocate_array(arena, body->groups_names_count, sizeof *each);
+    char *by = arena_allocate(arena, DELETER_BYTES);
     if (response != NULL)
         response->results =
             arena_allocate_array(arena, body->groups_names_count, sizeof *response->results);
-    if (response == NULL || response->results == NULL || each == NULL) {
+    if (response == NULL || response->results == NULL || each == NULL || by == NULL) {
         request_fail(request);
         return;
     }
     response->results_count = body->groups_names_count;
+    struct slice deleted_by = slice_of(trash_deleter(request, by));
+    for (uint32_t i = 0; i < body->groups_names_count; i++)
+        each[i].deletion.deleted_by = deleted_by;
     request_walk_start((struct request_walk){.request = request,
                                              .count = body->groups_names_count,
                                              .item_cost = WALK_WRITE_COST,

@@ -5,6 +5,7 @@
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
+#include "handle/topics/trash.h"
 #include "wire/api_offset_delete.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@ struct delete_state {
     struct group_commit commit;
     struct request *request;
     int16_t **answers;
+    char by[DELETER_BYTES];
 };
 
 static void tell_audit(const struct request *request, const struct group_commit *commit)
@@ -100,6 +102,7 @@ void handle_offset_delete(struct request *request)
     state->request = request;
     state->commit = (struct group_commit){
         .group_id = body->group_id, .generation_id = -1, .remove = true, .done = delete_done};
+    state->commit.deleted_by = slice_of(trash_deleter(request, state->by));
     if (!lay_out(state)) {
         request_fail(request);
         return;

@@ -8,17 +8,20 @@
 #include "handle/security/audit_request.h"
 #include "handle/share/share_groups.h"
 #include "handle/share/share_state.h"
+#include "handle/topics/trash.h"
 
 struct change {
     struct group_call call;
     struct request *request;
+    char by[DELETER_BYTES];
 };
 
 static struct change *change_new(struct request *request, void (*done)(struct group_call *call))
 {
     struct change *change = arena_allocate(&request->arena, sizeof *change);
     if (change != NULL)
-        *change = (struct change){{.arena = &request->arena, .done = done}, request};
+        *change =
+            (struct change){.call = {.arena = &request->arena, .done = done}, .request = request};
     return change;
 }
 
@@ -162,5 +165,6 @@ void handle_delete_share_group_offsets(struct request *request)
         answer->topic_id = topic == NULL ? UUID_ZERO : topic->id;
     }
     share_delete_offsets_start(broker->groups, &broker->share_state->service, &change->call,
-                               body->group_id, response);
+                               body->group_id, slice_of(trash_deleter(request, change->by)),
+                               response);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* RestoreTopic: a topic comes back out of the trash. The mount asks for it. */
 #include "handle/cluster/cluster_view.h"
+#include "handle/groups/group_trash.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/topics/topic_creation.h"
@@ -41,6 +42,10 @@ static void restored(struct proposal *proposal)
 void handle_restore_topic(struct request *request)
 {
     const struct restore_topic_request *body = request->body;
+    if (body->group_action != 0) {
+        handle_group_trash(request);
+        return;
+    }
     struct restore_topic_response *response = request_response(request);
     struct restoring *restoring = arena_allocate(&request->arena, sizeof *restoring);
     if (response == NULL || restoring == NULL) {

@@ -95,7 +95,7 @@ function deletion(name, signal) {
         const [state] = await tableOf(name, '.state', signal);
         if (state.members !== '0')
             throw new Error(`The group has ${counted(state.members, 'member')}. Stop its consumers first.`);
-        const losses = ['Its offsets in all topics are lost, and there is no trash for them. The records stay.',
+        const losses = ['Its offsets in all topics are deleted. While the trash is on, they stay in .trash/.groups for a while. The records stay.',
             'A consumer that comes back begins anew, so it reads records again or skips some.',
             state['protocol-type'] === 'share' && 'The queue also forgets its acknowledgements, and the dead letters that it has yet to write.'];
         if (!await confirmed({title: `Delete ${shownName(name)}?`, losses, action: 'Delete', typed: shownName(name).trim()}))

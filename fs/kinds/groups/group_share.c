@@ -3,6 +3,7 @@
  * AlterShareGroupOffsets would make a missing one. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/groups/tidying.h"
 #include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_delete_share_group_offsets.h"
 
@@ -100,10 +101,12 @@ static void topic_remove_run(struct node_op *op)
     body->topics = &topic;
     body->topics_count = 1;
     op->request.error_of = deletion_error;
+    op->request.program = slice_of(op->program);
     change_send_await(op);
 }
 
 void share_topic_remove(struct node_op *op)
 {
-    node_op_spawn(op, topic_remove_run);
+    if (!tidying_is_refused(op))
+        node_op_spawn(op, topic_remove_run);
 }

@@ -3,6 +3,7 @@
  * fs/kinds/groups/group_lag.c, their offsets are the files of fs/kinds/groups/group_offsets.c. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/work/worker.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
@@ -152,7 +153,7 @@ static void topic_enter(struct node_op *op)
 
 static void group_lookup(struct node_op *op)
 {
-    if (!fixed_lookup(op, group_entries))
+    if (!fixed_lookup(op, group_entries) && !restored_entry_lookup(op))
         named_topic_refresh(op, topic_enter);
 }
 
@@ -248,7 +249,7 @@ static void groups_lookup(struct node_op *op)
     char id[FILE_NAME_BYTES_MAX + 1];
     struct slice name;
     struct tree *tree = op->op.tree;
-    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
+    if (restored_entry_lookup(op) || !group_id_parse(op, ERROR_NOT_FOUND, id, &name))
         return;
     /* Over a slow link a description would cost each `echo ID > ack` up to three round trips. */
     if (op->finds != NULL || (!tree_can(tree)->has_fast_link && workers_are_in_group(tree, name)))
@@ -344,6 +345,7 @@ bool group_delete_await(struct node_op *op, struct slice id)
     body->groups_names_count = 1;
     op->request.target = client_to_group(id);
     op->request.error_of = deletion_error;
+    op->request.program = op->program[0] == '\0' ? SLICE_NULL : slice_of(op->program);
     return group_send_await(op);
 }
 
@@ -362,7 +364,8 @@ static void group_remove_run(struct node_op *op)
 
 static void groups_remove_directory(struct node_op *op)
 {
-    node_op_spawn(op, group_remove_run);
+    if (!tidying_is_refused(op))
+        node_op_spawn(op, group_remove_run);
 }
 
 const struct inode_class groups_class = {

@@ -9,6 +9,7 @@ static const char topics_part[] =
     "\n"
     "  mkdir orders                        make a topic; rmdir orders deletes it\n"
     "  mv .trash/orders@* orders           bring it back within a day; see .trash/.list\n"
+    "  mv .trash/.groups/billing@* .groups bring a deleted group's offsets back\n"
     "  touch orders/1                      add partition 1, the next one\n"
     "  echo hello >> orders/0              append a record; every line is one\n"
     "  cat orders/0; tail -f orders/0      read records; follow them\n"
