@@ -15,6 +15,7 @@ static enum error feature_store_await(struct core *core, struct catalog_command 
 }
 
 /* Right after an election a follower may start with an old catalog, and old notes could open it.
+ * A new node could also take a cluster in use for a new one, and it decides that only once.
  * A command without effect ends only when this node has applied all earlier ones. */
 static enum error notes_refresh_await(struct core *core)
 {
@@ -22,9 +23,9 @@ static enum error notes_refresh_await(struct core *core)
     enum enforcement_stance stored = enforcement_note_of(options->catalog, options->node_id).stance;
     bool may_open = stored != ENFORCEMENT_UNKNOWN && stored != ENFORCEMENT_UNSET &&
                     !access_is_configured(options->config);
-    bool lags =
-        catalog_applied_index(options->catalog) < log_directory_registration(options->directory);
-    if (options->caller == NULL || (!may_open && !lags))
+    int64_t registration = log_directory_registration(options->directory);
+    bool may_lag = registration < 0 || catalog_applied_index(options->catalog) < registration;
+    if (options->caller == NULL || (!may_open && !may_lag))
         return ERROR_NONE;
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of("topicfs.access.none")};
@@ -79,7 +80,7 @@ enum error core_access_store_await(struct core *core)
     bool takes_over = options->caller == NULL && options->takeover != NULL && !options->fresh;
     bool founds = options->founding != NULL;
     note.is_first =
-        core->is_new && !takes_over && (founds || enforcement_cluster_is_new(options->catalog));
+        core->is_new && !takes_over && (founds || enforcement_cluster_was_new(&core->broker));
     if (note.is_first && note.has_logins && !access_is_configured(options->config)) {
         struct catalog_command mark = {.kind = CATALOG_FEATURE_SET,
                                        .feature = slice_of(ACCESS_DEFAULT_FEATURE),

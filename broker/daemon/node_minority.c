@@ -93,14 +93,20 @@ static bool catalog_load(struct node *node)
     return true;
 }
 
+/* A new node has nothing to read, and has not yet decided whether it enforces the access rules. */
+static bool is_new(const struct node *node)
+{
+    return !data_is_identified(&node->data) ||
+           (node->data.fresh && log_directory_registration(node->data.directory) < 0);
+}
+
 bool node_minority_wait_for_leader(struct node *node)
 {
     int64_t waited_ms = 0;
     while (!node_wait(node, &node->engine_ready, LOOK_MS) && node->state == NODE_STARTING) {
         int64_t limit_ms = patience_ms(node);
         waited_ms = limit_ms < 0 ? 0 : waited_ms + LOOK_MS;
-        /* A new node has nothing to read. */
-        if (limit_ms < 0 || waited_ms < limit_ms || !data_is_identified(&node->data))
+        if (limit_ms < 0 || waited_ms < limit_ms || is_new(node))
             continue;
         if (catalog_load(node))
             return true;

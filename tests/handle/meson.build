@@ -27,6 +27,7 @@ foreach name : [
     'duplicates_test',
     'elect_leaders_test',
     'elsewhere_test',
+    'enforcement_test',
     'feature_table_test',
     'fetch_session_test',
     'fetch_test',

@@ -64,13 +64,16 @@ bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id)
 
 struct use {
     const struct catalog *catalog;
+    int64_t joined_ms, now_ms;
     bool is_found;
 };
 
+/* A time in the future comes from a wrong clock, and the topic may be old. */
 static bool topic_shows_use(void *context, const struct catalog_topic *topic)
 {
     struct use *use = context;
-    use->is_found |= !topic->internal;
+    use->is_found |=
+        !topic->internal && (topic->created_ms < use->joined_ms || topic->created_ms > use->now_ms);
     return !use->is_found;
 }
 
@@ -82,9 +85,14 @@ static void node_shows_use(void *context, const struct catalog_node *node)
                      !enforcement_note_of(use->catalog, node->id).is_first;
 }
 
-bool enforcement_cluster_is_new(const struct catalog *catalog)
+bool enforcement_cluster_was_new(const struct broker *broker)
 {
-    struct use use = {.catalog = catalog};
+    const struct catalog *catalog = broker->catalog;
+    /* The controller has registered this node when it joined. A start may take long after that. */
+    const struct catalog_node *own = catalog_node_find(catalog, broker->node_id);
+    struct use use = {.catalog = catalog,
+                      .joined_ms = own != NULL ? own->registered_ms : INT64_MAX,
+                      .now_ms = executor_wall_clock_ms(broker->executor)};
     catalog_held_each(catalog, topic_shows_use, &use);
     catalog_node_each(catalog, node_shows_use, &use);
     return !use.is_found;
@@ -121,13 +129,18 @@ static bool holds(const struct search *search, int32_t node_id)
     int32_t reported = enforcement_reported(search->broker, node_id);
     bool has_key = note.stance == ENFORCEMENT_ON, is_broker = roles_is_broker(catalog, node_id);
     bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
-    if (!was_open(search->own)) /* A silent broker of an older release may have the key. */
-        return has_key || (is_older && reported != NAMING_OFF);
+    bool is_held = note.stance == ENFORCEMENT_HELD;
+    /* A silent broker of an older release may have the key. */
+    bool may_have_key = has_key || (is_older && reported != NAMING_OFF);
+    if (search->own.stance == ENFORCEMENT_OFF)
+        return may_have_key || is_held;
+    if (!was_open(search->own)) /* An empty key opens only its own node. */
+        return may_have_key || note.stance == ENFORCEMENT_OFF;
     if (!is_broker || !roles_is_broker(catalog, search->broker->node_id))
         return false;
     if (search->is_new)
-        return has_key || (is_older && reported == NAMING_ON);
-    return has_key && note.is_first && search->own.is_first;
+        return has_key || is_held || (is_older && reported == NAMING_ON);
+    return has_key && note.is_first;
 }
 
 static void holder_find(void *context, const struct catalog_node *node)
@@ -152,8 +165,10 @@ bool enforcement_is_on(const struct broker *broker)
     enum enforcement_stance configured = enforcement_configured(broker->static_config);
     if (configured != ENFORCEMENT_UNSET)
         return configured == ENFORCEMENT_ON;
-    /* A node without a majority could not store a new note. */
-    return enforcement_is_default(broker->catalog) ||
-           enforcement_note_of(broker->catalog, broker->node_id).stance == ENFORCEMENT_HELD ||
-           (broker->only_reads && enforcement_holder(broker, false) >= 0);
+    enum enforcement_stance stored = enforcement_note_of(broker->catalog, broker->node_id).stance;
+    if (enforcement_is_default(broker->catalog) || stored == ENFORCEMENT_HELD)
+        return true;
+    /* A node without a majority could not store a new note, and the others' notes may be old. */
+    return broker->only_reads &&
+           (stored == ENFORCEMENT_ON || enforcement_holder(broker, false) >= 0);
 }

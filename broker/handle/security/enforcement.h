@@ -38,8 +38,9 @@ bool enforcement_is_default(const struct catalog *catalog);
 /* For a node of a cluster. The controller also registers nodes that have never run. */
 bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id);
 
-/* Whether the cluster has no user's topic, and only first brokers. */
-bool enforcement_cluster_is_new(const struct catalog *catalog);
+/* For a node that has never run. Whether the cluster had no user's topic when this node joined it,
+ * and has only first brokers. */
+bool enforcement_cluster_was_new(const struct broker *broker);
 
 /* Returns a node because of which this one must enforce without the key, or -1. `is_new` says that
  * this node has never served. */
