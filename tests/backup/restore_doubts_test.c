@@ -121,6 +121,35 @@ static void test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead(void *
     scene_free(&scene);
 }
 
+static void test_the_origin_is_ahead_of_a_log_that_lost_records_before_they_were_saved(void **state)
+{
+    (void)state;
+    struct scene scene = orders_saved("", NULL);
+    (void)backup_node_produce(scene.old, "orders", 0, "lost");
+    char *name = strdup(strrchr(backup_node_checkpoint(scene.old), '/') + 1);
+    backup_node_stop(scene.old);
+    struct backup_node *node = fresh_start(&scene);
+    restore(node, whole);
+    (void)backup_node_enter(node);
+    struct log *log;
+    simulated_storage_guard(node->node.disk, false);
+    assert_int_equal(partition_log(node_partition(&node->node, "orders", 0), &log), ERROR_NONE);
+    assert_int_equal(log_truncate(log, 1), ERROR_NONE);
+    backup_node_crash(node, NODE_KILLED);
+
+    node->bucket->is_read_only = false; /* The restored node writes its first checkpoint. */
+    backup_node_start(node);
+    backup_node_run(node, 5000);
+
+    assert_string_equal(backup_node_read(node, "orders", 0, true), "0:first ");
+    assert_true(health_has(node, "backup ahead: orders/0") && health_has(node, name));
+    restore(node,
+            (struct restore_order){.topic = "orders", .new_name = "found", .checkpoint = name});
+    assert_string_equal(backup_node_read(node, "found", 0, true), "0:first 1:lost ");
+    free(name);
+    scene_free(&scene);
+}
+
 struct registration {
     struct registry_request request;
     bool is_done;
@@ -186,6 +215,8 @@ int main(void)
         cmocka_unit_test(test_expired_records_refuse_a_restore_or_are_kept),
         cmocka_unit_test(test_a_shorter_retention_of_the_new_nodes_refuses_a_restore),
         cmocka_unit_test(test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead),
+        cmocka_unit_test(
+            test_the_origin_is_ahead_of_a_log_that_lost_records_before_they_were_saved),
         cmocka_unit_test(test_no_schema_id_is_given_twice_before_the_backup_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The simulator catches each bug of planted_SCENARIO/*.patch, with a seed that passes without the bug: planted.sh SCENARIO
+# A bug that seeds seldom show names a unit test instead, in the lines "Test: PROGRAM" and "Fails: CASE".
 limit_seconds=900
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
@@ -30,10 +31,21 @@ catches() {
     "tests/sim/$program" --seed "$seed" > "$name/without" 2>&1 || { echo "seed $seed fails without the bug too" && return 1; }
 }
 
+unit_test_catches() {
+    timeout 300 "$name/program" > "$name/output" 2>&1
+    grep -xF "[  FAILED  ] $(sed -n 's/^Fails: //p' "$patch")" "$name/output" | head -n 1 | grep . || return
+    "$unit_test" > "$name/without" 2>&1 || { echo "$unit_test fails without the bug too" && return 1; }
+}
+
 for patch in "$source_root/tests/sim/planted_$scenario"/*.patch; do
     bug=$(basename "$patch" .patch)
     name=$TEST_DIR/$bug
-    if plant "$patch" "tests/sim/$program" "$name/program"; then check "$bug is caught" catches; else fail "$bug: the patch applies and builds"; fi
+    unit_test=$(sed -n 's/^Test: //p' "$patch")
+    if plant "$patch" "${unit_test:-tests/sim/$program}" "$name/program"; then
+        check "$bug is caught" "${unit_test:+unit_test_}catches"
+    else
+        fail "$bug: the patch applies and builds"
+    fi
     rm -f "$name/program"
 done
 finish
