@@ -5,10 +5,11 @@
  *                    [--reach]
  *
  * With --reach the seeds together must meet every situation that groups.h, backups.h, mounts.h,
- * combined.h or mirrors.h lists. */
+ * combined.h, mirrors.h or access.h lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
+#include "sim/access.h"
 #include "sim/cluster_clocks.h"
 #include "sim/cluster_contents.h"
 #include "sim/cluster_mirrors.h"
@@ -185,6 +186,7 @@ static void node_step(struct cluster_node *node)
     journal_expect_invariants(&node->core);
     cluster_backups_stepped(node);
     cluster_mount_stepped(node);
+    cluster_access_stepped(node);
     (void)process_memory_select(before);
 }
 
@@ -513,6 +515,8 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     cluster_prepare(cluster, &clock, seed, seed_has_repairs(seed) ? REPAIR_NODES : nodes, verbose);
     if (seed >= CLUSTER_MIRROR_SEEDS)
         run_pair(cluster);
+    else if (seed_has_access(seed))
+        cluster_access_run(cluster);
     else
         run_one(cluster, steps);
     uint64_t trace = cluster->trace;
@@ -565,6 +569,8 @@ int main(int count, char **words)
             return 1;
         }
     }
+    if (reach && seed_has_access(seed))
+        return !cluster_access_reached_all();
     if (reach && seed >= CLUSTER_MIRROR_SEEDS)
         return !cluster_mirrors_reached_all();
     if (reach && seed >= CLUSTER_COMBINED_SEEDS)

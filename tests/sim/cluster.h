@@ -218,6 +218,7 @@ struct cluster {
     struct backups *backups;                           /* NULL in seeds without a backup. */
     struct combined *combined;                         /* NULL in other scenarios. */
     struct mirroring *mirroring;                       /* The same. */
+    struct guarding *guarding;                         /* The same. */
     const char *label;                                 /* Begins its messages. */
     uint32_t nodes_before;                             /* Those of the other cluster, if any. */
     uint32_t predecessors;                             /* Clusters that were lost before it. */

@@ -10,6 +10,7 @@
 #include "config/node/cluster_settings.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
+#include "sim/access.h"
 #include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/node.h"
@@ -128,6 +129,7 @@ static void config_make(struct cluster_node *node)
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
     cluster_clocks_configure(node);
     cluster_repairs_configure(node);
+    cluster_access_configure(node);
     if (!cluster_has_classic_clients(node->cluster))
         cluster_node_configure(node, group_rows, sizeof group_rows / sizeof *group_rows);
     if (cluster_has_mounts(node->cluster))
@@ -182,7 +184,7 @@ static struct core_options core_options_of(struct cluster_node *node)
     node->reporter.report = partition_reported;
     node->listener = (struct catalog_listener){.name = "PLAINTEXT", .port = CLUSTER_PORT};
     (void)snprintf(node->listener.host, sizeof node->listener.host, "%s", node->host);
-    return (struct core_options){
+    struct core_options options = {
         .executor = executor_of(node),
         .storage = simulated_storage_seam(node->disk),
         .directory = node->directory,
@@ -212,6 +214,8 @@ static struct core_options core_options_of(struct cluster_node *node)
         .removed = core_removed,
         .context = node,
     };
+    cluster_access_options(node, &options);
+    return options;
 }
 
 void cluster_node_serve_reads(struct cluster_node *node)
@@ -335,10 +339,11 @@ enum error cluster_node_agreed(struct cluster_node *node)
     struct cluster *cluster = node->cluster;
     struct engine_member members[FOUNDING_MEMBERS_MAX];
     bool first = !is_identified(node);
+    bool may_only_read = cluster->disaster == DISASTER_MAJORITY || cluster->guarding != NULL;
     struct simulated_raft_options raft = {
         .storage = simulated_storage_seam(node->disk),
         .executor = executor_of(node),
-        .directory = cluster->disaster == DISASTER_MAJORITY ? CHANGEOVER_LOG : NULL,
+        .directory = may_only_read ? CHANGEOVER_LOG : NULL,
         .network = cluster->network,
         .node = node->number,
         .place = raft_place,

@@ -100,6 +100,9 @@ simulate = executable('simulate', [
 
 simulate_quorum = executable('simulate_quorum', ['quorum.c', 'quorum_checks.c', 'quorum_figure8.c', 'quorum_old_disk.c', 'quorum_nodes.c'], c_args: simulator_args, dependencies: node_dep)
 simulate_cluster = executable('simulate_cluster', [
+    'access.c',
+    'access_checks.c',
+    'access_node.c',
     'backups.c',
     'backups_again.c',
     'backups_clients.c',
@@ -174,6 +177,7 @@ simulate_cluster = executable('simulate_cluster', [
 foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
+    'access': [simulate_cluster, '30000', '20', '2'],
     'repair': [simulate_cluster, '40000', '16', '2'],
     'clock': [simulate_cluster, '60000', '6', ''],
     'lost_file': [simulate_cluster, '70000', '10', ''],

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A node's settings, and its decision to start again. The decision is a copy of the one in
+ * daemon/node_access.c, which is outside the core. */
+#include "sim/access.h"
+
+enum { OPEN_LOOK_MS = 1000, OPEN_LOOKS = 3 };
+
+/* ---- the settings ---- */
+
+void cluster_access_configure(struct cluster_node *node)
+{
+    const struct guarding *all = node->cluster->guarding;
+    if (all == NULL || all->members[node->number].key == ENFORCEMENT_UNSET)
+        return;
+    const char *const rows[][2] = {
+        {"authorizer.class.name", all->members[node->number].key == ENFORCEMENT_ON
+                                      ? "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+                                      : ""}};
+    cluster_node_configure(node, rows, 1);
+}
+
+void cluster_access_options(struct cluster_node *node, struct core_options *options)
+{
+    if (node->cluster->guarding == NULL)
+        return;
+    struct access_member *member = &node->cluster->guarding->members[node->number];
+    options->roles = member->roles;
+    options->access = &member->follower.options;
+    if (access_is_broker(member))
+        node->core.broker.naming.digests[NAMING_AUTHORIZER] = NAMING_ON;
+}
+
+/* ---- following the cluster ---- */
+
+static bool must_enforce(const struct broker *broker, bool is_new)
+{
+    return enforcement_is_default(broker->catalog) || enforcement_holder(broker, is_new) >= 0;
+}
+
+static void change(struct access_member *member)
+{
+    bool opens = member->node->core.broker.access != NULL;
+    member->follower.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
+}
+
+struct turn {
+    const struct broker *broker;
+    bool has_come;
+};
+
+static void turn_check(void *context, const struct catalog_node *node)
+{
+    struct turn *turn = context;
+    if (node->fenced || node->shutting_down ||
+        (node->id < turn->broker->node_id &&
+         enforcement_note_of(turn->broker->catalog, node->id).stance == ENFORCEMENT_HELD))
+        turn->has_come = false;
+}
+
+static bool may_open(struct access_member *member)
+{
+    const struct broker *broker = &member->node->core.broker;
+    struct turn turn = {.broker = broker, .has_come = !must_enforce(broker, false)};
+    catalog_node_each(broker->catalog, turn_check, &turn);
+    member->follower.open_looks = turn.has_come ? member->follower.open_looks + 1 : 0;
+    return member->follower.open_looks >= OPEN_LOOKS;
+}
+
+static void look(struct timer *timer)
+{
+    struct access_member *member = container_of(timer, struct access_member, follower.timer);
+    const struct broker *broker = &member->node->core.broker;
+    if (member->node->state != NODE_SERVING)
+        return;
+    if (broker->access == NULL ? must_enforce(broker, false) : may_open(member))
+        change(member);
+    else if (broker->access == NULL)
+        member->follower.awaits_nodes = true;
+    else if (!enforcement_is_default(broker->catalog))
+        executor_timer_start(broker->executor, timer, OPEN_LOOK_MS);
+}
+
+static void nodes_changed(struct catalog_watcher *watcher)
+{
+    struct access_member *member = container_of(watcher, struct access_member, follower.watcher);
+    if (member->follower.awaits_nodes)
+        executor_timer_start(member->node->core.broker.executor, &member->follower.timer, 0);
+    member->follower.awaits_nodes = false;
+}
+
+void access_follow(struct access_member *member)
+{
+    struct access_follower *follower = &member->follower;
+    const struct core *core = &member->node->core;
+    if (member->node->state != NODE_SERVING || follower->has_confirmed || !member->has_users ||
+        member->key != ENFORCEMENT_UNSET)
+        return;
+    follower->has_confirmed = true;
+    if (follower->options.decided == ENFORCEMENT_UNKNOWN &&
+        must_enforce(&core->broker, core->is_new) != (core->broker.access != NULL)) {
+        change(member);
+        return;
+    }
+    follower->timer.fire = look;
+    follower->watcher.nodes_changed = nodes_changed;
+    catalog_watch(member->node->catalog, &follower->watcher);
+    look(&follower->timer);
+}
