@@ -64,8 +64,9 @@ def draw(seed: int) -> Story:
     if inherited not in policies and not MISTAKES.isdisjoint(events):
         policies.append(inherited)
     has_rules = "rules" in cluster
-    # The first two topics have a stranger, and the next two a guest.
-    limited = dict(zip("abcd", ["stranger", "stranger", "guest", "guest"] * has_rules))
+    extras = {"a": "stranger", "b": "stranger", "c": "guest", "d": "guest"} if has_rules else {}
+    if "tidy" in events or "rmdir" in events:
+        extras["e"] = "bookmark"
     opening, rest = [Line("cluster", cluster)], draw_events(random, events, cluster)
     for number, name in enumerate("abcdef"):
         replicas = random.sample("123", random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
@@ -76,7 +77,7 @@ def draw(seed: int) -> Story:
         verbs = [random.choice([*WRITERS, *(GUEST_WRITERS if has_rules else [])]), *random.sample(readers, random.choice([1, 1, 2]))]
         writer, *lines = (Line(verb, {"topic": name} | USERS[verb].draw(random, topic)) for verb in verbs)
         opening += [Line("create", topic), writer]
-        if verb := limited.get(name):
+        if verb := extras.get(name):
             opening.append(Line(verb, {"topic": name} | USERS[verb].draw(random, topic)))
         for first, second in itertools.permutations(lines, 2):  # Two readers meet at one file, if they can.
             if first.options.get("file") in USERS[second.verb].files:

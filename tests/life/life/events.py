@@ -14,6 +14,7 @@ from sweep.topics import EARLIEST, LATEST
 
 from .contents import directory_of
 from .damage import Damage
+from .readers import Bookmark
 from .settings import POLICY, RETENTION_KEYS, harmful_value, policy_in
 from .stage import Stage
 from .story import Options
@@ -85,8 +86,14 @@ def tiering(stage: Stage) -> None:
                     lambda: min(segments_of(node, place), default=0) > end - BATCHES * BATCH_RECORDS)
 
 
+def bookmarks(stage: Stage) -> list[Bookmark]:
+    return [user for user in stage.users if isinstance(user, Bookmark)]
+
+
 def days(stage: Stage) -> None:
     """Two days pass. Users work and the cleaner runs, before and after the clocks jump."""
+    for user in bookmarks(stage):  # The trash keeps a group for one day.
+        stage.ask(user, user.undelete)
     compaction(stage)
     stage.day += 2
     for topic in topics_of(stage, True):  # No lag holds back the removal of tombstones that are cleaned already.
@@ -275,6 +282,20 @@ def flip_everywhere(stage: Stage, batches: str) -> None:
     damage.await_repair()
 
 
+def tidy(stage: Stage) -> None:
+    """A tool tries to remove all groups. Each must keep its offsets."""
+    for node in stage.running():
+        status = stage.run("sh", "-c", 'find "$0" -mindepth 1 -delete; echo $?', node.mount / ".groups")
+        if status != b"1\n" and any(user.deleted_after is None for user in bookmarks(stage)):
+            raise Wrong(f"find ends with status {status.decode().strip()} on node {node.number}")
+
+
+def rmdir(stage: Stage) -> None:
+    """The groups of the bookmarks are deleted. They are brought back from the trash in a turn of the next event."""
+    for user in bookmarks(stage):
+        stage.ask(user, user.delete)
+
+
 def write_key(node: Node, key: str, value: str | None) -> None:
     node.settings.pop(key, None)
     if value is not None:
@@ -395,6 +416,8 @@ EVENTS = {
                   needs_all_nodes=True, is_new=True),
     "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, "delete", needs_all_nodes=True, is_new=True),
     "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, "delete", needs_all_nodes=True, is_new=True),
+    "tidy": Event(tidy, is_new=True),
+    "rmdir": Event(rmdir, is_new=True),
     "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True, is_new=True),  # Its key is drawn from the nodes' files.
     "differ": Event(differ, ONE_NODE | {"key": HARMFUL_KEYS} | ANY_END, THREE, needs_all_nodes=True, is_new=True),
     "correct": Event(correct, needs_all_nodes=True),

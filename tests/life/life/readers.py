@@ -242,6 +242,48 @@ class Queue(Group):
         world.run("sh", "-c", 'echo share > "$0"', self.group / ".type")
 
 
+class Bookmark(User):
+    """A group without members. In each turn it must have the offsets of the turn before, and gets new ones."""
+
+    def __init__(self, world: World, topic: Topic) -> None:
+        super().__init__(world, topic)
+        self.name = Path(tempfile.mkdtemp(dir=world.home)).name
+        self.offsets: dict[int, int] = {}
+        self.deleted_after: int | None = None  # So many events.
+        world.run("mkdir", self.groups() / self.name)
+
+    def groups(self) -> Path:
+        """After each event it uses another node."""
+        nodes = self.world.running()
+        return nodes[len(self.met) % len(nodes)].mount / ".groups"
+
+    def delete(self) -> None:
+        self.undelete()
+        self.world.run("rmdir", self.groups() / self.name)
+        self.deleted_after = len(self.met)
+
+    def undelete(self) -> None:
+        if self.deleted_after is not None:
+            self.deleted_after = None
+            self.world.run("sh", "-c", 'cd "$0" && mv ../.trash/.groups/"$1"@* "$1"', self.groups(), self.name)
+
+    def read(self) -> None:
+        if self.deleted_after == len(self.met):  # The deletion must outlast the next event.
+            return
+        self.undelete()
+        folder = self.groups() / self.name / self.topic.name
+        for index, offset in self.offsets.items():
+            if (stored := self.world.run("cat", folder / str(index))) != b"%d\n" % offset:
+                raise Wrong(f"has the offset {stored!r} in partition {index}, and had stored {offset}")
+        self.offsets = {index: records[-1].offset + 1 for index, records in enumerate(self.topic.ledger.partitions) if records}
+        for index, offset in self.offsets.items():
+            self.world.write_file(folder / str(index), str(offset))
+
+    def finish(self) -> None:
+        self.undelete()
+        self.read()
+
+
 class Pipe(User):
     """Copies the topic exactly once."""
 
@@ -307,4 +349,4 @@ class Restore(Replicas):
 
 READERS: dict[str, type[User]] = {
     "cat": Cat, "logtail": Logtail, "read": ReadLoop, "follow": Follow, "tail-f": Tail, "tail-F": TailByName,
-    "rsyslog": Rsyslog, "group": Group, "queue": Queue, "pipe": Pipe, "restore": Restore}
+    "rsyslog": Rsyslog, "group": Group, "queue": Queue, "bookmark": Bookmark, "pipe": Pipe, "restore": Restore}

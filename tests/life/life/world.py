@@ -141,7 +141,8 @@ class World:
             raise Failed(f"ends with status {program.returncode}: {said[-400:]!r}")
         return output
 
-    def write_file(self, path: str, *lines: str) -> None:
+    def write_file(self, path: str | Path, *lines: str) -> None:
+        """A relative path is one on any node's mount."""
         self.run("sh", "-c", 'printf "%s\\n" "$1" > "$0"', self.running()[0].mount / path, "\n".join(lines))
 
     def grant(self, user: str, *rights: str) -> None:
