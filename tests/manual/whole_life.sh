@@ -96,6 +96,7 @@ grow() {
     type_block guides/production.md 2
     printf '%s\n' topicfs.registry.listener=SASL_SSL://:8081 topicfs.backup.url=/run/backup-east \
         topicfs.backup.piece.bytes=500000 log.retention.check.interval.ms=1000 >> "$home/template"
+    grep ^log.retention.hours 1/etc/server.properties >> "$home/template" # The guide says to keep the retention.
     type_block guides/production.md 3
     type_block guides/production.md 4
     use_site 3 1 2 3
