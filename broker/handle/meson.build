@@ -101,6 +101,7 @@ handle_library = build_target('handle', files(
     'security/denials.c',
     'security/describe_client_quotas.c',
     'security/enforcement.c',
+    'security/open_brokers.c',
     'security/login.c',
     'security/quota_entity.c',
     'security/quotas.c',

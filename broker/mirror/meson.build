@@ -44,6 +44,7 @@ mirror_sources = files(
     'copy/withheld.c',
     'copy/write.c',
     'definition.c',
+    'exposure.c',
     'mirrors.c',
     'missed.c',
     'source.c',

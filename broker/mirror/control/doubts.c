@@ -3,6 +3,7 @@
 #include "handle/security/acls.h"
 #include "handle/security/denials.h"
 #include "mirror/control/job.h"
+#include "mirror/exposure.h"
 #include "registry/registry.h"
 
 #include <inttypes.h>
@@ -169,6 +170,9 @@ static void denial_examine(void *context, const struct acl_pattern *pattern,
 /* A controller that has never reached the source has no pass that could have found these. */
 void mirror_doubts_of_denials(const struct mirror_job *job, struct doubts *doubts)
 {
+    int32_t node_id = mirror_exposing_broker(job->broker, &job->definition);
+    if (node_id >= 0)
+        doubt_add(doubts, "rules", "node %d enforces none of the copied access rules", node_id);
     if (job->definition.copies_acls && job->passes[MIRROR_PASS_SECURITY].whole_ms == 0)
         acls_each(job->broker, denial_examine, &(struct denial_search){job->broker, doubts});
 }

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The orders that change a definition: set, pause and start. */
+#include "handle/security/open_brokers.h"
 #include "mirror/control/order.h"
+#include "mirror/exposure.h"
+#include "secure/acl.h"
+#include "wire/api_describe_acls.h"
 #include "wire/api_mirror_progress.h"
 
 enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500 };
@@ -9,12 +13,18 @@ bool mirror_settings_change(const struct broker *broker, const struct mirror_req
                             struct mirror_definition *definition, struct text *reasons)
 {
     const char *directory = config_node_value(broker->config, "topicfs.mirror.dir", NULL);
-    bool is_valid = true;
+    bool is_valid = true, had_acls = definition->copies_acls;
     for (uint32_t i = 0; i < body->settings_count; i++)
         if (!mirror_definition_set(definition, body->settings[i].key, body->settings[i].value,
                                    directory, reasons))
             is_valid = false;
-    return is_valid;
+    /* A start asks the source first, and a paused mirror gets there later. */
+    bool begins_acls = definition->copies_acls && !had_acls && !definition->is_paused &&
+                       !definition->is_switched && !slice_equals_text(body->verb, "start");
+    int32_t open_id = begins_acls ? open_broker_find(broker, OPEN_BROKERS_ALL) : -1;
+    if (open_id >= 0)
+        text_add(reasons, MIRROR_EXPOSURE_FORMAT "\n", open_id);
+    return is_valid && open_id < 0;
 }
 
 /* False: the order has ended. */
@@ -192,6 +202,38 @@ static bool check_findings(struct mirror_job *job, bool unswitches)
     return true;
 }
 
+static enum error rules_error(struct client_request *request)
+{
+    return error_from_kafka(((const struct describe_acls_response *)request->response)->error_code);
+}
+
+/* Refuses to copy with `acls` onto an open cluster, unless the source says that it is open too. */
+static bool exposure_check_await(struct mirror_job *job)
+{
+    int32_t node_id = open_broker_find(job->broker, OPEN_BROKERS_ALL);
+    struct client_request request;
+    if (!job->definition.copies_acls || node_id < 0)
+        return true;
+    enum error error =
+        client_request_init(&request, job->source->broker, SLICE_NULL, API_DESCRIBE_ACLS, 3);
+    if (error == ERROR_NONE) {
+        *(struct describe_acls_request *)request.body =
+            (struct describe_acls_request){.resource_type_filter = ACL_CLUSTER,
+                                           .pattern_type_filter = ACL_ANY,
+                                           .operation = ACL_ANY,
+                                           .permission_type = ACL_ANY};
+        request.error_of = rules_error;
+        error = client_request_await(&job->procedure, &request, MIRROR_SOURCE_WAIT_MS);
+    }
+    client_request_done(&request);
+    if (!mirror_job_check(job))
+        return false;
+    if (error == ERROR_SECURITY_DISABLED &&
+        mirror_exposing_broker(job->broker, &job->definition) < 0)
+        return true;
+    return mirror_order_refuse(job, ERROR_POLICY_VIOLATION, MIRROR_EXPOSURE_FORMAT, node_id);
+}
+
 static bool probes_send_await(struct mirror_job *job, struct client_gather *probes, bool is_first)
 {
     if (!mirror_nodes_gather(job->broker, probes))
@@ -295,7 +337,8 @@ bool mirror_start_await(struct mirror_job *job)
     bool unswitches = job->definition.is_switched;
     job->definition.is_switched = false;
     if (!source_discover_await(job, unswitches) || !check_findings(job, unswitches) ||
-        !mirror_adoption_check_await(job) || !nodes_connect_await(job))
+        !exposure_check_await(job) || !mirror_adoption_check_await(job) ||
+        !nodes_connect_await(job))
         return false;
 
     /* It stays switched until its topics are adopted, so that a repeated start adopts them too. */

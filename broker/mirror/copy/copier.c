@@ -3,6 +3,7 @@
 #include "base/assertion.h"
 #include "catalog/restoring.h"
 #include "mirror/copy/copying.h"
+#include "mirror/exposure.h"
 
 #include <stdio.h>
 
@@ -38,18 +39,18 @@ bool copier_reserve_producer_id(struct mirror_copier *copier, int64_t producer_i
 
 /* ---- mirrors ---- */
 
-/* True: the definition has changed. */
+/* True: the definition has changed, or whether the mirror may copy. */
 static bool feed_read(struct mirror_copier *copier, struct mirror_feed *feed)
 {
     struct mirror_definition definition;
     if (!mirror_definition_find(copier->broker->catalog, feed->name, &definition))
         definition = (struct mirror_definition){.is_paused = true};
-    if (feed->is_running == !definition.is_paused &&
-        feed->bytes_per_second == definition.bytes_per_second &&
+    bool runs = !definition.is_paused && mirror_exposing_broker(copier->broker, &definition) < 0;
+    if (feed->is_running == runs && feed->bytes_per_second == definition.bytes_per_second &&
         strcmp(feed->client, definition.client) == 0 &&
         strcmp(feed->cluster_id, definition.cluster_id) == 0)
         return false;
-    feed->is_running = !definition.is_paused;
+    feed->is_running = runs;
     feed->bytes_per_second = definition.bytes_per_second;
     feed->paid_ns = 0;
     memcpy(feed->client, definition.client, sizeof feed->client);
@@ -235,6 +236,8 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
 {
     struct mirror_copier *copier = copier_of(watcher);
     struct catalog_note note;
+    if (resource == CATALOG_RESOURCE_ACL)
+        feeds_follow(copier);
     if (resource != CATALOG_RESOURCE_NOTE || !catalog_note_of_name(name, &note))
         return;
     const struct catalog_topic *topic =
@@ -245,6 +248,12 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
         (void)topic_follow(copier, topic);
     else
         partition_follow(copier, topic, note.partition);
+}
+
+/* A node that begins or ceases to enforce the access rules registers again. */
+static void nodes_changed(struct catalog_watcher *watcher)
+{
+    feeds_follow(copier_of(watcher));
 }
 
 static void all_follow(struct timer *timer)
@@ -265,7 +274,8 @@ static enum error copier_make(struct mirrors *mirrors)
                                      .watcher = {.topic_changed = topic_changed,
                                                  .partitions_changed = partitions_changed,
                                                  .topic_deleted = topic_deleted,
-                                                 .config_changed = config_changed},
+                                                 .config_changed = config_changed,
+                                                 .nodes_changed = nodes_changed},
                                      .retry_timer.fire = all_follow};
     list_init(&copier->feeds);
     list_init(&copier->pullers);

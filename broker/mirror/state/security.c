@@ -3,6 +3,8 @@
 #include "mirror/state/security.h"
 
 #include "handle/security/acls.h"
+#include "handle/security/open_brokers.h"
+#include "mirror/exposure.h"
 #include "wire/api_describe_user_scram_credentials.h"
 #include "wire/api_mirror.h"
 
@@ -93,16 +95,20 @@ static void refusal_tell(struct pass_run *run, enum error error, const char *wha
 
 static void rules_take(struct pass_run *run, const struct client_request *request)
 {
-    if (request->error == ERROR_SECURITY_DISABLED)
+    bool is_source_open = request->error == ERROR_SECURITY_DISABLED;
+    if (is_source_open)
         pass_tell(run, PASS_REMARK, "the source has no authorizer, and so no access rules");
     else if (request->error != ERROR_NONE)
         refusal_tell(run, request->error, "access rules", "DESCRIBE");
-    else if (run->local->access == NULL)
-        pass_fail(run, ERROR_SECURITY_DISABLED,
-                  "the access rules were not copied: this cluster has no authorizer.class.name. "
-                  "Set it and super.users, and restart the nodes, or mirror with --no-acls");
-    else
+    else /* An open cluster gets the rules too, because they make its nodes stop copying. */
         pass_rules_read(run, request->response);
+    int32_t exposing_id = mirror_exposing_broker(run->local, run->pass->definition);
+    int32_t open_id = is_source_open ? -1 : open_broker_find(run->local, OPEN_BROKERS_ALL);
+    if (exposing_id >= 0)
+        pass_fail(run, ERROR_SECURITY_DISABLED, "no records are copied: " MIRROR_EXPOSURE_FORMAT,
+                  exposing_id);
+    else if (open_id >= 0)
+        pass_fail(run, ERROR_SECURITY_DISABLED, MIRROR_EXPOSURE_FORMAT, open_id);
 }
 
 static enum error answer_error(struct client_request *request)
