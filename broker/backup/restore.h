@@ -25,7 +25,7 @@ struct restore_order {
      * a backup. */
     bool is_by_reference;
     bool skips_damage;  /* Leaves out the records of damaged and missing objects. */
-    bool keeps_expired; /* Turns retention.ms off where it would delete all restored records. */
+    bool keeps_expired; /* Turns retention off where it has expired or was shortened. */
     const char *accept; /* The kinds of doubts that do not refuse the order. May be NULL. */
     /* Refills the offline partitions from the newest checkpoint: all, or those of `topic`. */
     bool is_offline;

@@ -154,7 +154,7 @@ enum error backup_survey_await(struct procedure *self, struct backup_survey *sur
     for (uint32_t i = 0; error == ERROR_NONE && i < survey->generation_count; i++) {
         struct surveyed_generation *found = &survey->generations[i];
         error = format_read_await(self, survey->bucket, found, ret_failure);
-        if (error == ERROR_NONE)
+        if (error == ERROR_NONE && !survey->omits_checkpoints)
             error = checkpoints_list_await(self, survey->bucket, found, &total, ret_failure);
         if (error == ERROR_NONE && survey->is_hurried)
             error = tails_list_await(self, survey->bucket, found, ret_failure);
@@ -220,6 +220,25 @@ enum error backup_survey_find(const struct backup_survey *survey, const char *ge
     return ERROR_NOT_FOUND;
 }
 
+static const struct surveyed_generation *generation_of(const struct backup_survey *survey,
+                                                       const struct uuid *id)
+{
+    for (uint32_t i = 0; i < survey->generation_count; i++)
+        if (uuid_equals(&survey->generations[i].generation.id, id))
+            return &survey->generations[i];
+    return NULL;
+}
+
+/* Helps the operator to tell the original from its copy. */
+static const char *descent_text(const struct backup_survey *survey,
+                                const struct surveyed_generation *found)
+{
+    const struct surveyed_generation *parent = generation_of(survey, &found->generation.parent);
+    if (found->generation.is_partial)
+        return " restored in part";
+    return parent != NULL && backup_survey_is_current(survey, parent) ? " (a copy)" : "";
+}
+
 static enum error current_find(const struct backup_survey *survey,
                                const struct surveyed_generation **ret_found,
                                struct failure *failure)
@@ -238,7 +257,7 @@ static enum error current_find(const struct backup_survey *survey,
         object_hex(&found->generation.id, hex);
         (void)snprintf(list + size, sizeof list - size, "%s%.8s until %.20s%s",
                        size > 0 ? ", " : "", hex, text_time(backup_survey_newest_ms(found), time),
-                       found->generation.is_partial ? " restored in part" : "");
+                       descent_text(survey, found));
     }
     if (count == 0)
         return failure_because(failure, ERROR_NOT_FOUND, "%.200s has no checkpoint",
@@ -291,15 +310,6 @@ static const struct checkpoint_name *whole_near(const struct surveyed_generation
     return near;
 }
 
-static const struct surveyed_generation *generation_of(const struct backup_survey *survey,
-                                                       const struct uuid *id)
-{
-    for (uint32_t i = 0; i < survey->generation_count; i++)
-        if (uuid_equals(&survey->generations[i].generation.id, id))
-            return &survey->generations[i];
-    return NULL;
-}
-
 const struct checkpoint_name *backup_survey_last(const struct backup_survey *survey,
                                                  const struct uuid *generation, int64_t before_ms)
 {
@@ -336,6 +346,27 @@ bool backup_survey_go_to_parent(const struct backup_survey *survey, struct check
         }
     }
     return false;
+}
+
+struct checkpoint_name *backup_survey_history(const struct backup_survey *survey,
+                                              const struct checkpoint_name *name,
+                                              struct arena *arena, uint32_t *ret_count)
+{
+    size_t most = 1;
+    for (uint32_t i = 0; i < survey->generation_count; i++)
+        most += survey->generations[i].checkpoint_count;
+    struct checkpoint_name *names = arena_allocate_array(arena, most, sizeof *names), last = *name;
+    *ret_count = 0;
+    if (names == NULL)
+        return NULL;
+    do {
+        const struct surveyed_generation *found = generation_of(survey, &last.generation);
+        names[(*ret_count)++] = last;
+        for (uint32_t i = found == NULL ? 0 : found->checkpoint_count; i-- > 0;)
+            if (found->checkpoints[i].time_ms < last.time_ms)
+                names[(*ret_count)++] = found->checkpoints[i];
+    } while (backup_survey_go_to_parent(survey, &last));
+    return names;
 }
 
 void backup_survey_suggest(const struct backup_survey *survey, const struct checkpoint_name *name,

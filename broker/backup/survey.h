@@ -29,7 +29,8 @@ static inline bool backup_survey_lacks_checkpoints(const struct surveyed_generat
 /* Zero-initialised, then filled. */
 struct backup_survey {
     struct bucket *bucket;
-    bool is_hurried; /* A user waits, so the first request is given up after 10 seconds. */
+    bool is_hurried;        /* A user waits, so the first request is given up after 10 seconds. */
+    bool omits_checkpoints; /* Only the format objects are read. */
     struct surveyed_generation *generations; /* Oldest first. */
     uint32_t generation_count;
 };
@@ -49,8 +50,9 @@ const struct checkpoint_name *backup_survey_last(const struct backup_survey *sur
                                                  const struct uuid *generation, int64_t before_ms);
 
 /* Whether it has a checkpoint, and no restored cluster has taken its place. A generation that wrote
- * a checkpoint after a restore from it has lived on: that restore was a rehearsal. A restore that
- * left something out takes no generation's place. */
+ * a checkpoint after a restore from it has lived on: that restore was a rehearsal. An idle cluster
+ * writes one for that purpose (rounds/copies.c). A restore that left something out takes no
+ * generation's place. */
 bool backup_survey_is_current(const struct backup_survey *survey,
                               const struct surveyed_generation *found);
 
@@ -71,6 +73,12 @@ struct failure backup_survey_doubt(const struct backup_survey *survey,
 /* Replaces `name` with the whole checkpoint that its generation was restored from, or the last one
  * before that. False: there is none. */
 bool backup_survey_go_to_parent(const struct backup_survey *survey, struct checkpoint_name *name);
+
+/* `name` and the checkpoints before it, newest first, also those of the generations that it was
+ * restored from. NULL: out of memory. */
+struct checkpoint_name *backup_survey_history(const struct backup_survey *survey,
+                                              const struct checkpoint_name *name,
+                                              struct arena *arena, uint32_t *ret_count);
 
 /* Adds the whole checkpoint before a damaged one to the failure's text, if there is one. */
 void backup_survey_suggest(const struct backup_survey *survey, const struct checkpoint_name *name,

@@ -106,14 +106,15 @@ static void a_deleted_topic_stays_for_the_stated_time(void **state)
     assert_all_sound(scene);
 }
 
-static void an_idle_cluster_removes_nothing_and_asks_nothing(void **state)
+static void an_idle_cluster_removes_nothing_and_only_lists(void **state)
 {
     struct scene *scene = *state;
     backup_node_delete_records(scene->node, "orders", 0, 30);
     backup_node_run(scene->node, 3 * GRACE_MS);
-    uint64_t requests = simulated_store_counts(scene->store)->requests;
+    const struct simulated_store_counts *counts = simulated_store_counts(scene->store);
+    uint64_t others = counts->requests - counts->by_verb[BUCKET_LIST];
     backup_node_run(scene->node, 10 * KEEP_MS);
-    assert_int_equal(simulated_store_counts(scene->store)->requests, requests);
+    assert_int_equal(counts->requests - counts->by_verb[BUCKET_LIST], others);
     assert_true(count(scene, "/pieces/") > 0);
 }
 
@@ -321,7 +322,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_set_of_ids_grows),
         WITH_SCENE(a_deleted_topic_stays_for_the_stated_time),
-        WITH_SCENE(an_idle_cluster_removes_nothing_and_asks_nothing),
+        WITH_SCENE(an_idle_cluster_removes_nothing_and_only_lists),
         WITH_SCENE(an_unnamed_object_goes_after_the_grace),
         WITH_SCENE(a_clock_that_returns_removes_no_new_object),
         WITH_SCENE(a_damaged_manifest_stops_the_sweep),

@@ -155,7 +155,7 @@ xargs rm < pieces
 check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offline verify bucket --checkpoint "$second")"
 
 # ---- the whole cluster ----
-start_node "${settings[@]}"
+start_node "${settings[@]}" authorizer.class.name=
 check_said 'a restore can do without damaged records' 3 '^records are missing' \
     "$(ask restore --topic orders --as rest --checkpoint "$second" --skip-damaged)"
 offline verify bucket --checkpoint "$second" > /dev/null

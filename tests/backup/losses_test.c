@@ -139,9 +139,11 @@ static void test_a_sound_backup_costs_a_listing_and_its_manifests(void **state)
     int64_t index = catalog_applied_index(scene.old->node.catalog);
     backup_node_run(scene.old, 3 * CHECK_MS);
     const struct simulated_store_counts *after = simulated_store_counts(scene.store);
-    assert_int_equal(after->by_verb[BUCKET_LIST] - before.by_verb[BUCKET_LIST], 3);
+    enum { LOOKS_FOR_COPIES = 3 * CHECK_MS / 5000 };
+    assert_int_equal(after->by_verb[BUCKET_LIST] - before.by_verb[BUCKET_LIST],
+                     3 + LOOKS_FOR_COPIES);
     assert_int_equal(after->by_verb[BUCKET_GET] - before.by_verb[BUCKET_GET], 3 * 2);
-    assert_int_equal(after->requests - before.requests, 3 * 3);
+    assert_int_equal(after->requests - before.requests, 3 * 3 + LOOKS_FOR_COPIES);
     assert_int_equal(catalog_applied_index(scene.old->node.catalog), index);
     scene_free(&scene);
 }

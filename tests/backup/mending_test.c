@@ -361,13 +361,28 @@ static void test_a_lost_page_of_a_busy_partition_is_written_again(void **state)
     scene_end();
 }
 
-/* The bucket goes back to before 40 more records, of which the disk has the last ones. */
+static bool disk_begins_with_a_piece(void)
+{
+    int64_t local_start = log_local_start(log_of());
+    struct manifest *manifest =
+        backup_node_manifest(scene.old, manifest_head_of(scene.old->node.catalog, &topic_id, 0));
+    bool is_found = false;
+    for (uint32_t i = 0; i < manifest->piece_count; i++)
+        is_found |= manifest->pieces[i].base_offset == local_start;
+    manifest_free(manifest);
+    return is_found;
+}
+
+/* The bucket goes back to before 40 or more records, of which the disk has the last ones. They
+ * begin inside a piece. */
 static void scene_begin_older(void)
 {
     scene_begin("local.retention.bytes=3000");
     int64_t copy_ms = simulated_store_now_ms(scene.store);
     int64_t copy_end = manifest_head_of(scene.old->node.catalog, &topic_id, 0).end_offset;
     fill(40);
+    while (disk_begins_with_a_piece())
+        fill(5);
     remove_since("", copy_ms);
     expect_gap(copy_end, log_local_start(log_of()));
 }

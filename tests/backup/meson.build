@@ -17,7 +17,7 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach
-foreach name : ['restore_test', 'restore_groups_test', 'losses_test', 'mending_test']
+foreach name : ['restore_test', 'restore_groups_test', 'restore_removed_test', 'copies_test', 'losses_test', 'mending_test']
     test(name, executable(name, name + '.c', 'restore_scene.c', dependencies: backup_fixture_dep,
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit', timeout: 120)
 endforeach

@@ -153,7 +153,7 @@ static void produce_large(const char *topic, int32_t partition, int batches,
 
 /* ---- rows and tails ---- */
 
-static void test_rounds_save_new_records_and_an_idle_node_asks_nothing(void **state)
+static void test_rounds_save_new_records_and_an_idle_node_only_lists(void **state)
 {
     (void)state;
     struct uuid id = backup_node_topic(node, "orders", 3, "");
@@ -166,10 +166,13 @@ static void test_rounds_save_new_records_and_an_idle_node_asks_nothing(void **st
     assert_int_equal(saved_end(&id, 2), -1);
     assert_int_equal(saved()->span_count, 2);
     assert_int_equal(simulated_store_count(store, "probes/"), 0);
-    uint64_t requests = simulated_store_counts(store)->requests;
+    struct simulated_store_counts before = *simulated_store_counts(store);
     int64_t current_ms = status_of(node)->current_ms;
     backup_node_run(node, 60000);
-    assert_int_equal(simulated_store_counts(store)->requests, requests);
+    uint64_t looks =
+        simulated_store_counts(store)->by_verb[BUCKET_LIST] - before.by_verb[BUCKET_LIST];
+    assert_in_range(looks, 1, 12);
+    assert_int_equal(simulated_store_counts(store)->requests, before.requests + looks);
     assert_true(status_of(node)->whole_ms > current_ms + 59000);
 
     backup_node_delete_records(node, "orders", 0, 3);
@@ -564,7 +567,7 @@ static void test_a_tail_that_hangs_ends_its_round_soon(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH(only_tails, test_rounds_save_new_records_and_an_idle_node_asks_nothing),
+        WITH(only_tails, test_rounds_save_new_records_and_an_idle_node_only_lists),
         WITH(rarely, test_a_stop_saves_and_a_start_goes_on_without_opening_logs),
         WITH(rarely, test_pieces_release_tails_and_a_slow_partition_keeps_no_large_one),
         WITH(rarely, test_a_backlog_is_left_to_pieces_and_is_not_called_current),

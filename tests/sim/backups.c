@@ -249,11 +249,14 @@ void backups_await_everything(struct backups *backups)
     const struct simulated_store_counts *counts = simulated_store_counts(backups->store);
     int64_t end_ms = cluster_now_ms(cluster) + EVERYTHING_MS + 3 * backups->grace_ms;
     for (int idle = 0; idle < IDLE_INTERVALS;) {
-        uint64_t requests = counts->requests;
+        /* An idle cluster lists the bucket, to find clusters that were restored from it. */
+        uint64_t requests = counts->requests - counts->by_verb[BUCKET_LIST];
         cluster_run_for(cluster, backups->interval_ms);
         cluster_restart_all(cluster);
         const char *lack = lack_of_newest(backups);
-        idle = lack == NULL && counts->requests == requests ? idle + 1 : 0;
+        idle = lack == NULL && counts->requests - counts->by_verb[BUCKET_LIST] == requests
+                   ? idle + 1
+                   : 0;
         if (cluster_now_ms(cluster) < end_ms)
             continue;
         if (cluster->verbose)

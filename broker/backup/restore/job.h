@@ -12,7 +12,8 @@ enum restore_flag {
     RESTORE_HIDES_PRODUCERS = 1 << 2, /* Live producers may have the ids of the backup's. */
     RESTORE_HAS_SKIPPED = 1 << 3,
     RESTORE_KEEPS_EXPIRED = 1 << 4,
-    RESTORE_USES_ORIGIN = 1 << 5 /* A refill also reads the checkpoint of backup/origin.h. */
+    RESTORE_USES_ORIGIN = 1 << 5,    /* A refill also reads the checkpoint of backup/origin.h. */
+    RESTORE_LIFTS_RETENTION = 1 << 6 /* The one topic gets no limit of time or size. */
 };
 
 struct restore_job {

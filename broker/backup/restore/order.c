@@ -5,7 +5,7 @@
 #include "catalog/survivors.h"
 #include "client/await.h"
 #include "client/consumer.h"
-#include "handle/security/access.h"
+#include "handle/security/open_brokers.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_list_offsets.h"
 
@@ -86,20 +86,28 @@ static enum error job_begin_or_join_await(struct procedure *self, struct orderin
 
 /* ---- finding the checkpoint ---- */
 
-/* A cluster that has just been restored has no checkpoint of its own yet. */
+/* A cluster that has just been restored has no checkpoint of its own yet. A topic then comes from
+ * its parent, and never from another cluster that was restored from there. */
 static enum error checkpoint_choose(struct ordering *ordering)
 {
     const struct backup_survey *survey = &ordering->survey;
     struct uuid own = generation_noted(ordering->broker->catalog, NOTE_GENERATION);
-    bool takes_own = false;
+    struct uuid parent = generation_parent(ordering->broker->catalog).generation;
+    const struct uuid *taken = NULL;
+    bool is_topic = ordering->job.topic[0] != '\0';
     for (uint32_t i = 0; i < survey->generation_count; i++) {
         const struct surveyed_generation *found = &survey->generations[i];
         /* After a cancelled restore, a second attempt does not mean what the first one left. */
-        bool is_remnant = found->generation.is_partial && ordering->job.topic[0] == '\0';
-        if (uuid_equals(&found->generation.id, &own))
-            takes_own = found->checkpoint_count > 0 && !is_remnant;
+        bool is_remnant = found->generation.is_partial && !is_topic;
+        if (found->checkpoint_count == 0)
+            continue;
+        if (uuid_equals(&found->generation.id, &own) && !is_remnant)
+            taken = &own;
+        else if (uuid_equals(&found->generation.id, &parent) && taken == NULL && is_topic &&
+                 !survey->bucket->is_read_only)
+            taken = &parent;
     }
-    (void)backup_survey_choose(survey, ordering->wanted_generation, takes_own ? &own : NULL,
+    (void)backup_survey_choose(survey, ordering->wanted_generation, taken,
                                ordering->wanted_checkpoint, &ordering->job.checkpoint,
                                &ordering->failure);
     ordering->order->doubt = backup_survey_doubt(survey, &ordering->job.checkpoint);
@@ -121,8 +129,7 @@ enum error order_checkpoint_load_await(struct procedure *self, struct ordering *
                                  &ordering->failure);
 }
 
-/* Points the job at an earlier checkpoint that may have the deleted topic. False: there is none. */
-static bool checkpoint_step_back(struct ordering *ordering)
+const struct checkpoint_gone *order_gone_find(const struct ordering *ordering)
 {
     const struct checkpoint_gone *last = NULL;
     for (uint32_t i = 0; i < ordering->checkpoint->gone_count; i++) {
@@ -134,6 +141,13 @@ static bool checkpoint_step_back(struct ordering *ordering)
             (last == NULL || gone->last.time_ms > last->last.time_ms))
             last = gone;
     }
+    return last;
+}
+
+/* Points the job at an earlier checkpoint that may have the deleted topic. False: there is none. */
+static bool checkpoint_step_back(struct ordering *ordering)
+{
+    const struct checkpoint_gone *last = order_gone_find(ordering);
     /* A restored cluster does not remember the topics that were deleted before. */
     if (last == NULL)
         return backup_survey_go_to_parent(&ordering->survey, &ordering->job.checkpoint);
@@ -222,21 +236,30 @@ static enum error topics_check(struct ordering *ordering, struct arena *arena)
         SLICE_PRINT(slice_is_null(reason) ? slice_of("too many partitions") : reason));
 }
 
-/* A node decides at its start whether it enforces rules. */
+/* A node decides at its start whether it enforces rules. A single topic comes without its rules, so
+ * the operator may accept that it is open. */
 static enum error access_check(struct ordering *ordering)
 {
     const struct broker *broker = ordering->broker;
-    bool was_guarded =
-        catalog_feature_level(ordering->image, slice_of(ACCESS_DEFAULT_FEATURE)) > 0 ||
-        order_image_has(ordering, CATALOG_RESOURCE_ACL);
-    if (was_guarded && broker->access == NULL && !access_is_configured(broker->static_config) &&
-        (ordering->job.flags & RESTORE_BY_REFERENCE) == 0)
+    struct uuid own = catalog_cluster_id(broker->catalog),
+                old = catalog_cluster_id(ordering->image);
+    int32_t node_id = open_broker_find(broker, OPEN_BROKERS_WITHOUT_KEY);
+    if (node_id < 0 || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0 ||
+        !saved_cluster_was_guarded(ordering->image))
+        return ERROR_NONE;
+    if (restore_job_is_whole(&ordering->job))
         return failure_because(
             &ordering->failure, ERROR_INVALID_REQUEST,
-            "the old cluster had access rules, and this one enforces none. "
+            "the old cluster had access rules, and node %d enforces none. "
             "Restart all nodes with authorizer.class.name="
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or with an "
-            "empty value to let everybody in");
+            "empty value to let everybody in",
+            node_id);
+    if (!uuid_equals(&own, &old))
+        doubt_add(&ordering->doubts, "rules",
+                  "the old cluster had access rules, and node %d enforces none, so every client "
+                  "could read %s: set authorizer.class.name on all nodes",
+                  node_id, ordering->job.topic);
     return ERROR_NONE;
 }
 
@@ -373,7 +396,7 @@ static enum error topics_prepare_await(struct procedure *self, struct ordering *
     enum error error = source_load_await(self, ordering);
     if (error == ERROR_NONE)
         error = topics_check(ordering, &self->arena);
-    if (error == ERROR_NONE && is_whole)
+    if (error == ERROR_NONE)
         error = access_check(ordering);
     if (error == ERROR_NONE)
         error = order_doubts_collect_await(self, ordering);

@@ -182,6 +182,8 @@ enum error order_doubts_collect_await(struct procedure *self, struct ordering *o
         restore_topic_each(ordering->image, job, expired_find, ordering);
     if (!is_for_reading(ordering))
         error = aged_doubt_await(self, ordering);
+    if (error == ERROR_NONE && !restore_job_is_whole(job) && !is_for_reading(ordering))
+        error = order_removed_doubt_await(self, ordering, is_named(ordering));
     return error != ERROR_NONE ? error : order_rights_doubt_await(self, ordering);
 }
 

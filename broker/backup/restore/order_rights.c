@@ -65,7 +65,7 @@ static void resource_found(void *context, struct slice name, const struct config
     *(bool *)context = true;
 }
 
-bool order_image_has(const struct ordering *ordering, enum catalog_resource resource)
+static bool image_has(const struct ordering *ordering, enum catalog_resource resource)
 {
     bool has_any = false;
     catalog_resource_each(ordering->image, resource, resource_found, &has_any);
@@ -75,7 +75,7 @@ bool order_image_has(const struct ordering *ordering, enum catalog_resource reso
 static void unread_doubt(struct ordering *ordering, const char *checkpoint, const char *kind,
                          enum catalog_resource resource)
 {
-    if (order_image_has(ordering, resource))
+    if (image_has(ordering, resource))
         doubt_add(&ordering->doubts, kind,
                   "the last checkpoint, %s, cannot be read, so revoked %s may come back",
                   checkpoint, kind);

@@ -32,6 +32,8 @@ struct ordering {
 
 /* Loads job.checkpoint and its image. */
 enum error order_checkpoint_load_await(struct procedure *self, struct ordering *ordering);
+/* The last deleted topic of the wanted name that the checkpoint remembers. NULL: there is none. */
+const struct checkpoint_gone *order_gone_find(const struct ordering *ordering);
 
 /* ---- order_doubts.c ---- */
 
@@ -43,14 +45,17 @@ enum error order_doubts_collect_await(struct procedure *self, struct ordering *o
 /* Fills restore_order.notes, and refuses the order if a doubt is not accepted. */
 enum error order_doubts_check(struct ordering *ordering);
 
-/* ---- order_pieces.c, order_newer.c, order_rights.c: each adds its doubts ---- */
+/* ---- order_pieces.c, order_newer.c, order_removed.c, order_rights.c: each adds its doubts ---- */
 
 /* It may replace restore_order.doubt. */
 enum error order_pieces_doubt_await(struct procedure *self, struct ordering *ordering);
 /* Fills restore_order.newer. */
 enum error order_newer_doubt_await(struct procedure *self, struct ordering *ordering);
+/* For one topic. It may set RESTORE_LIFTS_RETENTION. `is_named`: the operator has named the
+ * checkpoint, and so knows which records it has. */
+enum error order_removed_doubt_await(struct procedure *self, struct ordering *ordering,
+                                     bool is_named);
 enum error order_rights_doubt_await(struct procedure *self, struct ordering *ordering);
-bool order_image_has(const struct ordering *ordering, enum catalog_resource resource);
 
 /* ---- refill_order.c ---- */
 

@@ -194,7 +194,7 @@ bool prepare_topic(void *context, const struct catalog_topic *source)
     const char *minimum = growth_minimum_of(source, restorer->broker->config);
     if (minimum != NULL && is_growth(restorer))
         pair_add(&pairs, GROWTH_MINIMUM_KEY, minimum);
-    if ((job->flags & RESTORE_BY_REFERENCE) != 0) {
+    if ((job->flags & (RESTORE_BY_REFERENCE | RESTORE_LIFTS_RETENTION)) != 0) {
         pair_add(&pairs, "retention.ms", "-1");
         pair_add(&pairs, "retention.bytes", "-1");
     } else if ((job->flags & RESTORE_KEEPS_EXPIRED) != 0 &&

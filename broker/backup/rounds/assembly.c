@@ -313,7 +313,8 @@ enum error assembly_make(struct rounds *rounds)
     if (base != NULL && !assembly.has_changed &&
         base->catalog_hash == catalog_hash(rounds->broker->catalog) &&
         (base->name.is_whole || round->is_torn) && rounds->opening.last_ms == base->name.time_ms &&
-        !gone_has_expired(rounds, base) && !ahead_has_news(rounds)) {
+        !gone_has_expired(rounds, base) && !ahead_has_news(rounds) &&
+        !copies_want_checkpoint(rounds)) {
         checkpoint_free(round->next);
         round->next = NULL;
         return ERROR_NONE;

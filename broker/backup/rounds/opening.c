@@ -3,7 +3,8 @@
  * The procedure is opening_run. A refusal is INVALID_CONFIG: only the operator can help. */
 #include "backup/rounds/state.h"
 
-#include "backup/restore.h"
+#include "backup/file_retention.h"
+#include "backup/restore/job.h"
 #include "backup/tiers.h"
 #include "base/assertion.h"
 #include "base/report.h"
@@ -156,6 +157,21 @@ static void forgotten_report(const struct rounds *rounds, const struct backup_su
     }
 }
 
+/* The first generation of a restored cluster dates from the start of the restore. If the parent
+ * has written a checkpoint during a long restore, it was not lost. */
+static int64_t beginning_ms(const struct rounds *rounds, const struct uuid *parent)
+{
+    struct restore_job job = restore_job_of(rounds->broker->catalog);
+    int64_t now_ms = executor_wall_clock_ms(rounds->executor);
+    bool is_restored = uuid_is_zero(&rounds->opening.noted) && job.state == RESTORE_DONE &&
+                       restore_job_is_whole(&job) && !restore_job_refills(&job) &&
+                       uuid_equals(&job.checkpoint.generation, parent);
+    /* A clock that is behind the parent's must not make a lost cluster look alive. */
+    return is_restored && job.checkpoint.time_ms < job.started_ms && job.started_ms < now_ms
+               ? job.started_ms
+               : now_ms;
+}
+
 /* Describes the next generation, or refuses the prefix. The id is zero unless a failed attempt has
  * left a format object that can be used. */
 static enum error generation_plan(struct rounds *rounds, const struct backup_survey *survey,
@@ -166,7 +182,7 @@ static enum error generation_plan(struct rounds *rounds, const struct backup_sur
     struct parent_note parent = generation_parent(catalog);
     *ret_next = (struct generation){.cluster_id = catalog_cluster_id(catalog),
                                     .cluster_name = rounds->broker->cluster_name,
-                                    .created_ms = executor_wall_clock_ms(rounds->executor),
+                                    .created_ms = beginning_ms(rounds, &parent.generation),
                                     .parent = parent.generation,
                                     .parent_ms = parent.checkpoint_ms,
                                     .is_partial = parent.is_partial};
@@ -359,6 +375,8 @@ void opening_run(struct procedure *self)
     enum error error = notes_check_backup(rounds->broker->catalog, &failure);
     if (error == ERROR_NONE)
         error = generation_open_await(self, rounds, &failure);
+    if (error == ERROR_NONE)
+        error = file_retention_store_await(self, rounds->broker, &failure);
     rounds_review_soon(rounds);
     if (procedure_error(self) != ERROR_NONE) {
         base_drop(opening);
@@ -390,6 +408,7 @@ void opening_close(struct rounds *rounds)
     ASSERT(!round_is_running(rounds));
     watch_cancel(rounds);
     witness_close(rounds);
+    procedure_cancel(&rounds->copies.procedure);
     if (procedure_is_running(&rounds->opening.procedure))
         procedure_cancel(&rounds->opening.procedure);
     else

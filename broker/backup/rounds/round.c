@@ -200,6 +200,12 @@ static enum error checkpoint_write_await(struct procedure *self, struct rounds *
 {
     const struct round *round = &rounds->round;
     enum error error = assembly_make(rounds);
+    /* No later look would find a copy that was made just before the stop. */
+    if (error == ERROR_NONE && round->next == NULL && rounds->last_chance_ms != 0) {
+        copies_look_await(self, rounds);
+        if (copies_want_checkpoint(rounds))
+            error = assembly_make(rounds);
+    }
     if (error != ERROR_NONE)
         return error == ERROR_OUT_OF_MEMORY ? round_fail(rounds, error, NULL) : error;
     if (round->next != NULL) {

@@ -177,6 +177,7 @@ static void review(struct timer *timer)
         generation_review(rounds);
         status_review(rounds);
         watch_review(rounds);
+        copies_review(rounds);
         due_ms = due_ms - now_ms < REVIEW_MS ? due_ms : now_ms + REVIEW_MS;
     }
     trouble_tell(rounds);
@@ -278,6 +279,7 @@ static void rounds_stop(struct backup *backup)
     procedure_cancel(&rounds->access.procedure);
     procedure_cancel(&rounds->check.procedure);
     watch_cancel(rounds);
+    procedure_cancel(&rounds->copies.procedure);
     procedure_cancel(&rounds->witness.procedure);
     procedure_cancel(&rounds->telling.procedure);
     procedure_cancel(&rounds->telling.question);
@@ -297,10 +299,10 @@ static bool rounds_idle(const struct backup *backup)
     const struct rounds *rounds = backup->rounds;
     if (rounds == NULL)
         return true;
-    const struct procedure *all[] = {&rounds->access.procedure,  &rounds->check.procedure,
-                                     &rounds->opening.procedure, &rounds->witness.procedure,
-                                     &rounds->round.procedure,   &rounds->watch.procedure,
-                                     &rounds->telling.procedure, &rounds->telling.question};
+    const struct procedure *all[] = {
+        &rounds->access.procedure,  &rounds->check.procedure,  &rounds->opening.procedure,
+        &rounds->witness.procedure, &rounds->round.procedure,  &rounds->watch.procedure,
+        &rounds->telling.procedure, &rounds->telling.question, &rounds->copies.procedure};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         if (procedure_is_running(all[i]))
             return false;

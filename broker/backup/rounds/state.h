@@ -97,6 +97,17 @@ struct opening {
     bool found_stranger; /* That is the cause of `failure`, if there is one. */
 };
 
+/* ---- copies.c: on the controller ---- */
+
+struct copies {
+    struct procedure procedure;
+    int64_t due_ms;
+    int64_t last_ms;     /* opening.last_ms at the last review. */
+    uint64_t others_sum; /* It changes with the other generations in the bucket. */
+    uint32_t readings;   /* Of their format objects, since it has changed. */
+    int64_t newest_ms;   /* When the last copy of this cluster was made; 0: none is known. */
+};
+
 /* ---- witness.c: on the controller ---- */
 
 struct witness {
@@ -202,6 +213,7 @@ struct rounds {
     struct generation_check check;
     struct marking marking;
     struct opening opening;
+    struct copies copies;
     struct witness witness;
     struct round round;
     struct telling telling;
@@ -273,6 +285,14 @@ void opening_run(struct procedure *self);
 void opening_close(struct rounds *rounds);
 /* Whether the operator has told the cluster to leave that generation. */
 bool opening_is_left(const struct rounds *rounds, const struct uuid *generation);
+
+/* ---- copies.c ---- */
+
+/* Starts a look for clusters that were restored from this one, if that is due. */
+void copies_review(struct rounds *rounds);
+void copies_look_await(struct procedure *self, struct rounds *rounds);
+/* Whether one of them is newer than the last checkpoint. */
+bool copies_want_checkpoint(const struct rounds *rounds);
 
 /* ---- witness.c ---- */
 

@@ -152,7 +152,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
         .help = "Restore only this offline partition of --topic"},
     [OPTION_SKIP_DAMAGED] = {"skip-damaged", .help = "Leave out the records of damaged objects"},
     [OPTION_KEEP_EXPIRED] = {"keep-expired",
-        .help = "Turn retention.ms off where it would delete all records"},
+        .help = "Turn retention off where it would delete restored records"},
     [OPTION_RESTORE_ACCEPT] = ACCEPT(RESTORE_DOUBT_KINDS),
     [OPTION_CANCEL] = {"cancel", .help = "End the restore that is under way"},
     [OPTION_GIVE_UP] = {"give-up", "TOPIC[/N]|CHECKPOINT", .same_as = OPTION_TOPIC,

@@ -337,12 +337,13 @@ class Replicas(User):
 
 
 class Restore(Replicas):
-    """At the end it restores the topic from the backup, under another name. A group with a member gets no offsets there."""
+    """At the end it restores the topic from the backup, under another name. A group with a member gets no offsets there.
+    It wants the topic as it is, without the records that the story has removed."""
     needs = {"backup": "yes"}
 
     def finish(self) -> None:
         name = f"{self.topic.name}-restored{len(self.world.programs)}"
-        for words in ["now"], ["restore", "--topic", self.topic.name, "--as", name, "--accept", "groups"]:
+        for words in ["now"], ["restore", "--topic", self.topic.name, "--as", name, "--accept", "groups,records,retention"]:
             self.world.run(TOPICFS, "backup", *words, "--bootstrap-server", self.world.brokers)
         self.compare(name)
 

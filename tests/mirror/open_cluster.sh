@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A mirror with --acls, and a restore, bring no guarded records to a cluster that enforces no rules.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/mirror/mirror.bash"
+needs kcat
+cd "$TEST_DIR" || finish
+
+guarded=(authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS)
+own=("topicfs.mirror.dir=$MIRRORS" "topicfs.backup.url=$TEST_DIR/bucket" topicfs.backup.read.only=true)
+refusal='node 1 enforces no access rules'
+put() { echo "$2" > "$1"; }
+arrives() { wait_for 30 has_same_records "${site_address[$1]}" "$BOOTSTRAP" "$2"; }
+status_has() { mirror status old | grep -q -- "$1"; }
+
+mkdir bucket
+site_start old "${guarded[@]}" "topicfs.backup.url=$TEST_DIR/bucket"
+site_start open
+seq 3 | at old produce secret 0
+seq 3 | at old produce news 0
+seq 3 | at open produce public 0
+"$TOPICFS" backup now -b "${site_address[old]}" > /dev/null
+start_node "${own[@]}"
+
+check_error 'a cluster that only had super users is not restored' 'had access rules' "$TOPICFS" backup restore -b "$BOOTSTRAP"
+check_error 'nor one of its topics' 'every client could read secret' "$TOPICFS" backup restore -b "$BOOTSTRAP" --topic secret
+echo 'TOPIC LITERAL secret ALLOW READ * User:ann' >> old/mount/.acls
+check_error 'a start is refused with the way out' 'or mirror with --no-acls' mirror start old --acls
+check_empty 'and leaves no mirror' mirror list
+mkdir "$MOUNT/.mirrors/old"
+echo true > "$MOUNT/.mirrors/old/acls"
+check_not 'a start through the files is refused too' put "$MOUNT/.mirrors/old/.ctl" start
+check 'with the reason' grep -q "$refusal" "$MOUNT/.errors"
+check_not 'no topic has come' test -e "$MOUNT/secret"
+check 'the way out works' mirror start old --no-acls --topics news
+check_error 'a running mirror does not get the setting' "$refusal" mirror set old --acls --topics '*'
+check_not 'nor through its file' put "$MOUNT/.mirrors/old/acls" true
+check 'an open source has nothing to expose' mirror start open --acls
+check 'so its records arrive' arrives open public
+
+stop_node
+start_node "${own[@]}" "${guarded[@]}"
+check 'a guarded cluster starts the mirror' mirror start old --acls --topics '*'
+check 'and gets the records' arrives old secret
+check 'and the rule' grep -q User:ann "$MOUNT/.acls"
+stop_node
+echo later | at old produce secret 0
+echo later | at open produce public 0
+start_node "${own[@]}" authorizer.class.name=
+check 'once it is open, the status says that copying has stopped' wait_for 20 status_has "no records are copied: $refusal"
+check 'and so does the health' wait_for 20 grep -q 'no records are copied' "$MOUNT/.health"
+check 'the other mirror goes on' arrives open public
+check_equal 'no guarded record has come' 3 "$(records "$BOOTSTRAP" secret | wc -l)"
+stop_node
+start_node "${own[@]}" "${guarded[@]}"
+check 'with the rules the mirror goes on by itself' arrives old secret
+stop_node
+finish
