@@ -5,8 +5,9 @@
  *   a sync in place begins --> the point is made --> segment and indexes are synced --> it is
  * written
  *
- * So the file proves that all before it is on stable storage. It is only a shortcut: without it,
- * or if anything disagrees with it, the whole segment is scanned. */
+ * So the file proves that all before it is on stable storage. Without it, or if anything
+ * disagrees with it, the whole segment is scanned. If the list of segments is lost, it also proves
+ * that the earlier segments were whole. */
 #ifndef BROKER_LOG_LOG_RESUME_H
 #define BROKER_LOG_LOG_RESUME_H
 

@@ -67,7 +67,11 @@ void companion_kill(struct companion *companion)
 {
     struct pollfd hang_up = {.fd = companion->socket};
     (void)kill(companion->process, SIGKILL);
-    if (poll(&hang_up, 1, KILL_WAIT_MS) == 1)
+    int ready;
+    do
+        ready = poll(&hang_up, 1, KILL_WAIT_MS);
+    while (ready < 0 && errno == EINTR);
+    if (ready == 1)
         companion_end(companion);
     else
         companion_leave(companion);
