@@ -2,6 +2,7 @@
 /* Looks for other nodes, and for anything that a user has stored. */
 #include "catalog/solitude.h"
 
+#include "catalog/agreement.h"
 #include "catalog/mirroring.h"
 #include "catalog/notes.h"
 
@@ -13,12 +14,6 @@ bool solitude_has_ended(const struct catalog *catalog, int32_t node_id)
     /* The ids begin at 1, unless node.id is 0. */
     int32_t next = catalog_node_id_next(catalog);
     return catalog_node_count(catalog) > own || (next > 1 && next - 1 > node_id);
-}
-
-static bool topic_note(void *is_used, const struct catalog_topic *topic)
-{
-    *(bool *)is_used |= !topic->internal;
-    return topic->internal;
 }
 
 static void resource_note(void *is_used, struct slice name, const struct config_set *kept)
@@ -39,8 +34,7 @@ bool solitude_is_unused(const struct catalog *catalog)
     static const enum catalog_resource resources[] = {CATALOG_RESOURCE_NODE, CATALOG_RESOURCE_GROUP,
                                                       CATALOG_RESOURCE_ACL, CATALOG_RESOURCE_USER,
                                                       CATALOG_RESOURCE_QUOTA};
-    bool is_used = false;
-    catalog_held_each(catalog, topic_note, &is_used);
+    bool is_used = agreement_has_topics(catalog);
     for (size_t i = 0; i < sizeof resources / sizeof *resources; i++)
         catalog_resource_first(catalog, resources[i], 1, resource_note, &is_used);
     config_set_each(catalog_cluster_notes(catalog), mirror_note, &is_used);

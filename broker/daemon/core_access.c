@@ -2,6 +2,7 @@
 /* Stores the mark of a cluster that denies by default, and this node's note about its rules. Both
  * come before the registration, so a crash cannot lose them once the node has served. */
 #include "base/report.h"
+#include "catalog/agreement.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
@@ -39,6 +40,18 @@ static bool is_new_node(const struct core_options *options)
     return options->caller != NULL && options->fresh &&
            log_directory_registration(options->directory) < 0 &&
            !enforcement_node_has_run(options->catalog, options->node_id);
+}
+
+/* The package starts a node alone. If that node has no topic when it first starts in a cluster, it
+ * founds the cluster as a new node would. */
+static bool founds_late(const struct core_options *options, struct enforcement_note before)
+{
+    const struct catalog_node *own = catalog_node_find(options->catalog, options->node_id);
+    const struct log_identity *identity = log_directory_identity(options->directory);
+    return options->caller != NULL && log_directory_registration(options->directory) < 0 &&
+           own != NULL && uuid_equals(&own->directory_id, &identity->directory_id) &&
+           enforcement_node_has_run(options->catalog, options->node_id) && !before.has_logins &&
+           !agreement_has_topics(options->catalog);
 }
 
 static enum enforcement_stance stance_choose(const struct core *core)
@@ -81,6 +94,7 @@ enum error core_access_store_await(struct core *core)
     bool founds = options->founding != NULL;
     note.is_first =
         core->is_new && !takes_over && (founds || enforcement_cluster_was_new(&core->broker));
+    note.is_first |= founds_late(options, before);
     if (note.is_first && note.has_logins && !access_is_configured(options->config)) {
         struct catalog_command mark = {.kind = CATALOG_FEATURE_SET,
                                        .feature = slice_of(ACCESS_DEFAULT_FEATURE),

@@ -57,6 +57,14 @@ check_equal 'the only founder with logins denies' closed "$(doors 3)"
 check 'and the others follow' wait_for 20 doors_are 'closed closed' 1 2
 erase_all
 
+member_launch 1 '' topicfs.token.file= listeners=PLAINTEXT://127.0.0.1:9092
+member_await 1 || finish
+member_stop 1
+for number in 1 2 3; do member_start $number "$with_logins"; done
+populate 1
+check_equal "a cluster denies if it grows from the package's first start" 'closed closed closed' "$(doors 1 2 3)"
+erase_all
+
 found_with "$rules_on"
 check 'they also follow a founder with the key' wait_for 20 doors_are 'closed closed closed' 1 2 3
 for number in 1 2 3; do member_stop $number; done
