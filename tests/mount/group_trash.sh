@@ -32,6 +32,8 @@ for command in "${tools[@]}"; do
     check_equal "$command leaves the groups" "$groups" "$(ls .groups)"
     check_equal 'and their offsets' '40 60' "$(offsets)"
 done
+find .groups/billing -type d -delete 2> "$TEST_DIR/said"
+check_equal 'so does find -type d -delete' '40 60' "$(offsets)"
 check 'the pipe runs again' copy
 check_equal 'and repeats nothing' 100 "$(wc -l < out/0)"
 check '.errors says why groups stay' grep -q 'removes a whole tree' .errors
@@ -91,6 +93,12 @@ rmdir ".groups/$pipe"
 mv ".trash/.groups/$pipe"@* .groups
 check 'a pipe whose group came back runs' copy
 check_equal 'and repeats nothing' 100 "$(wc -l < out/0)"
+
+mkdir reused .groups/reader && echo 1 >> reused/0 && echo 1 > .groups/reader/reused/0
+rmdir .groups/reader reused && mkdir reused
+check_error 'offsets do not come back unseen behind a new topic' 'Operation not permitted' mv .trash/.groups/reader@* .groups
+rmdir reused && mv .trash/reused@* .
+check 'but after their own topic' mv .trash/.groups/reader@* .groups
 
 long=$(printf 'long%.0s' {1..70})
 tool kafka-consumer-groups --reset-offsets --group "$long" --topic orders --to-offset 5 --execute

@@ -126,14 +126,16 @@ static const struct surveyed_generation *stranger_find(const struct rounds *roun
     return is_at_home ? NULL : stranger;
 }
 
-static enum error refuse_prefix(const struct surveyed_generation *stranger, struct failure *failure)
+static enum error refuse_prefix(const struct surveyed_generation *stranger, bool has_more,
+                                struct failure *failure)
 {
     struct cluster_name name =
         cluster_name_shown(&stranger->generation.cluster_name, &stranger->generation.cluster_id);
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "the prefix has the backup of cluster %s: restore it with `topicfs "
+                           "the prefix has the backup of cluster %s%s: restore it with `topicfs "
                            "backup restore`, or use another prefix",
-                           stranger->is_damaged ? "(unknown)" : name.text);
+                           stranger->is_damaged ? "(unknown)" : name.text,
+                           has_more ? ", among other generations" : "");
 }
 
 /* Metadata from before the cluster's first generation cannot be compared with it. */
@@ -195,7 +197,7 @@ static enum error generation_plan(struct rounds *rounds, const struct backup_sur
         catalog_held_each(catalog, tier_look, &search);
     rounds->opening.sees_stranger = stranger != NULL && !search.has_records_here;
     if (rounds->opening.sees_stranger)
-        return refuse_prefix(stranger, failure);
+        return refuse_prefix(stranger, survey->generation_count > 1, failure);
     if (is_first)
         forgotten_report(rounds, survey, ret_next);
     if (search.found != NULL && !opening_is_left(rounds, &search.generation) &&

@@ -215,6 +215,14 @@ static enum error alteration_start(struct restoring *restoring, struct slice gro
     return ERROR_NONE;
 }
 
+/* Whether the offset's topic lies in the trash, and another topic has taken its name. */
+static bool is_superseded(const struct catalog *catalog, const deleted_offset *offset)
+{
+    const struct catalog_topic *topic = deleted_offset_topic(catalog, offset);
+    return topic->deleted_ms != 0 &&
+           catalog_topic_find(catalog, slice_from(topic->name, strcspn(topic->name, "@"))) != NULL;
+}
+
 static enum error restoring_start(struct restoring *restoring)
 {
     struct request *request = restoring->request;
@@ -232,6 +240,14 @@ static enum error restoring_start(struct restoring *restoring)
     value->offsets_count = count;
     if (count == 0) {
         restoring->reason = "the topics of these offsets were deleted for good";
+        return ERROR_INVALID_REQUEST;
+    }
+    while (count > 0 && is_superseded(request->broker->catalog, &value->offsets[count - 1]))
+        count--;
+    if (count == 0) { /* The group would come back, and read the other topic from its start. */
+        restoring->reason = "these offsets belong to a topic in .trash, and not to the topic that "
+                            "has its name now: bring that topic back first, or write the offsets "
+                            "from this entry's file offsets into the group";
         return ERROR_INVALID_REQUEST;
     }
     return value->is_shared ? alteration_start(restoring, body->group)

@@ -87,6 +87,7 @@ static void topic_remove_run(struct node_op *op)
         return;
     }
     if (client_group_type(&op->request) != GROUP_SHARE || !name_to_topic(op->name, name)) {
+        tidying_note_refusal(op);
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "only a share group forgets a whole topic by rmdir: echo none > "
                      ".groups/GROUP/TOPIC/all forgets the offsets of this one");

@@ -8,7 +8,7 @@
 
 #include "fs/tree/op.h"
 
-/* The op's unlink(2) is refused. */
+/* The op's unlink(2) or rmdir(2) is refused. */
 void tidying_note_refusal(const struct node_op *op);
 /* Notes the op's rmdir(2). True: its caller is such a tool. */
 bool tidying_note_rmdir(const struct node_op *op);
