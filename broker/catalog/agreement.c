@@ -167,12 +167,13 @@ static bool concerns(const struct config_set *values, const char *key, const str
     return !begins_with(key, "topicfs.mount.") || config_set_get(values, AGREEMENT_MOUNT) != NULL;
 }
 
-/* A key with a listener's prefix has no default. */
+/* A key with a listener's prefix has no default. An empty authorizer.class.name opens a node, and a
+ * missing one does not. */
 static const char *value_in(const struct config_set *values, const char *key,
                             const struct config_row *row)
 {
     const char *value = config_set_get(values, key);
-    if (value != NULL || strcmp(key, row->key) != 0)
+    if (value != NULL || strcmp(key, row->key) != 0 || strcmp(key, "authorizer.class.name") == 0)
         return value;
     return config_node_fallback(key, 0) == NULL ? row->default_text
                                                 : config_node_value(values, key, NULL);
@@ -186,10 +187,13 @@ bool agreement_value(const struct agreement_member *member, const char *key,
     *ret_value = value_in(member->values, key, row);
     if (member->is_broker)
         return concerns(member->values, key, row);
-    /* The controller empties the trash and the backup. The file of a separate one often lacks those
-     * keys, and has log.* keys that it never uses. */
-    return row->reach == CONFIG_REACH_KEEPS && begins_with(key, "topicfs.") &&
-           config_set_get(member->values, key) != NULL;
+    /* The controller empties the trash and the backup, and may have a mount. The file of a separate
+     * one often lacks those keys, and has log.* keys that it never uses. */
+    bool is_used = row->reach == CONFIG_REACH_KEEPS
+                       ? begins_with(key, "topicfs.")
+                       : row->reach == CONFIG_REACH_WATCHED && !row->per_listener &&
+                             config_set_get(member->values, AGREEMENT_MOUNT) != NULL;
+    return is_used && config_set_get(member->values, key) != NULL;
 }
 
 /* False: the nodes differ. `*ret_value` is NULL also if no node is compared. */

@@ -4,6 +4,7 @@
 #include "base/backoff.h"
 #include "base/report.h"
 #include "catalog/agreement.h"
+#include "catalog/roles.h"
 #include "config/config_compare.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
@@ -100,7 +101,8 @@ enum error core_agreement_store_await(struct core *core)
         return ERROR_NONE;
     const struct core_options *options = &core->options;
     core->step = "store the keys that all nodes must share";
-    core->agreement.joins = options->fresh && agreement_has_topics(options->catalog);
+    core->agreement.joins = options->fresh && (options->roles & ROLES_CONTROLLER_ONLY) == 0 &&
+                            agreement_has_topics(options->catalog);
     /* After a failure the node holds the agreed values all the same, and keep_run retries. */
     (void)notes_store_await(&core->start, core);
     /* The catalog may have lagged, and shown a note that is no longer there. */

@@ -85,16 +85,34 @@ static bool is_refused_for_ids(struct node *node)
            data_origin_read(node->settings->data_directory).ran_alone;
 }
 
+/* With the directory's ids the node would start, but only as a second cluster. */
+static enum error used_data_refuse(struct node *node, enum error error)
+{
+    struct failure first = node->failure;
+    char *advice = strstr(first.where, ": correct the id");
+    if (advice == NULL)
+        return error;
+    *advice = '\0';
+    node->failure = (struct failure){0};
+    return failure_because(&node->failure, error,
+                           "%s. It ran as a cluster of its own, and has a user's data: to join "
+                           "another cluster, move that data out of log.dirs; to let the listed "
+                           "nodes join this one, correct the id",
+                           first.where);
+}
+
 enum error node_alone_open_data(struct node *node)
 {
-    bool is_alone, is_unused = false;
+    bool is_alone = false, is_unused = false;
     enum error error = unused_data_finish(&node->data, &node->failure);
     if (error != ERROR_NONE)
         return error;
     error = data_open(node->settings, executor_of(node), &node->data, &node->failure);
     if (error == ERROR_NONE || !is_refused_for_ids(node) ||
-        stored_judge(node, &is_alone, &is_unused) != ERROR_NONE || !is_unused)
+        stored_judge(node, &is_alone, &is_unused) != ERROR_NONE || !is_alone)
         return error;
+    if (!is_unused)
+        return used_data_refuse(node, error);
     node->failure = (struct failure){0};
     data_forget(&node->data);
     error = unused_data_leave(&node->data, "it now has other nodes and another id", &node->failure);

@@ -3,6 +3,8 @@
 #include "health/login_state.h"
 
 #include "base/report.h"
+#include "catalog/agreement.h"
+#include "catalog/roles.h"
 #include "handle/security/denials.h"
 #include "handle/security/enforcement.h"
 #include "handle/security/token_listener.h"
@@ -43,14 +45,16 @@ static void survey_node(void *context, const struct catalog_node *node)
     struct enforcement_note note = enforcement_note_of(catalog, node->id);
     int32_t reported = enforcement_reported(survey->broker, node->id);
     first_note(&survey->enforcing, node->id, reported == NAMING_ON);
-    first_note(&survey->open, node->id, reported == NAMING_OFF);
+    bool is_broker = roles_is_broker(catalog, node->id);
+    first_note(&survey->open, node->id,
+               reported == NAMING_OFF || (!is_broker && note.stance == ENFORCEMENT_OFF));
     first_note(&survey->open_to_logins, node->id, reported == NAMING_OFF && note.has_logins);
     if (enforcement_is_default(catalog))
         return;
     first_note(&survey->with_key, node->id,
                note.stance == ENFORCEMENT_ON ||
                    (note.stance == ENFORCEMENT_UNKNOWN && reported == NAMING_ON));
-    first_note(&survey->held, node->id, note.stance == ENFORCEMENT_HELD);
+    first_note(&survey->held, node->id, is_broker && note.stance == ENFORCEMENT_HELD);
     first_note(&survey->exposed, node->id,
                note.stance == ENFORCEMENT_UNSET && note.has_logins && reported != NAMING_ON);
 }
@@ -110,9 +114,24 @@ static void add_rules(struct health_lines *lines, const struct broker *broker)
              "keeps the cluster open");
 }
 
+/* Returns a node that allows everybody what no rule names, or -1. */
+static int32_t lenient_find(struct text *text, const struct broker *broker)
+{
+    static const char key[] = "allow.everyone.if.no.acl.found";
+    struct agreement agreement;
+    int32_t found = config_node_boolean(broker->config, key) ? broker->node_id : -1;
+    text->failed |= agreement_load(broker->catalog, &agreement) != ERROR_NONE;
+    for (uint32_t i = 0; broker->caller != NULL && i < agreement.count; i++)
+        first_note(&found, agreement.members[i].node->id,
+                   config_node_boolean(agreement.members[i].values, key));
+    agreement_done(&agreement);
+    return found;
+}
+
 void login_state_write_access(struct text *text, const struct broker *broker)
 {
     struct rules_survey survey = rules_survey_take(broker);
+    int32_t lenient = lenient_find(text, broker);
     if (survey.open >= 0 && survey.enforcing >= 0)
         text_add(text, "partly open: node %d enforces the rules, but node %d does not\n",
                  survey.enforcing, survey.open);
@@ -120,8 +139,8 @@ void login_state_write_access(struct text *text, const struct broker *broker)
         text_add(text, "open: clients log in, but every user may do everything\n");
     else if (survey.enforcing < 0 && broker->access == NULL)
         text_add(text, "open: every client may do everything\n");
-    else if (config_node_boolean(broker->config, "allow.everyone.if.no.acl.found"))
-        text_add(text, "rules are enforced, but everybody may use what no rule names\n");
+    else if (lenient >= 0)
+        text_add(text, "partly open: node %d lets everybody use what no rule names\n", lenient);
     else
         text_add(text, "rules are enforced\n");
 }

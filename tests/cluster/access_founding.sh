@@ -43,6 +43,15 @@ check_equal 'a cluster in use stays open when a broker with logins joins' 'open 
 for number in 1 2 3; do check "node $number says so" health_has $number '^access open: node 3 '; done
 erase_all
 
+launch_controller
+start_broker 2 "$with_logins" "$rules_on"
+check "the controller's mount follows a broker's key" wait_for 20 grep -qx 'topicfs_access_rules_enforced 1' "$(mount_of 1)/.metrics"
+check 'the cluster is ok' wait_for 20 health_has 2 '^ok'
+check_not 'that is no difference' health_has 2 'settings differ'
+start_broker 3 "$with_logins" "$rules_on" allow.everyone.if.no.acl.found=true
+check 'any node names one that opens what no rule names' wait_for 20 grep -q '^partly open: node 3 ' "$(mount_of 2)/.cluster/access"
+erase_all
+
 # found_with SETTING...: only node 3 has logins and these settings.
 found_with() {
     local number

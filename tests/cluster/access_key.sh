@@ -18,6 +18,8 @@ for number in 1 2 3; do
     check "node $number names it" health_has $number '^settings differ: node 3 lacks authorizer.class.name.* node 1 has'
 done
 
+check 'the status tells a missing key from an empty one' grep -q 'not set on node 3$' "$(mount_of 1)/.cluster/settings"
+
 restart 3 super.users=User:eve
 check_equal 'super.users ends a lock-out on one node' 'closed open' "$(doors 1 3)"
 restart 3 authorizer.class.name=

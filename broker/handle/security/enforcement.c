@@ -136,7 +136,10 @@ static bool holds(const struct search *search, int32_t node_id)
         return may_have_key || is_held;
     if (!was_open(search->own)) /* An empty key opens only its own node. */
         return may_have_key || note.stance == ENFORCEMENT_OFF;
-    if (!is_broker || !roles_is_broker(catalog, search->broker->node_id))
+    /* The file of a separate controller seldom has the key, but its mount reaches every topic. */
+    if (!roles_is_broker(catalog, search->broker->node_id))
+        return is_broker && (has_key || (is_older && reported == NAMING_ON));
+    if (!is_broker)
         return false;
     if (search->is_new)
         return has_key || is_held || (is_older && reported == NAMING_ON);
