@@ -36,6 +36,8 @@ LAST_RELEASE = [
     Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
     Known("a restart loses the place of an open file after a removal",
           "read|follow|tail|rsyslog", MISPLACED, f"JOINS.*{REMOVAL}.*{HAND_OVER}"),
+    Known("a restart loses the place in .raw after the gap of a transaction's marker",
+          r"(read|follow|tail).*file=\S*\.raw/", MISPLACED, rf"\n(produce-)?tx .*JOINS.*{HAND_OVER}"),
     Known("the rest of a half-read record is not handed over",
           "(read|follow|tail).*pace=(idle|slow)", "gets a torn", rf"JOINS.*\nupgrade.*{REMOVAL}"),
     Known("a file keeps its number after a removal while another program has it open",
