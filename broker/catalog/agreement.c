@@ -179,6 +179,12 @@ static const char *value_in(const struct config_set *values, const char *key,
                                                 : config_node_value(values, key, NULL);
 }
 
+/* Of the keys of retention, those of the trash and the backup, which the controller empties. */
+static bool is_of_controller(const char *key)
+{
+    return begins_with(key, "topicfs.");
+}
+
 bool agreement_value(const struct agreement_member *member, const char *key,
                      const struct config_row *row, const char **ret_value)
 {
@@ -187,10 +193,10 @@ bool agreement_value(const struct agreement_member *member, const char *key,
     *ret_value = value_in(member->values, key, row);
     if (member->is_broker)
         return concerns(member->values, key, row);
-    /* The controller empties the trash and the backup, and may have a mount. The file of a separate
-     * one often lacks those keys, and has log.* keys that it never uses. */
+    /* The file of a separate controller often lacks keys that it uses, and has log.* keys that it
+     * never uses. */
     bool is_used = row->reach == CONFIG_REACH_KEEPS
-                       ? begins_with(key, "topicfs.")
+                       ? is_of_controller(key)
                        : row->reach == CONFIG_REACH_WATCHED && !row->per_listener &&
                              config_set_get(member->values, AGREEMENT_MOUNT) != NULL;
     return is_used && config_set_get(member->values, key) != NULL;
@@ -257,7 +263,7 @@ bool agreement_has_topics(const struct catalog *catalog)
 struct derivation {
     const struct agreement *agreement;
     const struct config_set *own; /* The file, or the node's note. */
-    bool has_topics, has_joined;
+    bool has_topics, has_joined, is_broker;
     struct config_set *result;
     enum error error;
 };
@@ -308,32 +314,33 @@ static bool is_usable(const struct config_row *row, const char *value)
     return value != NULL && config_check(row, value, reason) == ERROR_NONE;
 }
 
-static const char *longest_find(const struct derivation *hold, const char *key,
-                                const struct config_row *row, const char *own,
-                                char buffer[CONFIG_CHOICES_BYTES])
-{
-    const struct agreement *agreement = hold->agreement;
-    for (uint32_t i = 0; i < agreement->count; i++) {
-        const char *value;
-        if (agreement_value(&agreement->members[i], key, row, &value) && is_usable(row, value))
-            own = config_value_keeping(row, own, value, buffer);
-    }
-    /* Brokers of an older release may have the default, and a newcomer must not overrule them. */
-    if (hold->has_joined && row->choices == NULL && awaits_any(agreement))
-        own = config_value_keeping(row, own, row->default_text, buffer);
-    return own;
-}
-
+/* All nodes come to the same value. A follower with a shorter one would delete its copy of records
+ * that the leader still serves. `own` is NULL for a key that only brokers use, on another node. */
 static const char *retention_choose(const struct derivation *hold, const char *key,
                                     const struct config_row *row, const char *own,
                                     char buffer[CONFIG_CHOICES_BYTES])
 {
-    const char *agreed = config_set_get(hold->agreement->agreed, key);
-    if (!is_usable(row, agreed))
-        return longest_find(hold, key, row, own, buffer);
-    const char *keeping = config_value_keeping(row, own, agreed, buffer);
-    /* Between compact and delete the agreed policy holds, so that topics go on as they were. */
-    return keeping[0] == '\0' && own[0] != '\0' ? agreed : keeping;
+    const struct agreement *agreement = hold->agreement;
+    const char *agreed = config_set_get(agreement->agreed, key), *longest = own;
+    bool is_any_empty = own != NULL && own[0] == '\0';
+    for (uint32_t i = 0; i < agreement->count; i++) {
+        const char *value;
+        if (!agreement_value(&agreement->members[i], key, row, &value) || !is_usable(row, value))
+            continue;
+        longest = longest == NULL ? value : config_value_keeping(row, longest, value, buffer);
+        is_any_empty |= value[0] == '\0';
+    }
+    if (longest == NULL)
+        return NULL;
+    if (is_usable(row, agreed)) {
+        longest = config_value_keeping(row, longest, agreed, buffer);
+        /* Between compact and delete the agreed policy holds, so that topics go on as they were. */
+        return longest[0] == '\0' && !is_any_empty ? agreed : longest;
+    }
+    /* Brokers of an older release may have the default, and a newcomer must not overrule them. */
+    if (hold->has_joined && row->choices == NULL && awaits_any(agreement))
+        return config_value_keeping(row, longest, row->default_text, buffer);
+    return longest;
 }
 
 /* NULL: the node holds nothing. Of a list of mechanisms or protocols it keeps only those that it
@@ -360,7 +367,8 @@ static void key_hold(void *context, const char *key, const char *unused)
     char buffer[CONFIG_CHOICES_BYTES];
     (void)unused;
     if (row->reach == CONFIG_REACH_KEEPS)
-        value = retention_choose(hold, key, row, own, buffer);
+        value = retention_choose(hold, key, row,
+                                 hold->is_broker || is_of_controller(key) ? own : NULL, buffer);
     else if (row->reach == CONFIG_REACH_GUARD)
         value =
             guard_choose(hold->own, key, row, config_set_get(hold->agreement->agreed, key), buffer);
@@ -375,6 +383,7 @@ enum error agreement_hold(const struct agreement *agreement, int32_t node_id,
         .agreement = agreement,
         .own = file,
         .has_joined = config_set_get(values_of(agreement, node_id), AGREEMENT_JOINED) != NULL,
+        .is_broker = roles_is_broker(agreement->catalog, node_id),
         .result = held};
     config_set_each(agreement->keys, key_hold, &hold);
     return hold.error;

@@ -5,6 +5,7 @@
 
 #include "base/report.h"
 #include "catalog/agreement.h"
+#include "catalog/roles.h"
 #include "config/config_compare.h"
 #include "handle/broker.h"
 #include "health/notices.h"
@@ -93,6 +94,7 @@ static void effect_add(struct text *text, const struct survey *survey)
         text_add(text, keeps ? ", so no node keeps less than the agreed "
                              : ", so a node without the key keeps the agreed ");
         value_add(text, agreed);
+        text_add(text, "%s", keeps ? " or than another node" : "");
     } else if (keeps) {
         text_add(text, ", so all nodes keep what any of them keeps");
     }
@@ -137,7 +139,8 @@ static void joining_add(const struct survey *survey)
 {
     const struct broker *broker = survey->broker;
     const char *value = config_node_value(broker->config, survey->key, NULL);
-    if (config_set_get(catalog_node_config(broker->catalog, broker->node_id), survey->key) !=
+    if (!roles_is_broker(broker->catalog, broker->node_id) ||
+        config_set_get(catalog_node_config(broker->catalog, broker->node_id), survey->key) !=
             NULL ||
         config_values_equal(survey->row, value,
                             config_node_value(broker->static_config, survey->key, NULL)))

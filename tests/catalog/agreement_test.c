@@ -88,23 +88,25 @@ static int used_cluster_setup(void **state)
     return result;
 }
 
-/* Each row: what all nodes had, what each gets in turn, and what a changed node holds meanwhile. */
+/* Each row: what all nodes had, what each gets in turn, and what a changed node holds meanwhile.
+ * Where the last node holds something too, that follows. */
 static void a_rolling_change_ends_with_the_last_node(void **state)
 {
 #define TLS "@tls=true\n@sasl=true\n@listeners=out\n"
-    static const char *const rows[][3] = {
+    static const char *const rows[][4] = {
         {"", "log.retention.ms=5", "log.retention.ms=-1;"},
         {"log.retention.hours=2", "log.retention.minutes=1", "log.retention.ms=7200000;"},
         {"log.retention.hours=2", "log.retention.ms=7200000", ""},
-        {"log.retention.ms=5", "", ""},
-        {"log.retention.ms=5", "log.retention.ms=6", ""},
+        {"log.retention.ms=5", "", "", "log.retention.ms=-1;"},
+        {"log.retention.ms=5", "log.retention.ms=6", "", "log.retention.ms=6;"},
         {"", "log.retention.bytes=0", "log.retention.bytes=-1;"},
         {"log.cleanup.policy=compact", "", "log.cleanup.policy=compact;"},
         {"", "log.cleanup.policy=compact", "log.cleanup.policy=delete;"},
         {"", "log.cleanup.policy=compact,delete", "log.cleanup.policy=delete;"},
-        {"log.cleanup.policy=delete,compact", "log.cleanup.policy=compact", ""},
+        {"log.cleanup.policy=delete,compact", "log.cleanup.policy=compact", "",
+         "log.cleanup.policy=compact;"},
         {"log.cleanup.policy=", "", "log.cleanup.policy=;"},
-        {"", "log.cleanup.policy=", ""},
+        {"", "log.cleanup.policy=", "", "log.cleanup.policy=;"},
         {"log.message.timestamp.type=LogAppendTime", "",
          "log.message.timestamp.type=LogAppendTime;"},
         {"offsets.retention.minutes=99999", "", "offsets.retention.minutes=99999;"},
@@ -135,7 +137,7 @@ static void a_rolling_change_ends_with_the_last_node(void **state)
         start(f, 2, rows[i][1]);
         assert_holds(f, 1, rows[i][2]);
         assert_holds(f, 2, rows[i][2]);
-        assert_holds(f, 3, "");
+        assert_holds(f, 3, rows[i][3] == NULL ? "" : rows[i][3]);
         start(f, 3, rows[i][1]);
         for (int32_t id = 1; id <= 3; id++)
             assert_holds(f, id, "");
@@ -189,7 +191,9 @@ static void a_separate_controller_counts_only_for_keys_that_it_uses(void **state
     start(f, 9, "log.retention.hours=168");
     start_all(f, "log.retention.ms=5\ntopicfs.backup.keep.ms=999999999999");
     assert_holds(f, 1, "");
-    assert_holds(f, 9, "topicfs.backup.keep.ms=999999999999;");
+    assert_holds(f, 9, "log.retention.ms=5;topicfs.backup.keep.ms=999999999999;");
+    start_all(f, "log.retention.hours=168\ntopicfs.backup.keep.ms=1000");
+    assert_holds(f, 9, "");
 }
 
 static void a_value_that_cannot_be_read_shortens_nothing(void **state)

@@ -44,9 +44,11 @@ for number in 1 2 3; do check "node $number says so" health_has $number '^access
 erase_all
 
 launch_controller
-start_broker 2 "$with_logins" "$rules_on"
+start_broker 2 "$with_logins" "$rules_on" log.retention.ms=5d
 check "the controller's mount follows a broker's key" wait_for 20 grep -qx 'topicfs_access_rules_enforced 1' "$(mount_of 1)/.metrics"
 check 'the cluster is ok' wait_for 20 health_has 2 '^ok'
+mkdir "$(mount_of 2)/kept"
+check "the controller's mount shows the brokers' retention" wait_for 20 grep -qx 432000000 "$(mount_of 1)/kept/.config/retention.ms"
 check_not 'that is no difference' health_has 2 'settings differ'
 start_broker 3 "$with_logins" "$rules_on" allow.everyone.if.no.acl.found=true
 check 'any node names one that opens what no rule names' wait_for 20 grep -q '^partly open: node 3 ' "$(mount_of 2)/.cluster/access"

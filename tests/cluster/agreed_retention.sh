@@ -57,6 +57,13 @@ member_start 3 log.retention.ms=7d
 check 'the change ends with the last node' wait_for 20 records_are 2 later 0
 check 'the guard ends too' rmdir "$(mount_of 3)/led"
 check 'an event tells of it' grep -q 'all nodes have changed log.retention.ms from -1 to 604800000' "$(mount_of 1)/.cluster/events"
+
+roll 1 log.retention.ms=100d
+old_topic raised 1,2,4
+retention_pass 2
+check 'a follower keeps the records that a leader with a longer retention serves' records_are 2 raised 10
+roll 1 log.retention.ms=7d
+check 'they go when the nodes agree again' wait_for 20 records_are 2 raised 0
 check 'all is well' wait_for 30 health_has 1 '^ok'
 check_equal 'and nothing differs' ok "$(cat "$(mount_of 1)/.health" "$(mount_of 1)/.cluster/settings")"
 for number in 1 2 3 4; do member_kill $number; done
