@@ -10,6 +10,8 @@
 #include "handle/security/token_listener.h"
 #include "health/notices.h"
 
+enum { NODES_SHOWN = 10 };
+
 static void add_missing_keys(struct health_lines *lines, const struct broker *broker,
                              const struct token_listener *listener)
 {
@@ -28,6 +30,7 @@ static void add_missing_keys(struct health_lines *lines, const struct broker *br
 struct rules_survey {
     const struct broker *broker;
     int32_t enforcing, open; /* By their heartbeats. */
+    uint32_t open_count;
     int32_t with_key, held, exposed;
     int32_t open_to_logins; /* Also on purpose. */
 };
@@ -38,16 +41,25 @@ static void first_note(int32_t *first, int32_t node_id, bool is_such)
         *first = node_id;
 }
 
+/* An empty key is in the metadata some seconds before a heartbeat tells of it. */
+static int32_t enforcement_of(const struct broker *broker, const struct catalog_node *node)
+{
+    bool is_present = !node->fenced || !roles_is_broker(broker->catalog, node->id);
+    return is_present && enforcement_note_of(broker->catalog, node->id).stance == ENFORCEMENT_OFF
+               ? NAMING_OFF
+               : enforcement_reported(broker, node->id);
+}
+
 static void survey_node(void *context, const struct catalog_node *node)
 {
     struct rules_survey *survey = context;
     const struct catalog *catalog = survey->broker->catalog;
     struct enforcement_note note = enforcement_note_of(catalog, node->id);
-    int32_t reported = enforcement_reported(survey->broker, node->id);
+    int32_t reported = enforcement_of(survey->broker, node);
     first_note(&survey->enforcing, node->id, reported == NAMING_ON);
     bool is_broker = roles_is_broker(catalog, node->id);
-    first_note(&survey->open, node->id,
-               reported == NAMING_OFF || (!is_broker && note.stance == ENFORCEMENT_OFF));
+    first_note(&survey->open, node->id, reported == NAMING_OFF);
+    survey->open_count += reported == NAMING_OFF;
     first_note(&survey->open_to_logins, node->id, reported == NAMING_OFF && note.has_logins);
     if (enforcement_is_default(catalog))
         return;
@@ -57,6 +69,29 @@ static void survey_node(void *context, const struct catalog_node *node)
     first_note(&survey->held, node->id, is_broker && note.stance == ENFORCEMENT_HELD);
     first_note(&survey->exposed, node->id,
                note.stance == ENFORCEMENT_UNSET && note.has_logins && reported != NAMING_ON);
+}
+
+struct open_list {
+    const struct broker *broker;
+    struct text *text;
+    uint32_t shown;
+};
+
+static void open_node_add(void *context, const struct catalog_node *node)
+{
+    struct open_list *list = context;
+    if (list->shown < NODES_SHOWN && enforcement_of(list->broker, node) == NAMING_OFF)
+        text_add(list->text, "%s%d", list->shown++ == 0 ? " " : ",", node->id);
+}
+
+/* "nodes 1,2" */
+static void open_nodes_add(struct text *text, const struct rules_survey *survey)
+{
+    struct open_list list = {.broker = survey->broker, .text = text};
+    text_add(text, "node%s", survey->open_count > 1 ? "s" : "");
+    catalog_node_each(survey->broker->catalog, open_node_add, &list);
+    if (survey->open_count > list.shown)
+        text_add(text, " and %u more", survey->open_count - list.shown);
 }
 
 static void add_difference(struct health_lines *lines, const struct rules_survey *survey)
@@ -78,10 +113,12 @@ static void add_difference(struct health_lines *lines, const struct rules_survey
         return;
     }
     if (survey->enforcing >= 0 && survey->open >= 0) {
-        text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
+        struct text *finding = health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker);
+        text_add(finding,
                  "nodes %d and %d differ in authorizer.class.name, so every user may do everything "
-                 "on node %d",
-                 survey->enforcing, survey->open, survey->open);
+                 "on ",
+                 survey->enforcing, survey->open);
+        open_nodes_add(finding, survey);
         text_add(health_remedy(lines, ": "),
                  "give all nodes the same value, and restart those that change");
     }
@@ -132,17 +169,19 @@ void login_state_write_access(struct text *text, const struct broker *broker)
 {
     struct rules_survey survey = rules_survey_take(broker);
     int32_t lenient = lenient_find(text, broker);
-    if (survey.open >= 0 && survey.enforcing >= 0)
-        text_add(text, "partly open: node %d enforces the rules, but node %d does not\n",
-                 survey.enforcing, survey.open);
-    else if (survey.open_to_logins >= 0)
+    if (survey.open >= 0 && survey.enforcing >= 0) {
+        text_add(text, "partly open: every user may do everything on ");
+        open_nodes_add(text, &survey);
+        text_add(text, "\n");
+    } else if (survey.open_to_logins >= 0) {
         text_add(text, "open: clients log in, but every user may do everything\n");
-    else if (survey.enforcing < 0 && broker->access == NULL)
+    } else if (survey.enforcing < 0 && broker->access == NULL) {
         text_add(text, "open: every client may do everything\n");
-    else if (lenient >= 0)
+    } else if (lenient >= 0) {
         text_add(text, "partly open: node %d lets everybody use what no rule names\n", lenient);
-    else
+    } else {
         text_add(text, "rules are enforced\n");
+    }
 }
 
 void login_state_health(struct health_lines *lines, const struct broker *broker)

@@ -25,6 +25,11 @@ check_equal 'super.users ends a lock-out on one node' 'closed open' "$(doors 1 3
 restart 3 authorizer.class.name=
 check_equal 'so does an empty key' 'closed open' "$(doors 1 3)"
 check 'health names the open node' wait_for 20 health_has 1 '^settings differ: .*may do everything on node 3'
+restart 2 authorizer.class.name=
+check_equal 'the status names each open node at once' 'partly open: every user may do everything on nodes 2,3' \
+    "$(cat "$(mount_of 2)/.cluster/access")"
+check 'and so does health' wait_for 20 health_has 1 '^settings differ: .*may do everything on nodes 2,3'
+restart 2 "$rules_on"
 restart 3
 check_equal 'without the empty key it denies again' closed "$(doors 3)"
 
