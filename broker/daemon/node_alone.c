@@ -85,20 +85,21 @@ static bool is_refused_for_ids(struct node *node)
            data_origin_read(node->settings->data_directory).ran_alone;
 }
 
-/* With the directory's ids the node would start, but only as a second cluster. */
+/* With the directory's ids the node would start, but only as a second cluster. The message has no
+ * room for the directory's path. */
 static enum error used_data_refuse(struct node *node, enum error error)
 {
     struct failure first = node->failure;
+    const char *finding = strstr(first.where, " belongs to ");
     char *advice = strstr(first.where, ": correct the id");
-    if (advice == NULL)
+    if (finding == NULL || advice == NULL)
         return error;
     *advice = '\0';
     node->failure = (struct failure){0};
     return failure_because(&node->failure, error,
-                           "%s. It ran as a cluster of its own, and has a user's data: to join "
-                           "another cluster, move that data out of log.dirs; to let the listed "
-                           "nodes join this one, correct the id",
-                           first.where);
+                           "log.dirs%s. It ran alone and has a user's data: move that data away to "
+                           "join the listed nodes, or correct the id to let them join this node",
+                           finding);
 }
 
 enum error node_alone_open_data(struct node *node)

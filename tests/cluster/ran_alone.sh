@@ -45,7 +45,7 @@ check 'the cluster is healthy' wait_for 30 health_has 1 ^ok
 ran_alone 1 own
 member_launch 1 "$cluster_list" node.id=4
 check 'a node with data and another id ends' wait_for 20 member_ended 1
-check 'and says why' grep -q 'belongs to node 1, but node.id is 4' "$TEST_DIR/1/node.log"
+check 'and says why, with both ways out' grep -q 'belongs to node 1, but node.id is 4.* move that data away .* to let them join this node' "$TEST_DIR/1/node.log"
 web=(node.id=1 topicfs.files.listener=127.0.0.1:8082 topicfs.files.anonymous=true)
 member_start 1 "${web[@]}"
 check 'with its own id it names the cause and the way out' health_has 1 "^other cluster: .* $cluster_net.[23]:9092 .* To join that cluster, stop this node"
