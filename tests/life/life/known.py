@@ -26,7 +26,7 @@ MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* n
 
 TODAY = [
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
-          "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
+          "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|lose|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
