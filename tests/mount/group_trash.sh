@@ -11,7 +11,7 @@ cd "$MOUNT" || exit 1
 tool() { "${TOPICFS%/*}/topicfs-tools" "$1" --bootstrap-server "$BOOTSTRAP" "${@:2}" > "$TEST_DIR/tool"; }
 copy() { "$TOPICFS" pipe orders out -b "$BOOTSTRAP" --view values --until-end -- cat; }
 offsets() { cat .groups/{billing,queue}/orders/0 | xargs; }
-trashed() { ls .trash/.groups | sed 's/@.*//' | xargs; }
+trashed() { find .trash/.groups -maxdepth 1 -name '*@*' -printf '%f\n' | sed 's/@.*//' | sort | xargs; }
 mkdir orders other .groups/{billing,queue} "$TEST_DIR/empty"
 seq 100 >> orders/0
 seq 10 >> other/0

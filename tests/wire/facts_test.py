@@ -75,6 +75,7 @@ def fact_fields(fields, outer, common):
 
 # Keys and tags from here on are ours, between the nodes of a cluster: Kafka has none there.
 OWN_KEYS = 10000
+OWN_RECORDS = {'group_trash_records.schema'}  # Apache Kafka has no such records.
 
 
 def our_fields(fields, outer):
@@ -91,7 +92,7 @@ def our_fields(fields, outer):
 
 def load_schemas():
     return [notation.load(os.path.join(SCHEMAS, name)) for name in sorted(os.listdir(SCHEMAS))
-            if name.endswith('.schema')]
+            if name.endswith('.schema') and name not in OWN_RECORDS]
 
 
 @functools.cache
