@@ -57,8 +57,7 @@ check 'and removed' on_one mirror remove old
 echo 'remove TOPIC LITERAL orders ALLOW READ * User:leaver' >> "$one/.acls"
 rmdir "$one"/{trashed,erased,.groups/leaving,.users/leaver,.schemas/retired}
 check 'a topic is deleted for good' rmdir "$one"/.trash/erased@*
-check_equal 'a record is deleted' 0 \
-    "$(python3 -S "$source_root/tests/mirror/by_request.py" "$(address_of "$(settled leader_of kept 0)")" delete kept 1)"
+check 'a record is deleted' append_line "$one/kept/.ctl" 'delete-before 0:1'
 echo default > "$one/kept/.config/retention.ms"
 configs 1 --alter --entity-default --delete-config message.max.bytes
 echo > "$one/.users/limited/quota"
