@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -168,6 +169,8 @@ static void *thread_run(void *context)
     struct process *process = context;
     struct lane *lane = &process->lanes[process->lane_count++];
     lane->thread = gettid();
+    /* A reader that unlocks a page wakes this thread, which must not preempt it: see growth.c. */
+    (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     bool only_looks = lane == &process->lanes[THREADS - 1];
     int own[2] = {process->socket, -1};
     if ((only_looks && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, own) != 0) ||

@@ -7,6 +7,8 @@ import sys
 import threading
 import time
 
+from sendfile import known_size
+
 
 def write(topic: str, deadline: float) -> None:
     """The readers do not share this inode, so only the notifier changes theirs."""
@@ -16,18 +18,30 @@ def write(topic: str, deadline: float) -> None:
             os.fsync(file.fileno())
 
 
+def copy_next(path: str, source: int, copy: int) -> bool:
+    """Only a record that arrives during the call may come as zeros. sendfile.py says why."""
+    known, position = known_size(source), os.lseek(copy, 0, os.SEEK_CUR)
+    count = os.sendfile(copy, source, None, 1 << 20)
+    got = os.pread(copy, count, position)
+    if b'\0' in got:
+        zeros = f'{path}: sendfile gave {got.count(0)} zeros at {position + got.find(0)} of {position + count} bytes'
+        assert position + got.find(0) >= known, f'{zeros}, and the kernel knew {known}'
+        assert len(os.pread(source, count, position)) == count, f'{zeros}, behind the end'
+        print(f'# {zeros}, for a record that arrived during the call')
+    return count > 0
+
+
 def check_copy(path: str, least: int) -> int:
     source = os.open(path, os.O_RDONLY)
     if random.getrandbits(1):  # Without it the kernel does not know the size of a view.
         os.fstat(source)
     with open(os.memfd_create('copy'), 'w+b', buffering=0) as copy:
-        while os.sendfile(copy.fileno(), source, None, 1 << 20) > 0:
+        while copy_next(path, source, copy.fileno()):
             pass
-        copied = os.pread(copy.fileno(), copy.tell(), 0)
-        assert len(copied) >= least, f'{path}: sendfile gave {len(copied)} of {least} bytes'
-        assert b'\0' not in copied, f'{path}: sendfile gave {copied.count(0)} zeros at {copied.find(0)} of {len(copied)} bytes'
+        size = copy.tell()
+        assert size >= least, f'{path}: sendfile gave {size} of {least} bytes'
     os.close(source)
-    return len(copied)
+    return size
 
 
 def check_end(path: str, least: int) -> int:
