@@ -362,7 +362,7 @@ static void turn_on(struct guarding *all)
         if (member->key != ENFORCEMENT_ON && (member == keeper || is_everywhere || chance(all, 2)))
             key_change(all, member, ENFORCEMENT_ON);
     }
-    settle(all, NULL, 0);
+    settle(all, access_controller_fault, 0);
     all->keeper = keeper;
 }
 

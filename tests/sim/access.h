@@ -45,7 +45,7 @@ struct access_history {
     bool is_first;        /* It is certainly one of the first brokers. */
     bool knows_denial;    /* This life began after the cluster had begun to deny by default. */
     bool is_bound;        /* It must enforce without the key while the keeper has that key. */
-    bool stays_open;      /* It was open after the founding, and has never had the key. */
+    bool stays_open;      /* A broker that was open after the founding, and never had the key. */
 };
 
 struct access_member {
@@ -118,6 +118,7 @@ void access_check_start(struct guarding *all, struct access_member *member);
 void access_check(struct guarding *all, struct access_member *member);
 /* All nodes serve. These return what is still wrong with a node, or NULL. */
 const char *access_founding_fault(const struct guarding *all, const struct access_member *member);
+const char *access_controller_fault(const struct guarding *all, const struct access_member *member);
 const char *access_removal_fault(const struct guarding *all, const struct access_member *member);
 void access_founding_end(struct guarding *all);
 

@@ -152,9 +152,7 @@ const char *access_founding_fault(const struct guarding *all, const struct acces
         return NULL;
     if (enforces(member))
         return is_default || has_key ? NULL : "enforces the rules without a cause";
-    return is_default || (first_has_key && access_is_broker(member))
-               ? "stays open in a new cluster that has rules"
-               : NULL;
+    return is_default || first_has_key ? "stays open in a new cluster that has rules" : NULL;
 }
 
 void access_founding_end(struct guarding *all)
@@ -163,8 +161,21 @@ void access_founding_end(struct guarding *all)
     all->denies = enforcement_is_default(all->members->node->catalog);
     access_for_each(member, all)
     {
-        member->history.stays_open = member->key == ENFORCEMENT_UNSET && !enforces(member);
+        member->history.stays_open =
+            access_is_broker(member) && member->key == ENFORCEMENT_UNSET && !enforces(member);
     }
+}
+
+const char *access_controller_fault(const struct guarding *all, const struct access_member *member)
+{
+    if (access_is_broker(member) || !member->has_users || member->key != ENFORCEMENT_UNSET ||
+        enforces(member))
+        return NULL;
+    for (const struct access_member *other = all->members; other < all->members + all->count;
+         other++)
+        if (access_is_broker(other) && other->key == ENFORCEMENT_ON)
+            return "is a controller with an open mount, though a broker has the key";
+    return NULL;
 }
 
 const char *access_removal_fault(const struct guarding *all, const struct access_member *member)
