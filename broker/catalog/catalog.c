@@ -386,8 +386,24 @@ void catalog_unwatch(struct catalog *catalog, struct catalog_watcher *watcher)
     list_remove(&watcher->link);
 }
 
-static struct catalog_watcher *watcher_of(struct list *link)
+/* A callback may remove any watcher, also the next one. So a watcher without callbacks marks the
+ * place in the list. A walk must go on until it gets NULL. */
+struct walk {
+    struct catalog_watcher place;
+    bool is_at_end;
+};
+
+static struct catalog_watcher *walk_next(struct catalog *catalog, struct walk *walk)
 {
+    struct list *head = &catalog->watchers, *place = &walk->place.link, *link = head->next;
+    if (place->next != NULL) {
+        link = place->next;
+        list_remove(place);
+    }
+    if (link == head || walk->is_at_end)
+        return NULL;
+    walk->is_at_end = link->next == head;
+    list_push(link->next, place);
     return container_of(link, struct catalog_watcher, link);
 }
 
@@ -399,9 +415,8 @@ static bool hears_of(const struct catalog_watcher *watcher, const struct topic_e
 void notify_topic_changed(struct catalog *catalog, const struct topic_entry *entry)
 {
     catalog->topics_version++;
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (watcher->topic_changed != NULL && hears_of(watcher, entry))
             watcher->topic_changed(watcher, &entry->topic);
     }
@@ -410,9 +425,8 @@ void notify_topic_changed(struct catalog *catalog, const struct topic_entry *ent
 void notify_partitions_changed(struct catalog *catalog, const struct topic_entry *entry,
                                const int32_t *indexes, uint32_t count)
 {
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (!hears_of(watcher, entry))
             continue;
         if (watcher->partitions_changed != NULL)
@@ -425,9 +439,8 @@ void notify_partitions_changed(struct catalog *catalog, const struct topic_entry
 void notify_topic_deleted(struct catalog *catalog, const struct topic_entry *entry)
 {
     catalog->topics_version++;
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (watcher->topic_deleted != NULL && hears_of(watcher, entry))
             watcher->topic_deleted(watcher, &entry->topic);
     }
@@ -437,9 +450,8 @@ void notify_topic_renamed(struct catalog *catalog, const struct topic_entry *ent
                           struct slice former)
 {
     catalog->topics_version++;
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         void (*instead)(struct catalog_watcher *, const struct catalog_topic *) =
             entry->topic.deleted_ms != 0 ? watcher->topic_deleted : watcher->topic_changed;
         if (!watcher->follows_trash && instead != NULL)
@@ -452,9 +464,8 @@ void notify_topic_renamed(struct catalog *catalog, const struct topic_entry *ent
 void notify_config_changed(struct catalog *catalog, enum catalog_resource resource,
                            struct slice name)
 {
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (watcher->config_changed != NULL)
             watcher->config_changed(watcher, resource, name);
     }
@@ -462,9 +473,8 @@ void notify_config_changed(struct catalog *catalog, enum catalog_resource resour
 
 void notify_nodes_changed(struct catalog *catalog)
 {
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (watcher->nodes_changed != NULL)
             watcher->nodes_changed(watcher);
     }
@@ -472,9 +482,8 @@ void notify_nodes_changed(struct catalog *catalog)
 
 void notify_applied(struct catalog *catalog)
 {
-    list_for_each_safe(link, &catalog->watchers)
-    {
-        struct catalog_watcher *watcher = watcher_of(link);
+    struct walk walk = {0};
+    for (struct catalog_watcher *watcher; (watcher = walk_next(catalog, &walk)) != NULL;) {
         if (watcher->applied != NULL)
             watcher->applied(watcher, catalog->image->applied_index);
     }

@@ -214,6 +214,37 @@ static void a_batch_of_isr_changes_equals_its_single_commands(void **state)
     catalog_free(singly);
 }
 
+struct remover {
+    struct catalog_watcher watcher;
+    struct catalog *catalog;
+    struct remover *victim;
+    int calls;
+};
+
+static void victim_remove(struct catalog_watcher *watcher, int64_t index)
+{
+    struct remover *remover = container_of(watcher, struct remover, watcher);
+    (void)index;
+    assert_int_equal(++remover->calls, 1);
+    catalog_unwatch(remover->catalog, &remover->victim->watcher);
+}
+
+static void a_callback_may_remove_the_next_watcher(void **state)
+{
+    struct catalog_fixture *f = *state;
+    struct remover all[3];
+    for (size_t i = 0; i < 3; i++) {
+        all[i] = (struct remover){.watcher.applied = victim_remove,
+                                  .catalog = f->catalog,
+                                  .victim = &all[i == 0 ? 1 : i]};
+        catalog_watch(f->catalog, &all[i].watcher);
+    }
+    register_node(f, 9, 1, true, true);
+    catalog_unwatch(f->catalog, &all[0].watcher);
+    assert_int_equal(all[1].calls, 0);
+    assert_int_equal(all[2].calls, 1);
+}
+
 int main(void)
 {
 #define WITH_CATALOG(name)                                                                         \
@@ -221,6 +252,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_CATALOG(every_command_is_whole_or_nothing),
         WITH_CATALOG(gathered_changes_are_forgotten),
+        WITH_CATALOG(a_callback_may_remove_the_next_watcher),
         WITH_CATALOG(changed_partitions_are_told_by_number),
         WITH_CATALOG(a_fence_in_turns_gives_the_same_image),
         WITH_CATALOG(a_batch_of_isr_changes_equals_its_single_commands),
