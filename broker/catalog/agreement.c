@@ -179,7 +179,7 @@ static const char *value_in(const struct config_set *values, const char *key,
                                                 : config_node_value(values, key, NULL);
 }
 
-/* Of the keys of retention, those of the trash and the backup, which the controller empties. */
+/* The controller empties the trash and the backup, so it uses their retention keys. */
 static bool is_of_controller(const char *key)
 {
     return begins_with(key, "topicfs.");
