@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases, and what each may cost."""
+import dataclasses
+import re
+
+from wire import FAULTS, FLAP_SECONDS, name_of
+
+from .hosts import NODES
+from .load import Client, Load
+
+NAMES = [f"{fault}/{place}" for fault in FAULTS for place in ("controller", "other")]
+# The cluster can get over these by itself, so health may have nothing to say.
+MAY_PASS_UNNAMED = {"link-loss", "node-connections-dropped", "name-server-dead", "name-servers-slow"}
+ADVICE_TO_START = re.compile(r"\bstart (it|them|node|that node|the (missing )?(nodes?|voters?))\b", re.IGNORECASE)
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    fault: str
+    node: int
+    others: list[int]
+
+    @staticmethod
+    def named(name: str, controller: int) -> "Case":
+        fault, place = name.split("/")
+        first, second = (node for node in NODES if node != controller)
+        if FAULTS[fault].hits == "link":
+            return Case(fault, first, [controller if place == "controller" else second])
+        node = controller if place == "controller" else first
+        return Case(fault, node, [other for other in NODES if other != node])
+
+    def least_seconds(self) -> float:
+        """Long enough for a node that has stepped back to try a return."""
+        return 3 * sum(FLAP_SECONDS) if self.fault == "link-flapping" else 20
+
+    def sound_nodes(self, load: Load, begin: float, end: float) -> list[int]:
+        """The cluster may give up either end of a link, so the end whose mount fares worse does not count."""
+        if self.fault.startswith("name-server"):
+            return NODES
+        suspects = [self.node, *self.others] if FAULTS[self.fault].hits == "link" else [self.node]
+        worst = max(suspects, key=lambda node: (len(load.echoes[node].refused), load.echoes[node].stall(begin, end)))
+        return [node for node in NODES if node != worst]
+
+    def sound_writers(self, load: Load, begin: float, end: float) -> list[Client]:
+        return load.producers + [load.echoes[node] for node in self.sound_nodes(load, begin, end)]
+
+    def is_named_by(self, line: str) -> bool:
+        def has(node: int) -> bool:
+            return f"node {node} ({name_of(node)}:" in line
+
+        if self.fault == "name-servers-dead":
+            return "resolve" in line and any(name_of(node) in line for node in NODES)
+        if self.fault == "name-gone":
+            return "resolve" in line and name_of(self.node) in line
+        if self.fault in ("name-out-of-date", "node-cut"):
+            return name_of(self.node) in line
+        return line.startswith("bad link: ") and has(self.node) and any(map(has, self.others))
+
+    def is_wrong_advice(self, line: str) -> bool:
+        """A node that no other hears looks like one that is down."""
+        return self.fault not in ("node-cut", "node-connections-dropped") and bool(ADVICE_TO_START.search(line))
