@@ -60,6 +60,7 @@ replication_library = build_target('replication', files(
     'core/handovers.c',
     'core/heartbeat.c',
     'core/node_news.c',
+    'core/next_controller.c',
     'core/images.c',
     'core/isr.c',
     'core/join.c',

@@ -255,6 +255,7 @@ enum error core_join_replication(struct core *core)
         .caller = core->options.caller,
         .partitions = core->broker.partitions,
         .reporter = core->options.reporter,
+        .view = core->broker.cluster_view,
         .config = fetchers_config_of(core),
         .node_id = core->options.node_id,
         .node_epoch = own_epoch,

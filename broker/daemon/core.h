@@ -107,6 +107,8 @@ struct core_disk {
     bool listed_any; /* Its result. */
 };
 
+struct step_back;
+
 /* See core_verdict.c. */
 struct core_verdict {
     struct diagnosis diagnosis;
@@ -117,7 +119,8 @@ struct core_verdict {
     int64_t stepped_back_ms;
     int64_t tests_until_ms; /* Until then each probe makes a test write. */
     bool is_probing, probe_writes;
-    bool is_active; /* The node has synced between the last two looks. */
+    bool has_dismissed_appends; /* Since the lease was lost. */
+    bool is_active;             /* The node has synced between the last two looks. */
 };
 
 /* See core_conflict.c. */
@@ -254,6 +257,11 @@ enum error core_conflict_end_await(struct core *core);
 void core_disk_start(struct core *core);
 void core_disk_stop(struct core *core);
 void core_disk_look_soon(struct core *core);
+
+void core_links_look(struct core *core);
+void core_links_answered(struct core *core);
+/* Adds the other ends of the bad links for which this node steps back. */
+void core_links_add_unreached(const struct core *core, struct step_back *state);
 
 void core_verdict_update(struct core *core);
 /* The last probe found that the node can store nothing. */

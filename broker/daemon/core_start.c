@@ -74,6 +74,11 @@ static void stale_epoch(struct heartbeat_events *events)
     core_register_again(core_of(events));
 }
 
+static void controller_answered(struct heartbeat_events *events)
+{
+    core_links_answered(core_of(events));
+}
+
 static void disk_look(void *context, int64_t *ret_total_bytes, int64_t *ret_free_bytes)
 {
     struct storage_space space;
@@ -99,7 +104,8 @@ static enum error heartbeat_make(struct core *core)
     core->events = (struct heartbeat_events){.lease = lease_changed,
                                              .fenced = fence_changed,
                                              .unregistered = unregistered,
-                                             .stale_epoch = stale_epoch};
+                                             .stale_epoch = stale_epoch,
+                                             .answered = controller_answered};
     struct heartbeat_options options = {
         .executor = core->options.executor,
         .caller = core->options.caller,

@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "catalog/roles.h"
 #include "daemon/core.h"
+#include "handle/cluster/bad_links.h"
 #include "partition/step_back.h"
 
 #include <errno.h>
@@ -137,9 +138,13 @@ static void step_back_survey(void *context, const struct catalog_node *node)
 {
     struct survey *survey = context;
     struct step_back *state = &survey->step_back;
-    if (node->id == survey->core->options.node_id && !is_known_to_all(survey->core))
-        return;
-    if (verdict_of(survey->core->broker.cluster_view, node->id).steps_back &&
+    const struct cluster_view *view = survey->core->broker.cluster_view;
+    struct verdict verdict = verdict_of(view, node->id);
+    /* All nodes learn at the same time which node the controller blames for a link. */
+    bool steps_back = verdict.steps_back &&
+                      (verdict.cause == VERDICT_NETWORK ||
+                       node->id != survey->core->options.node_id || is_known_to_all(survey->core));
+    if ((steps_back || bad_links_blame(view, node->id) >= 0) &&
         state->node_count < STEP_BACK_NODES_MAX)
         state->nodes[state->node_count++] = node->id;
 }
@@ -183,6 +188,11 @@ void core_verdict_update(struct core *core)
         disk_symptoms_add(core, &survey.symptoms, now_ms);
     if (verdict_clock_is_wrong(view, &ahead_ms))
         symptom_add(&survey.symptoms, VERDICT_CLOCK, ahead_ms);
+    core_links_look(core);
+    int32_t unreached_id = bad_links_blame(view, core->options.node_id);
+    survey.symptoms.is_acquitted = bad_links_acquit(view, core->options.node_id);
+    if (unreached_id >= 0 && !verdict_is_grave(survey.symptoms.cause))
+        symptom_add(&survey.symptoms, VERDICT_NETWORK, unreached_id);
 
     diagnosis_update(&own->diagnosis, &survey.symptoms, now_ms);
     if (!before.steps_back)
@@ -190,6 +200,7 @@ void core_verdict_update(struct core *core)
     change_report(&before, &own->diagnosis);
     verdict_set_own(view, core->options.node_id, own->diagnosis.verdict, lifetime_ms);
     catalog_node_each(core->options.catalog, step_back_survey, &survey);
+    core_links_add_unreached(core, &survey.step_back);
     partition_table_step_back(core->broker.partitions, &survey.step_back);
     probe_start(core, now_ms);
 }

@@ -74,6 +74,7 @@ void diagnosis_update(struct diagnosis *diagnosis, const struct symptoms *sympto
     if (quiet_ms >= DIAGNOSIS_FORGET_MS && !diagnosis->has_stepped_back)
         diagnosis->rest_ms = 0;
     bool rests = verdict_is_grave(verdict->cause) &&
+                 !(verdict->cause == VERDICT_NETWORK && symptoms->is_acquitted) &&
                  quiet_ms < (diagnosis->has_stepped_back ? diagnosis->rest_ms : DIAGNOSIS_REST_MS);
     if (verdict_is_grave(cause))
         diagnosis->symptom_ms = now_ms;

@@ -25,6 +25,7 @@ struct symptoms {
     /* The other brokers that are up. See diagnosis_add_peer. */
     uint32_t peers, faster_peers, slow_peers, well_peers;
     bool has_slow_controller; /* A node that is no broker needs this broker's times to compare. */
+    bool is_acquitted;        /* Its bad links are the fault of other nodes, so it needs no rest. */
 };
 
 /* Zero-initialised it is a node that has always been well. */

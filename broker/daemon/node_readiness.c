@@ -117,6 +117,12 @@ static void judge_stepped_back(struct node *node, struct probes *probes)
                        verdict_finding(&node->core.verdict.diagnosis.verdict, finding));
 }
 
+static void judge_cut_off(struct node *node, struct probes *probes, int32_t controller_id)
+{
+    node->readiness.is_ready = false;
+    probes_set_unready(probes, "cut off from the controller, node %d", controller_id);
+}
+
 static void judge_starting(struct node *node, struct probes *probes)
 {
     const struct core *core = &node->core;
@@ -149,6 +155,7 @@ void node_readiness_update(struct node *node)
 {
     struct node_readiness *readiness = &node->readiness;
     struct probes *probes = &node->http->probes;
+    int32_t controller_id;
     if (!readiness->timer_opened)
         return;
     monitor_enter(node->control.monitor);
@@ -158,6 +165,8 @@ void node_readiness_update(struct node *node)
         probes_set_unready(probes, "%s", node->restarts ? "starting again" : "stopping");
     else if (node->core.verdict.diagnosis.verdict.steps_back)
         judge_stepped_back(node, probes);
+    else if (cluster_goes_on_without(&node->core.broker, &controller_id))
+        judge_cut_off(node, probes, controller_id);
     else if (!readiness->is_ready)
         judge_running(node, probes);
     monitor_leave(node->control.monitor);

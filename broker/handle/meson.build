@@ -17,6 +17,8 @@ handle_library = build_target('handle', files(
     'cluster/cluster_events.c',
     'cluster/cluster_nodes.c',
     'cluster/verdict.c',
+    'cluster/bad_links.c',
+    'cluster/link_waits.c',
     'cluster/cluster_partition.c',
     'cluster/backup_round.c',
     'cluster/mirror_request.c',

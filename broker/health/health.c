@@ -6,6 +6,7 @@
 #include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
 #include "handle/broker.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
@@ -16,9 +17,11 @@
 #include "health/clone_state.h"
 #include "health/damage_state.h"
 #include "health/hanging.h"
+#include "health/link_state.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
 #include "health/mistakes.h"
+#include "health/obstacles.h"
 #include "health/producers.h"
 #include "health/rack_loss.h"
 #include "health/scrub_state.h"
@@ -145,6 +148,7 @@ static void add_own_state(struct health_lines *lines, struct broker *broker)
     standing_write_reading(lines, broker);
     if (broker->no_mount != NULL && broker->no_mount_is_fault)
         text_add(health_add(lines, HEALTH_NOT_MOUNTED), "%s", broker->no_mount);
+    link_state_health(lines, broker);
     sickness_write_health(lines, broker);
     add_stall(lines, broker);
     add_shortages(lines, broker);
@@ -215,6 +219,10 @@ static void add_node_health(void *context, const struct catalog_node *node)
         text_add(health_add(health->lines, HEALTH_NODE_DOWN), "%s since %s", name,
                  text_time(view.fenced_since_ms, when));
         struct text *remedy = health_remedy(health->lines, ": ");
+        if (bad_links_node_runs(broker->cluster_view, node->id)) {
+            text_add(remedy, "it runs, but is fenced; its own health says why");
+            return;
+        }
         text_add(remedy, "start it, or check its machine and network; if it is gone for good: ");
         char path[32];
         (void)snprintf(path, sizeof path, ".brokers/%d/.ctl", node->id);
@@ -226,49 +234,6 @@ static void add_node_health(void *context, const struct catalog_node *node)
                  (struct disk_dated){view.disk, view.disk_since_ms},
                  (uint64_t)view.report.disk_total_bytes, (uint64_t)view.report.disk_free_bytes);
     }
-}
-
-/* ---- leaders that cannot write ---- */
-
-static const struct {
-    enum write_obstacle obstacle;
-    const char *finding, *remedy;
-} obstacles[] = {
-    {OBSTACLE_NOT_COMMITTED, "their records are not committed",
-     "check the disks of the replicas and the network between them"},
-    {OBSTACLE_NO_LEASE, "it has no lease", "check the network between it and the controller"},
-    {OBSTACLE_DISK_FULL, "its disk is full", "free space there"},
-    {OBSTACLE_STORAGE, "it cannot open, write or sync their logs", "its report says why"},
-    {OBSTACLE_NOT_FENCED,
-     "it does not answer, and no other node can take over because the metadata log takes no "
-     "commands",
-     "start it, and check the disks of the voters"},
-};
-
-static void add_obstacle(void *context, const struct catalog_node *node)
-{
-    const struct health *health = context;
-    const struct broker *broker = health->broker;
-    enum write_obstacle obstacle = OBSTACLE_NONE;
-    char name[CLUSTER_NODE_NAME_BYTES];
-    if (node->id == broker->node_id)
-        obstacle = cluster_own_obstacle(broker);
-    else if (broker->cluster_view != NULL)
-        obstacle = cluster_view_obstacle(broker->cluster_view, node->id);
-    if (obstacle == OBSTACLE_NONE)
-        return;
-    struct text *finding = health_add(health->lines, HEALTH_WRITES_REFUSED);
-    text_add(finding, "by partitions that %s leads",
-             cluster_node_name(broker->catalog, node->id, name));
-    for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
-        if (obstacles[i].obstacle != obstacle)
-            continue;
-        text_add(finding, ": %s", obstacles[i].finding);
-        text_add(health_remedy(health->lines, "; "), "%s", obstacles[i].remedy);
-        return;
-    }
-    text_add(health_remedy(health->lines, ": "), "its own %s says why",
-             HEALTH_FILE(health->lines, "cat", ".health"));
 }
 
 /* ---- partitions ---- */
@@ -296,7 +261,9 @@ static bool count_topic_health(void *context, const struct catalog_topic *topic)
             partition.leader >= 0 && cluster_partition_under_replicated(&partition);
         if (has_too_few_in_sync(&partition, min_insync)) {
             health->too_few++;
-            health->lacks_nodes |= catalog_replica_down(health->broker->catalog, &partition) >= 0;
+            int32_t down_id = catalog_replica_down(health->broker->catalog, &partition);
+            health->lacks_nodes |=
+                down_id >= 0 && !bad_links_node_runs(health->broker->cluster_view, down_id);
         }
     }
     return true;
@@ -331,7 +298,9 @@ static void add_awaited(void *context, const struct catalog_node *node)
                  cluster_node_name(awaited.catalog, node->id, name), awaited.partitions,
                  awaited.partitions == 1 ? "" : "s");
         text_add(health_remedy(health->lines, ": "),
-                 "start it; if it is gone, see AFTER A DISASTER in topicfs-cluster(7)");
+                 bad_links_node_runs(health->broker->cluster_view, node->id)
+                     ? "it runs, so check its network"
+                     : "start it; if it is gone, see AFTER A DISASTER in topicfs-cluster(7)");
     }
 }
 
@@ -509,7 +478,7 @@ static void add_nodes(struct health_survey *survey, struct broker *broker)
     standing_write_health(lines, broker);
     if (broker_controller_id(broker) >= 0) { /* Else the state of other nodes is unknown. */
         catalog_node_each(broker->catalog, add_node_health, &health);
-        catalog_node_each(broker->catalog, add_obstacle, &health);
+        obstacles_write_health(lines, broker);
     }
 }
 

@@ -22,6 +22,7 @@ enum health_audience {
     X(BACKUP_BEHIND, "backup behind", OPERATORS)                                                   \
     X(BACKUP_FAILS, "backup fails", OPERATORS)                                                     \
     X(BACKUP_WAITS, "backup waits", OPERATORS)                                                     \
+    X(BAD_LINK, "bad link", ALL)                                                                   \
     X(CERTIFICATE_EXPIRED, "certificate expired", ALL)                                             \
     X(CERTIFICATE_EXPIRES, "certificate expires", ALL)                                             \
     X(CLOCK_JUMPED, "clock jumped", ALL)                                                           \

@@ -18,6 +18,8 @@ health_library = build_target('health', files(
     'scrub_state.c',
     'setting_state.c',
     'sickness.c',
+    'link_state.c',
+    'obstacles.c',
     'standing.c',
     'token_change.c',
 ), dependencies: handle_dep, target_type: room_type)

@@ -18,6 +18,8 @@ static const struct reference_entry health_lines[] = {
      "three times topicfs.backup.interval.ms if that is longer. backup waits: this cluster is "
      "empty, and the bucket has a backup that you can restore. See MONITORING in "
      "topicfs-backup(7)."},
+    {"bad link", "Two nodes run, but the network between them fails. One of them leaves its work "
+                 "to the others. See \"A bad link\" in topicfs-cluster(7)."},
     {"certificate expires, certificate expired",
      "A certificate of this node expires within 14 days, or has expired. Put a new certificate "
      "into the listener's keystore; no restart is needed."},

@@ -25,6 +25,8 @@ static enum health_kind kind_of(enum verdict_cause cause)
         return HEALTH_DISK_FAILS;
     case VERDICT_DIRECTORY_GONE:
         return HEALTH_DIRECTORY_GONE;
+    case VERDICT_NETWORK:
+        return HEALTH_BAD_LINK;
     default:
         return HEALTH_DEGRADED;
     }

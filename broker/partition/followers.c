@@ -210,6 +210,7 @@ void followers_epoch_begun(struct partition *partition)
     ASSERT(partition->role == PARTITION_LEADER);
     ASSERT(partition->epoch_start < 0);
     partition->epoch_start = own_end(partition);
+    partition->handover.acknowledged_offset = 0;
     struct followers *followers = partition->followers;
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++)
         followers->each[i].mark_offset = partition->epoch_start;

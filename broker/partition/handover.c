@@ -82,8 +82,10 @@ static bool leader_is_ready(struct partition *partition, int64_t now_ms)
     partition->handover.copied_ms = now_ms;
     if (!list_empty(&partition->queue.waiting) || !list_empty(&partition->queue.running))
         return false;
-    /* An append that still waits for its commit would be refused, and then stored a second time. */
-    return (list_empty(&partition->appends) && list_empty(&partition->synced)) ||
+    /* An append that still waits for its commit would be refused, and then stored a second time.
+     * Behind a bad link it would never be committed. */
+    return ((list_empty(&partition->appends) || step_back_is_cut(partition)) &&
+            list_empty(&partition->synced)) ||
            now_ms - partition->handover.begun_ms >= HANDOVER_WAIT_MS;
 }
 
@@ -111,6 +113,21 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
     return !partition_leads(partition) || leader_is_ready(partition, now_ms);
 }
 
+static bool members_have_all(const struct partition *partition)
+{
+    int64_t end_offset = loan_position(partition).end_offset;
+    if (partition->high_watermark >= end_offset || !step_back_is_cut(partition))
+        return partition->high_watermark >= end_offset;
+    for (uint32_t i = 0; i < partition->followers->count; i++) {
+        const struct follower *follower = &partition->followers->each[i];
+        if (follower->in_isr && follower->node_id != partition->table->options.node_id &&
+            follower->end_offset < end_offset &&
+            !step_back_is_unreached(partition, follower->node_id))
+            return false;
+    }
+    return true;
+}
+
 bool handover_prepare_yield(struct partition *partition)
 {
     enum { ANY_SUCCESSOR = -1 };
@@ -123,7 +140,7 @@ bool handover_prepare_yield(struct partition *partition)
     }
     bool is_ready =
         partition_hand_over(partition, HANDOVER_CATCH_UP, partition->leader_epoch, ANY_SUCCESSOR) &&
-        partition->high_watermark >= loan_position(partition).end_offset;
+        members_have_all(partition);
     int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
     if (!is_ready && now_ms - handover->begun_ms < HANDOVER_WAIT_MS)
         return false;

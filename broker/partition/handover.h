@@ -30,8 +30,9 @@ struct handover {
     int32_t leader_epoch;
     int32_t successor;
     int64_t begun_ms;
-    int64_t copied_offset; /* The successor's log end, */
-    int64_t copied_ms;     /* and when that last moved. */
+    int64_t copied_offset;       /* The successor's log end, */
+    int64_t copied_ms;           /* and when that last moved. */
+    int64_t acknowledged_offset; /* The end of this epoch's last batch that needed no commit. */
 };
 
 /* True when the epoch can end: the successor has every record that this replica took as leader. */
@@ -43,7 +44,8 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
 /* `error` is the verdict on an append without a handover. PENDING: hold the append. */
 enum error handover_admit(const struct partition *partition, enum error error);
 /* The same steps for a leader that yields by itself. Repeat it until it is true: all records are
- * committed then, or HANDOVER_WAIT_MS have passed, and appends are refused. */
+ * committed then, or with the members that it reaches, or HANDOVER_WAIT_MS have passed. Appends are
+ * refused from then on. */
 bool handover_prepare_yield(struct partition *partition);
 /* The caller sees to the held appends. */
 void handover_end(struct partition *partition);

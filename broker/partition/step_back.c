@@ -20,11 +20,35 @@ void partition_table_step_back(struct partition_table *table, const struct step_
 {
     const struct step_back *known = &table->step_back;
     if (known->disk_fails == state->disk_fails && known->node_count == state->node_count &&
-        memcmp(known->nodes, state->nodes, state->node_count * sizeof *state->nodes) == 0)
+        known->unreached_count == state->unreached_count &&
+        memcmp(known->nodes, state->nodes, state->node_count * sizeof *state->nodes) == 0 &&
+        memcmp(known->unreached, state->unreached,
+               state->unreached_count * sizeof *state->unreached) == 0)
         return;
     bool disk_is_back = known->disk_fails && !state->disk_fails;
     table->step_back = *state;
     partition_table_each(table, reconsider, &disk_is_back);
+}
+
+static void appends_hasten(struct executor *executor, struct list *appends)
+{
+    list_for_each(link, appends)
+    {
+        struct partition_append *append = container_of(link, struct partition_append, link);
+        if (timer_running(&append->timer))
+            executor_timer_start(executor, &append->timer, 0);
+    }
+}
+
+static void time_out(void *context, struct partition *partition)
+{
+    appends_hasten(context, &partition->appends);
+    appends_hasten(context, &partition->synced);
+}
+
+void partition_table_time_out_appends(struct partition_table *table)
+{
+    partition_table_each(table, time_out, table->options.executor);
 }
 
 static bool steps_back(const struct partition *partition, int32_t node_id)
@@ -48,16 +72,70 @@ bool step_back_excludes(const struct partition *partition, int32_t node_id)
     return staying >= COPIES_MIN && staying >= partition_min_insync(partition);
 }
 
+bool step_back_is_unreached(const struct partition *partition, int32_t node_id)
+{
+    const struct step_back *state = &partition->table->step_back;
+    return followers_hold(state->unreached, state->unreached_count, node_id);
+}
+
+bool step_back_is_cut(const struct partition *partition)
+{
+    const struct followers *followers = partition->followers;
+    bool lacks_members = partition_isr_size(partition) < partition_min_insync(partition);
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
+        if ((followers->each[i].in_isr || lacks_members) &&
+            step_back_is_unreached(partition, followers->each[i].node_id))
+            return true;
+    }
+    return false;
+}
+
+/* A replica that cannot reach this leader stays out of sync, and joins under the next one. */
+static bool others_can_go_on(const struct partition *partition)
+{
+    struct partition_quorum *quorum = partition->table->options.quorum;
+    uint32_t others = 0;
+    for (uint32_t i = 0; i < partition->followers->count; i++) {
+        int32_t id = partition->followers->each[i].node_id;
+        others += id != partition->table->options.node_id && quorum->may_join_isr(quorum, id);
+    }
+    return others >= COPIES_MIN && others >= partition_min_insync(partition);
+}
+
+/* A yield would let any member lead, also one that lacks records which were acknowledged with
+ * acks=1. If only some members have them, this returns their number. Otherwise it returns 0. */
+static uint32_t heirs_find(const struct partition *partition, int32_t *ret_heirs)
+{
+    uint32_t count = 0;
+    int64_t needed = partition->handover.acknowledged_offset;
+    for (uint32_t i = 0; needed > partition->high_watermark && i < partition->followers->count;
+         i++) {
+        const struct follower *follower = &partition->followers->each[i];
+        if (follower->in_isr && follower->end_offset >= needed)
+            ret_heirs[count++] = follower->node_id;
+    }
+    return count + 1 < partition_isr_size(partition) ? count : 0;
+}
+
+static enum error leadership_give_up(struct partition *partition)
+{
+    struct partition_quorum *quorum = partition->table->options.quorum;
+    int32_t heirs[PARTITION_REPLICAS_MAX];
+    uint32_t count = step_back_is_cut(partition) ? heirs_find(partition, heirs) : 0;
+    return count > 0 ? quorum->change_isr(quorum, partition, heirs, count)
+                     : quorum->yield(quorum, partition, true);
+}
+
 bool step_back_consider(struct partition *partition)
 {
     const struct partition_table *table = partition->table;
     struct partition_quorum *quorum = table->options.quorum;
+    bool leaves = step_back_excludes(partition, table->options.node_id) ||
+                  (step_back_is_cut(partition) && others_can_go_on(partition));
     /* A node whose disk fails leaves all its partitions with one command. */
-    if (!step_back_excludes(partition, table->options.node_id) || table->step_back.disk_fails ||
-        !quorum->may_yield(quorum, partition))
+    if (!leaves || table->step_back.disk_fails || !quorum->may_yield(quorum, partition))
         return false;
-    if (!handover_prepare_yield(partition) ||
-        quorum->yield(quorum, partition, true) != ERROR_NONE) {
+    if (!handover_prepare_yield(partition) || leadership_give_up(partition) != ERROR_NONE) {
         isr_retry_later(partition);
         return true;
     }

@@ -15,16 +15,26 @@ enum { STEP_BACK_NODES_MAX = 32 }; /* Further sick nodes keep their places. */
 struct step_back {
     int32_t nodes[STEP_BACK_NODES_MAX]; /* This node may be among them. */
     uint32_t node_count;
+    /* This node steps back because of its links to these nodes. */
+    int32_t unreached[STEP_BACK_NODES_MAX];
+    uint32_t unreached_count;
     bool disk_fails; /* This node can write nothing at all, so it is no time for repairs. */
 };
 
 /* After a change every partition is considered again. */
 void partition_table_step_back(struct partition_table *table, const struct step_back *state);
 
+/* Every append that waits for its commit ends now, as it would at its timeout. */
+void partition_table_time_out_appends(struct partition_table *table);
+
 /* ---- for the files of this folder, on the leader ---- */
 
 /* Whether the node steps back, and this partition can do without it. */
 bool step_back_excludes(const struct partition *partition, int32_t node_id);
+/* Whether this node steps back because of its link to that one. */
+bool step_back_is_unreached(const struct partition *partition, int32_t node_id);
+/* Whether such a link keeps the partition from committing. */
+bool step_back_is_cut(const struct partition *partition);
 /* True: this node is giving the leadership up. */
 bool step_back_consider(struct partition *partition);
 

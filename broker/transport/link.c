@@ -133,6 +133,7 @@ static void link_idle(struct link *link)
     peers_timer_stop(link->peers, &link->retry);
     peers_timer_stop(link->peers, &link->expiry);
     peers_timer_stop(link->peers, &link->watchdog);
+    peers_timer_stop(link->peers, &link->trickle);
 }
 
 static void waiting_end(struct link *link, enum error error)

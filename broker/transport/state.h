@@ -128,6 +128,7 @@ struct link {
     int64_t retry_delay_ms;      /* Before the next attempt but one; 0: after a success. */
     int64_t retry_at_ms;         /* No attempt before. */
     int64_t ready_ms;            /* READY since. */
+    struct timer trickle;        /* READY: reads what is too little to wake the thread. */
     int64_t received_ms;         /* Last byte. */
     struct list waiting;         /* struct outbound.link: not encoded. */
     struct list sending;         /* struct outbound.link: encoded, not all of it with the system. */

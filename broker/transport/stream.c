@@ -28,6 +28,7 @@ enum {
     SPARE_BYTES_MAX = 16 << 20,    /* Larger buffers are not kept. */
     RECEIVE_SHARE_BYTES = 4 << 20, /* Of one stream in one turn of the loop. */
     LOW_WATER_BYTES_MAX = 256 * 1024,
+    TRICKLE_MS = 250,
     /* More would clamp the receive window, which a link with delay needs to grow. */
     CLIENT_LOW_WATER_BYTES_MAX = 48 * 1024,
     ENCODED_BYTES_MAX = 1 << 20, /* Beyond it no more is encoded before it is sent. */
@@ -425,6 +426,29 @@ static void low_water_set(struct stream *stream)
     (void)setsockopt(stream->descriptor, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof wanted);
 }
 
+static void trickle_due(struct timer *timer)
+{
+    stream_receive(container_of(timer, struct link, trickle)->stream);
+}
+
+/* Lets a caller tell a slow link from a dead one. Only an ordered channel knows whose answer is
+ * arriving. */
+static void flow_tell(struct stream *stream, size_t got)
+{
+    struct link *link = stream->owner;
+    if (link->channel != CALL_REPLICA || stream->partial == NULL)
+        return;
+    for (struct outbound *one = link->on_way; got > 0 && one != NULL; one = one->hh.next) {
+        if (one->call != NULL && one->call->flows != NULL) {
+            atomic_store_explicit(one->call->flows, true, memory_order_relaxed);
+            break;
+        }
+    }
+    link->trickle.fire = trickle_due;
+    if (!timer_running(&link->trickle))
+        peers_timer_start(stream->peers, &link->trickle, TRICKLE_MS);
+}
+
 void stream_receive(struct stream *stream)
 {
     size_t share = 0;
@@ -434,8 +458,10 @@ void stream_receive(struct stream *stream)
         result = receive_once(stream, &got);
         share += got;
     }
-    if (result != RECEIVED_END)
-        low_water_set(stream);
+    if (result == RECEIVED_END)
+        return;
+    flow_tell(stream, share);
+    low_water_set(stream);
 }
 
 /* ---- life ---- */

@@ -17,6 +17,8 @@
 #include "base/executor.h"
 #include "wire/api.h"
 
+#include <stdatomic.h>
+
 /* Requests that may wait long are kept from those that must not wait behind them: a connection
  * each. */
 enum call_channel {
@@ -64,6 +66,8 @@ struct call {
     /* The answer is here, decoded, and `done` is to come: work on it that needs no monitor, outside
      * of it, on the implementation's thread. May be NULL. */
     void (*arrived)(struct call *call);
+    /* Set on any thread when a part of the answer has arrived. Borrowed until done. May be NULL. */
+    atomic_bool *flows;
 };
 
 struct caller_ops {

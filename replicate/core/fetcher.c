@@ -284,6 +284,8 @@ static void fetched_remove(struct fetched *fetched)
     struct fetchers_view *view = &fetcher->fetchers->view;
     partition_map_remove(&fetcher->by_key, &fetched->key);
     list_remove(&fetched->all_link);
+    if (fetcher->by_key.count == 0)
+        link_wait_end_answer(fetcher->fetchers->options.view, fetcher->node_id);
     view->partitions--;
     view->failed -= fetched->state == FETCHED_FAILED;
     fetch_lane_forget(fetched->lane, &fetched->key);
@@ -338,6 +340,16 @@ void fetchers_configure(struct fetchers *fetchers, const struct fetchers_config 
     fetchers->settings++;
     throttle_stop(fetchers);
     throttle_release(fetchers);
+}
+
+void fetchers_note_flows(struct fetchers *fetchers)
+{
+    list_for_each(link, &fetchers->list)
+    {
+        struct fetcher *fetcher = container_of(link, struct fetcher, link);
+        if (atomic_exchange(&fetcher->flows, false))
+            link_wait_note_flow(fetchers->options.view, fetcher->node_id);
+    }
 }
 
 void fetchers_stop(struct fetchers *fetchers)

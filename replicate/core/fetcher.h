@@ -25,6 +25,7 @@
 #include "partition/partition.h"
 #include "wire/call.h"
 
+struct cluster_view;
 struct fetchers;
 
 /* Kafka's names: replica.fetch.wait.max.ms and so on. */
@@ -56,6 +57,7 @@ struct fetchers_options {
     struct caller *caller;
     struct partition_table *partitions;
     struct partition_reporter *reporter; /* May be NULL. */
+    struct cluster_view *view; /* Told how long answers take (link_waits.h). May be NULL. */
     struct fetchers_config config;
     int32_t node_id;
     /* This node's registration; -1 before it has one: nothing is fetched yet. */
@@ -69,6 +71,9 @@ struct fetchers_options {
 enum error fetchers_new(const struct fetchers_options *options, struct fetchers **ret_fetchers);
 
 void fetchers_configure(struct fetchers *fetchers, const struct fetchers_config *config);
+
+/* Tells the view from which leaders parts of an answer have arrived since the last call. */
+void fetchers_note_flows(struct fetchers *fetchers);
 
 /* Takes nothing new and ends what is under way; fetchers_idle tells when that is done. Before
  * partition_table_stop. */

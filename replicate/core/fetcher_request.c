@@ -195,12 +195,25 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
 
 /* ---- sending ---- */
 
+static void answer_expect(const struct fetcher *fetcher)
+{
+    const struct fetchers_options *options = &fetcher->fetchers->options;
+    if (fetcher->unanswered > 0 && fetcher->by_key.count > 0)
+        link_wait_for_answer(options->view, fetcher->node_id, options->config.wait_max_ms);
+}
+
 static void flight_landed(struct call *call)
 {
     struct flight *flight = container_of(call, struct flight, call);
     struct fetcher *fetcher = flight->lane->fetcher;
     const struct replica_fetch_response *response = call->response;
     flight->sent = false;
+    fetcher->unanswered--;
+    if (call->error == ERROR_NONE) {
+        atomic_store_explicit(&fetcher->flows, false, memory_order_relaxed);
+        link_wait_end_answer(fetcher->fetchers->options.view, fetcher->node_id);
+        answer_expect(fetcher);
+    }
     bool current = flight->generation == fetcher->generation && !fetcher->fetchers->stopping;
     if (current && call->error != ERROR_NONE) {
         fetch_lane_failed(flight->lane, call->error);
@@ -244,7 +257,10 @@ static void send(struct fetch_lane *lane, struct flight *flight)
     flight->call.arrived = flight_check_early;
     flight->early_bytes_max = options->config.early_bytes_max;
     flight->generation = fetcher->generation;
+    flight->call.flows = &fetcher->flows;
     flight->sent = true;
+    fetcher->unanswered++;
+    answer_expect(fetcher);
     lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
     fetchers->view.requests++;
     call_start(options->executor, &flight->call);

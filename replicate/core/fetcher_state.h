@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
+#include "handle/cluster/link_waits.h"
 #include "partition/copy_pace.h"
 #include "partition/purge.h"
 #include "partition/repair/peer_read.h"
@@ -166,7 +167,9 @@ struct fetcher {
     int32_t session_id;  /* 0: none; the next request of lane 0 begins one. */
     uint32_t generation; /* Of sessions: answers of an older one are not looked at. */
     uint64_t last_number;
-    struct timer timer; /* Runs while nothing is to be sent after a failure. */
+    uint32_t unanswered; /* Requests of all lanes. */
+    atomic_bool flows;   /* See struct call. */
+    struct timer timer;  /* Runs while nothing is to be sent after a failure. */
     int64_t backoff_ms;
 };
 

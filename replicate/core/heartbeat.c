@@ -10,9 +10,9 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
-#include "handle/cluster/verdict.h"
 #include "handle/nodes/membership.h"
 #include "replicate/core/lease.h"
+#include "replicate/core/next_controller.h"
 #include "replicate/core/node_news.h"
 #include "replicate/core/witnesses.h"
 #include "wire/api_node_heartbeat.h"
@@ -52,13 +52,14 @@ struct heartbeat {
     int64_t clock_ms;
     struct call call;
     struct node_heartbeat_request request;
+    struct node_heartbeat_request_link_complaint complaints[LINK_COMPLAINTS_MAX];
     bool stopped;
     enum shutdown_phase shutdown;
     struct timer shutdown_timer;
     struct task shutdown_task;
     bool shutdown_answering;
-    int64_t shutdown_heard_ms; /* A controller last answered, or it began. */
-    int64_t answered_index;    /* What the controller had applied when it answered. */
+    int64_t answered_ms;    /* A controller last answered, or the beats or the shutdown began. */
+    int64_t answered_index; /* What the controller had applied when it answered. */
     enum error shutdown_error;
     void (*shutdown_done)(void *context, enum error error);
     void *shutdown_context;
@@ -192,7 +193,7 @@ static int64_t next_ms(const struct heartbeat *heartbeat)
  * ago, the next beat soon brings it the proof. */
 static void take_opinion(struct heartbeat *heartbeat, const struct membership_answer *answer)
 {
-    heartbeat->shutdown_heard_ms = now_ms(heartbeat);
+    heartbeat->answered_ms = now_ms(heartbeat);
     witnesses_note_answer(&heartbeat->witnesses, heartbeat->asked_id, heartbeat->sent_ms);
     bool proved = answer->proved_ms_ago >= 0 && answer->proved_ms_ago <= heartbeat->sent_ms;
     if (answer->fenced)
@@ -208,6 +209,8 @@ static void take_opinion(struct heartbeat *heartbeat, const struct membership_an
     beat_in(heartbeat,
             settled && (fresh || answer->fenced) ? next_ms(heartbeat) : retry_ms(heartbeat));
     tell_lease(heartbeat);
+    if (heartbeat->options.events->answered != NULL && !heartbeat->stopped)
+        heartbeat->options.events->answered(heartbeat->options.events);
     if (answer->should_shutdown)
         shutdown_end(heartbeat, ERROR_NONE);
 }
@@ -303,7 +306,8 @@ static void request_fill(struct heartbeat *heartbeat)
         options->disk(options->context, &request->disk_total_bytes, &request->disk_free_bytes);
     if (options->obstacle != NULL)
         request->obstacle = (int8_t)options->obstacle(options->context);
-    node_news_add_verdict(options->view, request);
+    request->complaints = heartbeat->complaints;
+    node_news_add_own(options->view, request);
     request->wants_shutdown = heartbeat->shutdown >= SHUTDOWN_ASKING;
     request->wants_nodes = now - heartbeat->nodes_asked_ms >= NODES_INTERVAL_MS;
     if (options->naming != NULL) {
@@ -376,7 +380,7 @@ static void beat(struct timer *timer)
         return; /* The answer goes on. */
     /* The last node of a cluster that stops has nobody to ask. */
     if (heartbeat->shutdown != SHUTDOWN_NONE &&
-        now_ms(heartbeat) - heartbeat->shutdown_heard_ms > heartbeat->options.session_timeout_ms)
+        now_ms(heartbeat) - heartbeat->answered_ms > heartbeat->options.session_timeout_ms)
         shutdown_end(heartbeat, ERROR_REQUEST_TIMED_OUT);
     if (quorum_leads(heartbeat->options.quorum))
         ask_here(heartbeat);
@@ -432,53 +436,24 @@ static void transferred(struct quorum_change *change)
     shutdown_ask(heartbeat);
 }
 
-static bool another_votes(struct heartbeat *heartbeat)
-{
-    struct quorum_member members[QUORUM_MEMBERS_MAX];
-    uint32_t count = quorum_members(heartbeat->options.quorum, members, QUORUM_MEMBERS_MAX);
-    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
-        if (members[i].role == QUORUM_VOTER && members[i].node_id != heartbeat->options.node_id)
-            return true;
-    }
-    return false;
-}
-
-/* -1 lets the quorum choose. It might choose a sick voter, so then a well one is named. */
-static int32_t next_controller(struct heartbeat *heartbeat)
-{
-    const struct heartbeat_options *options = &heartbeat->options;
-    struct quorum_member members[QUORUM_MEMBERS_MAX];
-    uint32_t count = quorum_members(options->quorum, members, QUORUM_MEMBERS_MAX);
-    int32_t well_id = -1;
-    bool any_is_sick = false;
-    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
-        const struct catalog_node *node = catalog_node_find(options->catalog, members[i].node_id);
-        if (members[i].role != QUORUM_VOTER || node == NULL || node->id == options->node_id)
-            continue;
-        if (verdict_of(options->view, node->id).steps_back)
-            any_is_sick = true;
-        else if (!node->fenced && !node->shutting_down)
-            well_id = node->id;
-    }
-    return any_is_sick ? well_id : -1;
-}
-
 void heartbeat_shutdown(struct heartbeat *heartbeat, int64_t timeout_ms,
                         void (*done)(void *context, enum error error), void *context)
 {
     ASSERT(heartbeat->shutdown == SHUTDOWN_NONE);
     ASSERT(!heartbeat->stopped);
     heartbeat->shutdown = SHUTDOWN_TRANSFERRING;
-    heartbeat->shutdown_heard_ms = now_ms(heartbeat);
+    heartbeat->answered_ms = now_ms(heartbeat);
     heartbeat->shutdown_done = done;
     heartbeat->shutdown_context = context;
     executor_timer_start(heartbeat->options.executor, &heartbeat->shutdown_timer, timeout_ms);
-    if (!quorum_leads(heartbeat->options.quorum) || !another_votes(heartbeat)) {
+    if (!quorum_leads(heartbeat->options.quorum) || !next_controller_exists(&heartbeat->options)) {
         shutdown_ask(heartbeat);
         return;
     }
-    heartbeat->transfer = (struct quorum_change){
-        .kind = QUORUM_TRANSFER, .node_id = next_controller(heartbeat), .done = transferred};
+    heartbeat->transfer =
+        (struct quorum_change){.kind = QUORUM_TRANSFER,
+                               .node_id = next_controller_choose(&heartbeat->options),
+                               .done = transferred};
     list_init(&heartbeat->transfer.link);
     list_init(&heartbeat->transfer.task.link);
     heartbeat->transferring = true;
@@ -517,6 +492,7 @@ void heartbeat_start(struct heartbeat *heartbeat, int64_t epoch)
     ASSERT(epoch >= 0);
     ASSERT(!heartbeat->stopped);
     heartbeat->epoch = epoch;
+    heartbeat->answered_ms = now_ms(heartbeat);
     if (!heartbeat->calling)
         beat_in(heartbeat, 0);
 }
@@ -550,6 +526,8 @@ struct cluster_standing heartbeat_standing(const struct heartbeat *heartbeat)
         .fenced = heartbeat->fenced,
         .lease_is_lost = unleased_ms >= heartbeat->options.session_timeout_ms / 2,
         .misses_controller = witnesses_miss_controller(&heartbeat->witnesses),
+        .is_unanswered = heartbeat->epoch >= 0 && now_ms(heartbeat) - heartbeat->answered_ms >=
+                                                      heartbeat->options.session_timeout_ms,
         .unleased_ms = unleased_ms,
         .controller_index = heartbeat->answered_index,
     };

@@ -30,6 +30,7 @@ struct heartbeat_events {
     void (*fenced)(struct heartbeat_events *, bool fenced); /* As the controller sees it. */
     void (*unregistered)(struct heartbeat_events *);        /* The cluster does not know this id. */
     void (*stale_epoch)(struct heartbeat_events *);         /* Register again. */
+    void (*answered)(struct heartbeat_events *); /* The view has the news of the answer. */
 };
 
 struct heartbeat_options {

@@ -3,17 +3,34 @@
 #include "replicate/core/node_news.h"
 
 #include "base/report.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
 
 #include <stdio.h>
 
-void node_news_add_verdict(const struct cluster_view *view, struct node_heartbeat_request *request)
+void node_news_add_own(const struct cluster_view *view, struct node_heartbeat_request *request)
 {
     struct verdict verdict = verdict_of(view, request->node_id);
     request->cause = (int8_t)verdict.cause;
     request->cause_detail = verdict.detail;
     request->steps_back = verdict.steps_back;
     request->sync_ms = verdict.sync_ms;
+    struct link_complaints complaints;
+    link_waits_complain(view, &complaints);
+    request->complaints_count = complaints.count;
+    for (uint32_t i = 0; i < complaints.count; i++)
+        request->complaints[i] = (struct node_heartbeat_request_link_complaint){
+            .node_id = complaints.each[i].node_id, .signs = (int8_t)complaints.each[i].signs};
+}
+
+void node_news_take_complaints(struct cluster_view *view, int32_t controller_id,
+                               int64_t interval_ms, const struct node_heartbeat_request *request)
+{
+    struct link_complaints complaints = {0};
+    for (uint32_t i = 0; i < request->complaints_count && i < LINK_COMPLAINTS_MAX; i++)
+        complaints.each[complaints.count++] = (struct link_complaint){
+            request->complaints[i].node_id, (uint8_t)request->complaints[i].signs};
+    bad_links_judge(view, controller_id, interval_ms, request->node_id, &complaints);
 }
 
 void node_news_take_heartbeat(struct cluster_view *view,
@@ -93,4 +110,11 @@ void node_news_take_troubles(struct cluster_view *view, const struct catalog *ca
         cluster_view_set_obstacle(view, response->obstacles[i].node_id,
                                   (enum write_obstacle)response->obstacles[i].obstacle);
     catalog_node_each(catalog, verdict_take, &(struct news){view, response});
+    struct bad_links links = {0};
+    for (uint32_t i = 0; i < response->bad_links_count && i < BAD_LINKS_MAX; i++) {
+        const struct node_heartbeat_response_bad_link *told = &response->bad_links[i];
+        links.each[links.count++] = (struct bad_link){told->from, told->to, told->blamed_id,
+                                                      (enum bad_link_kind)told->kind};
+    }
+    bad_links_set(view, &links);
 }

@@ -521,6 +521,8 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     follow_progress(controller, session, request->applied_index);
     node_news_take_heartbeat(controller->options.view, request,
                              executor_wall_clock_ms(controller->options.executor));
+    node_news_take_complaints(controller->options.view, controller->options.node_id,
+                              controller->options.session_timeout_ms / 4, request);
     session_compare_image(controller, session, request);
     compare_clocks(controller, session, request);
     ret_answer->error = ERROR_NONE;

@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/report.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
 #include "replicate/core/clock_vote.h"
 #include "wire/api_node_heartbeat.h"
@@ -131,6 +132,7 @@ static void reading_add(struct timekeeper *keeper, const struct call *call)
     if (arrived_ms - keeper->round_began_ms > ROUND_MS || answer->wall_clock_ms == 0 ||
         !is_time(answer->wall_clock_ms))
         return;
+    bad_links_note_witness(keeper->options.view, answer->leased_from);
     bool is_confirmed = is_time(answer->agreed_clock_ms);
     keeper->round.readings[keeper->round.count++] = (struct clock_reading){
         .node_id = call->node_id,

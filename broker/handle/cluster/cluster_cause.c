@@ -3,6 +3,7 @@
 #include "handle/cluster/cluster_cause.h"
 
 #include "handle/broker.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
 #include "handle/cluster/verdict.h"
@@ -56,13 +57,13 @@ const char *cluster_bytes_text(uint64_t bytes, char out[16])
 
 /* ---- no controller ---- */
 
-static void add_voters(struct sentence *sentence, const struct broker *broker,
-                       const struct quorum_voter *voters, uint32_t count, bool only_silent)
+static void add_silent_voters(struct sentence *sentence, const struct broker *broker,
+                              const struct quorum_voter *voters, uint32_t count)
 {
     char name[CLUSTER_NODE_NAME_BYTES];
     const char *before = "";
     for (uint32_t i = 0; i < count; i++) {
-        if (only_silent && !voters[i].silent)
+        if (!voters[i].silent)
             continue;
         add(sentence, "%s%s", before, cluster_node_name(broker->catalog, voters[i].node_id, name));
         if (voters[i].refuses)
@@ -111,6 +112,7 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
         return true;
     uint32_t count = quorum == NULL ? 0 : quorum->ops->voters(quorum, voters, VOTERS_MAX);
     uint32_t silent = 0, old = 0, refusing = 0;
+    int32_t controller_id;
     bool votes = false;
     for (uint32_t i = 0; i < count; i++) {
         silent += voters[i].silent;
@@ -127,19 +129,25 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
                      "node_not_reached in its log has their answer");
         return true;
     }
+    if (cluster_goes_on_without(broker, &controller_id)) {
+        ret_absence->lacks_majority = false;
+        add(&sentence, "this node is cut off from the controller, and the others go on without it");
+        add(&remedy, "Check the network between it and node %d", controller_id);
+        return true;
+    }
     if (!ret_absence->lacks_majority) {
         add(&sentence, "the voters are electing one, half of them or more are down, or this node "
                        "is cut off from them");
-        add(&remedy, "If this lasts, check its network and start the voters%s",
-            count > 0 ? ": " : "");
-        add_voters(&remedy, broker, voters, count, false);
+        add(&remedy, "If this lasts, check its network%s",
+            silent > 0 ? " and start the voters that it does not reach: " : "");
+        add_silent_voters(&remedy, broker, voters, count);
         return true;
     }
     add(&sentence, "this node reaches %u of %u voters of the metadata quorum%s; %u are needed. ",
         count - silent, count, votes ? ", itself included" : "", count / 2 + 1);
     add_old_voters(&sentence, broker, voters, count);
     add(&sentence, "Not reached: ");
-    add_voters(&sentence, broker, voters, count, true);
+    add_silent_voters(&sentence, broker, voters, count);
     add(&remedy, "Start them, or check the network between");
     return true;
 }
@@ -170,6 +178,15 @@ struct cluster_standing cluster_standing_of(const struct broker *broker)
     return broker->standing != NULL ? broker->standing(broker) : (struct cluster_standing){0};
 }
 
+bool cluster_goes_on_without(const struct broker *broker, int32_t *ret_controller_id)
+{
+    struct cluster_standing standing = cluster_standing_of(broker);
+    if (!standing.lease_is_lost || !standing.is_unanswered)
+        return false;
+    *ret_controller_id = bad_links_witnessed(broker->cluster_view, standing.unleased_ms);
+    return *ret_controller_id >= 0 && *ret_controller_id != broker->node_id;
+}
+
 enum write_obstacle cluster_own_obstacle(const struct broker *broker)
 {
     struct cluster_standing standing = cluster_standing_of(broker);
@@ -192,10 +209,11 @@ static bool add_node_trouble(struct sentence *sentence, const struct broker *bro
     if (known && !steps_back && view.state != CLUSTER_NODE_FENCED && view.disk != DISK_FULL)
         return false;
     add(sentence, "%s%s %s", before, cluster_node_name(broker->catalog, node_id, name),
-        !known                              ? "was removed from the cluster"
-        : steps_back                        ? "has stepped back"
-        : view.state == CLUSTER_NODE_FENCED ? "is down"
-                                            : "has a full disk");
+        !known                                               ? "was removed from the cluster"
+        : steps_back                                         ? "has stepped back"
+        : bad_links_node_runs(broker->cluster_view, node_id) ? "is cut off"
+        : view.state == CLUSTER_NODE_FENCED                  ? "is down"
+                                                             : "has a full disk");
     return true;
 }
 

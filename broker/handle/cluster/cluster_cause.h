@@ -19,6 +19,7 @@ struct cluster_standing {
     bool fenced;            /* The controller said so last, or has not let it serve yet. */
     bool lease_is_lost;     /* For longer than a failover takes it away. */
     bool misses_controller; /* A connection with it has ended, and it has not answered since. */
+    bool is_unanswered;     /* No controller has answered a heartbeat for a session. */
     int64_t unleased_ms;
     int64_t controller_index; /* What the controller had applied at its last answer. */
 };
@@ -42,6 +43,9 @@ bool cluster_controller_absence(const struct broker *broker,
 bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
 /* The same, but false unless this node is locked out. */
 bool cluster_cause_locked_out(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
+
+/* This node has lost the controller, and another node has a lease from it since. */
+bool cluster_goes_on_without(const struct broker *broker, int32_t *ret_controller_id);
 
 /* What has kept this node from writing partitions that it leads for longer than a failover. */
 enum write_obstacle cluster_own_obstacle(const struct broker *broker);

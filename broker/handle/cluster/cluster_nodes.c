@@ -135,8 +135,12 @@ static void see_node(void *context, const struct catalog_node *now)
     node->registered = true;
     struct catalog_node was = node->seen;
     node->seen = *now;
-    if (now->fenced != was.fenced)
+    if (now->fenced != was.fenced) {
         node->obstacle = OBSTACLE_NONE;
+        node->link.heard_ms = 0;
+    }
+    if (now->epoch != was.epoch) /* The waits for a node that restarts are no fault of the link. */
+        node->link = (struct link_peer){0};
     if (!now->fenced)
         node->fenced_since_ms = -1;
     else if (node->fenced_since_ms < 0)

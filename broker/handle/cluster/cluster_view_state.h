@@ -5,6 +5,7 @@
 #define BROKER_HANDLE_CLUSTER_VIEW_STATE_H
 
 #include "base/table.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_events.h"
 #include "handle/cluster/verdict.h"
 
@@ -18,6 +19,9 @@ struct known_node {
     bool is_self;
     struct verdict verdict;
     int64_t verdict_heard_ms; /* Monotonic. */
+    struct link_peer link;
+    struct link_complaints complaints; /* On the controller: from its last heartbeat. */
+    int64_t complained_ms;
     enum disk_level disk;
     int64_t disk_since_ms;   /* Wall clock of the last change of `disk`; 0: none. */
     int64_t fenced_since_ms; /* Wall clock; -1: it is not. */
@@ -55,6 +59,8 @@ struct cluster_view {
     int64_t verdict_lifetime_ms;
     int64_t clock_ahead_ms;
     bool clock_is_wrong;
+    struct link_watch link_watch;
+    struct link_judgement link_judgement;
     /* Of the command being applied. */
     bool nodes_changed;
     uint32_t leaders_moved, leaders_lost;

@@ -76,7 +76,7 @@ static bool may_be_elsewhere(enum error error)
 static bool is_guessed(const struct broker *broker, const struct client_target *target)
 {
     return target->kind != CLIENT_TO_ANY_NODE && target->kind != CLIENT_TO_NODE &&
-           node_is_sick_and_stale(broker);
+           node_may_be_replaced(broker);
 }
 
 void guesses_note_failure(struct broker *broker, const struct client_target *target,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds leaders and coordinators by trial. A node whose disk takes no write cannot follow the
- * metadata log, while the other nodes go on to move leaderships. Inside the monitor. */
+/* Finds leaders and coordinators by trial. A node without a working disk or a link to the
+ * controller cannot follow the metadata log, while the other nodes go on to move leaderships.
+ * Inside the monitor. */
 #ifndef BROKER_HANDLE_CLUSTER_GUESSES_H
 #define BROKER_HANDLE_CLUSTER_GUESSES_H
 

@@ -33,9 +33,15 @@ bool node_is_sick_and_stale(const struct broker *broker)
             !partition_table_is_leased(broker->partitions));
 }
 
+bool node_may_be_replaced(const struct broker *broker)
+{
+    return node_is_sick_and_stale(broker) ||
+           (!broker->only_reads && cluster_standing_of(broker).lease_is_lost);
+}
+
 int32_t node_likely_leader(const struct broker *broker, const struct catalog_partition *known)
 {
-    if (known->leader != broker->node_id || !node_is_sick_and_stale(broker))
+    if (known->leader != broker->node_id || !node_may_be_replaced(broker))
         return known->leader;
     for (uint32_t i = 0; i < known->replica_count; i++) {
         int32_t id = known->replicas[i];

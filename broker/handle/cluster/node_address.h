@@ -19,8 +19,11 @@ bool node_address_find(const struct request *request, const struct catalog_node 
 /* This node has stepped back, and may be unable to store the command that took its partitions. */
 bool node_is_sick_and_stale(const struct broker *broker);
 
-/* The leader in the catalog. Instead of itself, a sick and stale node names the replica that an
- * election chooses first. A client with no other connection would otherwise wait without end. */
+/* The same, or it has lost the controller. Either way other nodes may lead its partitions now. */
+bool node_may_be_replaced(const struct broker *broker);
+
+/* The leader in the catalog. Instead of itself, a node that may be replaced names the replica that
+ * an election chooses first. A client with no other connection would otherwise wait without end. */
 int32_t node_likely_leader(const struct broker *broker, const struct catalog_partition *known);
 
 /* The address of that leader of a partition; false also when there is none, or it is not known. */

@@ -30,6 +30,9 @@ static const struct cause_words {
         {"directory_gone", "its log.dirs was deleted, moved or replaced, so it takes no writes",
          "move the directory back; otherwise restart the node with an empty one, and restore the "
          "records that had no other replica"},
+    [VERDICT_NETWORK] = {"network", "replication has stalled between it and node",
+                         "check the network between them: firewalls, routes, the MTU and lost "
+                         "packets"},
     [VERDICT_CAUSES] = {"other", "it reports a cause that this release does not know",
                         "read that node's own health"},
 };
@@ -57,6 +60,8 @@ const char *verdict_finding(const struct verdict *verdict, char out[VERDICT_TEXT
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s (%s)", finding, strerror((int)detail));
     else if (verdict->cause == VERDICT_DISK_SLOW)
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s (%lld ms)", finding, detail);
+    else if (verdict->cause == VERDICT_NETWORK)
+        (void)snprintf(out, VERDICT_TEXT_BYTES, "%s %lld", finding, detail);
     else if (verdict->cause == VERDICT_CLOCK)
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s (%lld s %s)", finding,
                        detail < 0 ? -seconds : seconds, detail < 0 ? "behind" : "ahead");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* NodeHeartbeat: a node is alive. The controller's opinion of it is the answer, and with WantsNodes
  * what the controller has heard of all. */
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/clock_state.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/verdict.h"
@@ -101,13 +102,31 @@ static void tell_verdict(void *context, const struct catalog_node *node)
                                                       .sync_ms = verdict.sync_ms};
 }
 
+static bool tell_bad_links(struct request *request, struct node_heartbeat_response *response)
+{
+    const struct bad_links *links = bad_links_of(request->broker->cluster_view);
+    if (links->count == 0)
+        return true;
+    response->bad_links =
+        arena_allocate_array(&request->arena, links->count, sizeof *response->bad_links);
+    if (response->bad_links == NULL)
+        return false;
+    for (const struct bad_link *link = links->each; link < links->each + links->count; link++)
+        response->bad_links[response->bad_links_count++] =
+            (struct node_heartbeat_response_bad_link){.from = link->from,
+                                                      .to = link->to,
+                                                      .blamed_id = link->blamed_id,
+                                                      .kind = (int8_t)link->kind};
+    return true;
+}
+
 /* Every answer has them, so that all nodes know within two heartbeats. Mostly there is none. */
 static bool tell_obstacles(struct request *request, struct node_heartbeat_response *response)
 {
     struct told_nodes nodes = {.request = request, .response = response};
     catalog_node_each(request->broker->catalog, tell_obstacle, &nodes);
     catalog_node_each(request->broker->catalog, tell_verdict, &nodes);
-    return !nodes.refused;
+    return !nodes.refused && tell_bad_links(request, response);
 }
 
 void handle_node_heartbeat(struct request *request)
@@ -122,10 +141,14 @@ void handle_node_heartbeat(struct request *request)
     }
     response->nodes = NULL;
     response->wall_clock_ms = executor_system_clock_ms(broker->executor);
+    link_note_heard(broker->cluster_view, request->requester.peer_node_id);
     if (body->wants_clock) { /* The core may not be open yet. */
         const struct clock_state *clock = broker->clock;
         if (clock != NULL && clock->is_confirmed && clock->doubt == CLOCK_DOUBT_NONE)
             response->agreed_clock_ms = executor_expiry_clock_ms(broker->executor);
+        if (membership != NULL && broker->partitions != NULL &&
+            partition_table_is_leased(broker->partitions))
+            response->leased_from = membership->ops->leader_id(membership);
         request_complete(request);
         return;
     }

@@ -8,6 +8,7 @@
  *
  * Records go out as ranges of the log's files. */
 #include "base/assertion.h"
+#include "handle/cluster/link_waits.h"
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/nodes/replica_sums.h"
@@ -29,6 +30,7 @@ struct replica_fetch {
     struct request *request;
     struct replica_session *session;
     struct timer timer;
+    int64_t bytes;    /* Of the records in the answer. */
     bool is_deferred; /* The last attempt had nothing but answers that wait for the disk. */
 };
 
@@ -265,8 +267,18 @@ static bool respond(struct replica_fetch *fetch, struct replica_fetch_response *
     if (response->topics == NULL || filling.answers == NULL)
         return false;
     bool filled = fill_all(&filling, &session->urgent) && fill_all(&filling, &session->soft);
+    fetch->bytes = body->max_bytes - filling.left;
     fetch->is_deferred = filled && filling.deferred && filling.used == 0;
     return filled;
+}
+
+/* A follower that has nothing left to fetch here sends no further request. */
+static void request_expect(const struct replica_fetch *fetch, int64_t hold_ms)
+{
+    const struct replica_session *session = fetch->session;
+    if (!list_empty(&session->all) || !list_empty(&session->lanes))
+        link_wait_for_request(fetch->request->broker->cluster_view, session->node_id, hold_ms,
+                              fetch->bytes);
 }
 
 static void attempt(struct replica_fetch *fetch, bool may_wait)
@@ -285,6 +297,7 @@ static void attempt(struct replica_fetch *fetch, bool may_wait)
     session->parked = NULL;
 
     session->soft_soon = !list_empty(&session->soft);
+    request_expect(fetch, 0);
     if (responded) {
         request_complete(request);
         return;
@@ -335,6 +348,7 @@ static void park(struct replica_fetch *fetch)
     executor_timer_start(request->broker->executor, &fetch->timer,
                          body->max_wait_ms < REPLICA_WAIT_MS_MAX ? body->max_wait_ms
                                                                  : REPLICA_WAIT_MS_MAX);
+    request_expect(fetch, body->max_wait_ms);
     replica_session_soften(session);
 }
 
@@ -438,6 +452,7 @@ void handle_replica_fetch(struct request *request)
         replica_sums_handle(request);
         return;
     }
+    link_wait_end_request(broker->cluster_view, body->node_id);
     struct replica_session *session;
     enum error error = replica_session_enter(broker->replica_sessions, body, &session);
     if (error != ERROR_NONE) {
@@ -456,6 +471,7 @@ void handle_replica_fetch(struct request *request)
     /* The one that waits goes first, with what it waited for: answers keep the requests' order. */
     if (session->parked != NULL)
         replica_fetch_answer(session->parked);
+    link_wait_end_request(broker->cluster_view, body->node_id); /* That answer began a wait. */
     if (replica_session_take(session, body) != ERROR_NONE) {
         request_fail(request);
         return;

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Measures the waits, and decides which of them are worth a complaint. */
+#include "handle/cluster/link_waits.h"
+
+#include "handle/cluster/cluster_view_state.h"
+
+enum {
+    PAUSE_MS = 1000,
+    HEARD_MS = 5000, /* Nodes ask for each other's clocks more often than that. */
+    FADE_MS = 4000,  /* Then a quarter is forgotten. */
+    /* The sum of late waits drains by this share of the time. One wait adds at most 60 % of a
+     * session, and a whole session makes a complaint. So that takes two waits within 16 s. */
+    DRAIN_SHARE = 40,
+    WAIT_PERCENT_MAX = 60,
+    SLOWER_FACTOR = 8,
+    LOAD_FACTOR = 4
+};
+
+static int64_t now_ms(const struct cluster_view *view)
+{
+    return executor_monotonic_ms(view->executor);
+}
+
+static int64_t smaller(int64_t one, int64_t other)
+{
+    return one < other ? one : other;
+}
+
+static int64_t larger(int64_t one, int64_t other)
+{
+    return one > other ? one : other;
+}
+
+static struct link_peer *peer_find(struct cluster_view *view, int32_t node_id)
+{
+    struct known_node *node = view == NULL ? NULL : view_node_find(view, node_id);
+    return node == NULL ? NULL : &node->link;
+}
+
+/* ---- measuring ---- */
+
+static int64_t overdue_ms(const struct cluster_view *view, const struct link_wait *wait)
+{
+    return wait->is_waiting ? larger(now_ms(view) - wait->due_ms, 0) : 0;
+}
+
+static bool is_long(const struct cluster_view *view, int64_t waited_ms)
+{
+    return waited_ms >= view->link_watch.conditions.session_ms / 4;
+}
+
+/* The other node is not to blame for the time in which this one could not listen. */
+static bool stands_still(const struct cluster_view *view)
+{
+    const struct link_watch *watch = &view->link_watch;
+    return watch->conditions.is_stalled || now_ms(view) - watch->looked_ms > PAUSE_MS;
+}
+
+static void wait_end(const struct cluster_view *view, struct link_wait *wait)
+{
+    int64_t waited_ms = stands_still(view) ? 0 : overdue_ms(view, wait);
+    int64_t most_ms = view->link_watch.conditions.session_ms * WAIT_PERCENT_MAX / 100;
+    wait->is_waiting = false;
+    wait->longest_ms = larger(wait->longest_ms, smaller(waited_ms, 2 * most_ms));
+    if (is_long(view, waited_ms))
+        wait->late_ms = smaller(wait->late_ms + smaller(waited_ms, most_ms), 2 * most_ms);
+}
+
+void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms)
+{
+    struct link_peer *peer = peer_find(view, leader_id);
+    if (peer == NULL || peer->for_answer.is_waiting)
+        return;
+    peer->for_answer.is_waiting = true;
+    peer->for_answer.due_ms = now_ms(view) + hold_ms;
+}
+
+void link_wait_note_flow(struct cluster_view *view, int32_t leader_id)
+{
+    struct link_peer *peer = peer_find(view, leader_id);
+    if (peer != NULL)
+        peer->flowed_ms = now_ms(view);
+}
+
+void link_wait_end_answer(struct cluster_view *view, int32_t leader_id)
+{
+    struct link_peer *peer = peer_find(view, leader_id);
+    if (peer != NULL)
+        wait_end(view, &peer->for_answer);
+}
+
+void link_wait_for_request(struct cluster_view *view, int32_t follower_id, int64_t hold_ms,
+                           int64_t bytes)
+{
+    struct link_peer *peer = peer_find(view, follower_id);
+    if (peer == NULL)
+        return;
+    peer->for_request.is_waiting = true;
+    peer->for_request.due_ms = now_ms(view) + hold_ms;
+    peer->for_request.bytes += bytes;
+}
+
+void link_wait_end_request(struct cluster_view *view, int32_t follower_id)
+{
+    struct link_peer *peer = peer_find(view, follower_id);
+    if (peer != NULL)
+        wait_end(view, &peer->for_request);
+}
+
+void link_note_heard(struct cluster_view *view, int32_t node_id)
+{
+    struct known_node *node = view == NULL ? NULL : view_node_find(view, node_id);
+    if (node != NULL && node->seen.fenced)
+        node->link.heard_ms = now_ms(view);
+}
+
+/* ---- forgetting ---- */
+
+static void wait_age(const struct cluster_view *view, struct link_wait *wait, bool fades)
+{
+    if (stands_still(view))
+        wait->due_ms = larger(wait->due_ms, now_ms(view));
+    if (!fades || is_long(view, overdue_ms(view, wait)))
+        return;
+    wait->late_ms = larger(wait->late_ms - FADE_MS / DRAIN_SHARE, 0);
+    wait->longest_ms = wait->longest_ms * 3 / 4;
+    wait->bytes = wait->bytes * 3 / 4;
+}
+
+void link_waits_look(struct cluster_view *view, const struct link_conditions *conditions)
+{
+    if (view == NULL)
+        return;
+    struct link_watch *watch = &view->link_watch;
+    bool fades = now_ms(view) - watch->faded_ms >= FADE_MS;
+    watch->conditions = *conditions;
+    /* After an outage the connections come back one by one. The last one is no bad link. */
+    if (conditions->is_cut_off)
+        watch->excused_until_ms = now_ms(view) + 2 * conditions->session_ms;
+    for (struct known_node *node = view->nodes; node != NULL; node = node->hh.next) {
+        wait_age(view, &node->link.for_answer, fades);
+        wait_age(view, &node->link.for_request, fades);
+    }
+    watch->looked_ms = now_ms(view);
+    if (fades)
+        watch->faded_ms = now_ms(view);
+}
+
+/* ---- complaining ---- */
+
+static int64_t blamed_ms(const struct cluster_view *view, const struct link_wait *wait)
+{
+    int64_t waited_ms = overdue_ms(view, wait);
+    return now_ms(view) >= view->link_watch.excused_until_ms && is_long(view, waited_ms) ? waited_ms
+                                                                                         : 0;
+}
+
+static bool is_late(const struct cluster_view *view, const struct link_wait *wait)
+{
+    const struct link_conditions *conditions = &view->link_watch.conditions;
+    if (conditions->lag_max_ms > conditions->session_ms)
+        return blamed_ms(view, wait) >= conditions->lag_max_ms;
+    return wait->late_ms + blamed_ms(view, wait) >= conditions->session_ms;
+}
+
+static bool leader_is_silent(const struct cluster_view *view, const struct link_peer *peer)
+{
+    const struct link_conditions *conditions = &view->link_watch.conditions;
+    int64_t patience_ms = larger(conditions->session_ms / 2, conditions->lag_max_ms);
+    return blamed_ms(view, &peer->for_answer) >= patience_ms &&
+           now_ms(view) - peer->flowed_ms >= patience_ms;
+}
+
+/* Where all links are slow, or only one follower has much to copy, slowness is no fault. */
+static bool another_is_prompt(const struct cluster_view *view, const struct link_wait *slow)
+{
+    int64_t slow_ms = larger(slow->longest_ms, overdue_ms(view, slow));
+    for (const struct known_node *node = view->nodes; node != NULL; node = node->hh.next) {
+        const struct link_wait *other = &node->link.for_request;
+        if (other->is_waiting && other != slow && other->bytes >= slow->bytes / LOAD_FACTOR &&
+            larger(other->longest_ms, overdue_ms(view, other)) <= slow_ms / SLOWER_FACTOR)
+            return true;
+    }
+    return false;
+}
+
+static uint8_t signs_of(const struct cluster_view *view, const struct known_node *node)
+{
+    const struct link_peer *peer = &node->link;
+    uint8_t signs = 0;
+    if (leader_is_silent(view, peer))
+        signs |= LINK_LEADER_SILENT;
+    if (is_late(view, &peer->for_answer))
+        signs |= LINK_LEADER_LATE;
+    /* A follower that cannot connect has never begun a wait here. */
+    if (now_ms(view) >= view->link_watch.excused_until_ms && !node->seen.fenced &&
+        (!peer->for_request.is_waiting || blamed_ms(view, &peer->for_request) > 0))
+        signs |= LINK_FOLLOWER_SILENT;
+    if (is_late(view, &peer->for_request) && another_is_prompt(view, &peer->for_request))
+        signs |= LINK_FOLLOWER_LATE;
+    if (node->seen.fenced && peer->heard_ms > 0 && now_ms(view) - peer->heard_ms < HEARD_MS)
+        signs |= LINK_HEARD;
+    return signs;
+}
+
+void link_waits_complain(const struct cluster_view *view, struct link_complaints *ret_complaints)
+{
+    ret_complaints->count = 0;
+    if (view == NULL || stands_still(view))
+        return;
+    for (const struct known_node *node = view->nodes;
+         node != NULL && ret_complaints->count < LINK_COMPLAINTS_MAX; node = node->hh.next) {
+        uint8_t signs = node->is_self ? 0 : signs_of(view, node);
+        if (signs != 0)
+            ret_complaints->each[ret_complaints->count++] =
+                (struct link_complaint){node->id, signs};
+    }
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How long this node waits for each other node in replication. Inside the monitor.
+ *
+ *   follower:  request sent ---- waits ----> answer received
+ *   leader:    answer sent  ---- waits ----> next request received
+ *
+ * A busy node makes the other one wait, and does not wait itself. Only a bad link makes both wait.
+ * Heartbeats carry the complaints of both ends to the controller, which matches them (bad_links.h).
+ * The functions accept a view that is NULL. */
+#ifndef BROKER_HANDLE_CLUSTER_LINK_WAITS_H
+#define BROKER_HANDLE_CLUSTER_LINK_WAITS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct cluster_view;
+
+enum { LINK_COMPLAINTS_MAX = 64 /* Links to further nodes are left to replica.lag.time.max.ms. */ };
+
+/* The numbers are sent between nodes. */
+enum link_sign {
+    LINK_LEADER_SILENT = 1 << 0,   /* An answer is overdue, and no byte of it arrives. */
+    LINK_LEADER_LATE = 1 << 1,     /* An answer is very late, or several were late. */
+    LINK_FOLLOWER_SILENT = 1 << 2, /* No request comes, perhaps because it follows nothing here. */
+    LINK_FOLLOWER_LATE = 1 << 3,   /* Requests are late, while a follower with as much is prompt. */
+    LINK_HEARD = 1 << 4            /* The node is fenced, and has sent a request since. */
+};
+
+struct link_complaint {
+    int32_t node_id;
+    uint8_t signs;
+};
+
+struct link_complaints {
+    uint32_t count;
+    struct link_complaint each[LINK_COMPLAINTS_MAX];
+};
+
+/* One direction of a link. Zero-initialised nothing is expected. */
+struct link_wait {
+    bool is_waiting;
+    int64_t due_ms;     /* The other node is late from then on. */
+    int64_t late_ms;    /* The sum of the long waits. It drains slowly. */
+    int64_t longest_ms; /* This and the next fade within some seconds. */
+    int64_t bytes;
+};
+
+/* What the view keeps for each other node. */
+struct link_peer {
+    struct link_wait for_answer, for_request;
+    int64_t flowed_ms; /* Bytes of an unfinished answer came by then. */
+    int64_t heard_ms;  /* Its last request since it was fenced; 0: none. */
+};
+
+/* What the owner tells at each look. */
+struct link_conditions {
+    int64_t session_ms;
+    int64_t lag_max_ms; /* replica.lag.time.max.ms if an operator has set it, otherwise 0. */
+    bool is_stalled;    /* A thread waits for the disk, and may leave a connection unread. */
+    bool is_cut_off;    /* This node has lost its lease. */
+};
+
+/* What the view keeps for this node. */
+struct link_watch {
+    struct link_conditions conditions;
+    int64_t looked_ms, faded_ms;
+    int64_t excused_until_ms;
+};
+
+/* The follower's side. A leader may hold a request for `hold_ms`. link_wait_for_answer does nothing
+ * during a wait, so a wait lasts through failed connections. */
+void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms);
+void link_wait_note_flow(struct cluster_view *view, int32_t leader_id);
+void link_wait_end_answer(struct cluster_view *view, int32_t leader_id);
+
+/* The leader's side. It has sent `bytes` of records, or will answer within `hold_ms`. */
+void link_wait_for_request(struct cluster_view *view, int32_t follower_id, int64_t hold_ms,
+                           int64_t bytes);
+void link_wait_end_request(struct cluster_view *view, int32_t follower_id);
+
+/* Any request of that node has arrived. */
+void link_note_heard(struct cluster_view *view, int32_t node_id);
+
+/* Call it at least twice a second. A longer gap counts as a pause of this process. */
+void link_waits_look(struct cluster_view *view, const struct link_conditions *conditions);
+
+void link_waits_complain(const struct cluster_view *view, struct link_complaints *ret_complaints);
+
+#endif
