@@ -41,7 +41,7 @@ def cat(path: Path, seconds: float) -> subprocess.CompletedProcess[str]:
 
 
 def partitions(node: int) -> dict[tuple[str, int], tuple[int, set[int]]]:
-    """The leader and the ISR of each partition, as that node tells them. Empty if it does not answer, or lacks a node."""
+    """The leader and the ISR of each partition, as that node tells them. Empty if it does not answer."""
     asked = subprocess.run(["kcat", "-LJ", "-m", "3", "-b", f"{name_of(node)}:{PORT}"], capture_output=True)
     answer = json.loads(asked.stdout) if asked.returncode == 0 else {"topics": []}
     return {(topic["topic"], partition["partition"]): (partition["leader"], {replica["id"] for replica in partition["isrs"]})

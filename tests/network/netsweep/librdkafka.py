@@ -3,6 +3,7 @@
 import itertools
 import select
 import sys
+import time
 from typing import Any, Iterator
 
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -71,20 +72,23 @@ def consume(servers: str, name: str, *topics: str) -> None:
     consumer.close()
 
 
-def flood(servers: str, topic: str, partitions: str) -> None:
-    """Writes as fast as the cluster takes it, and prints the bytes of each acknowledged record."""
-    def report(error: Any, message: Any) -> None:
-        if not error:
-            print(len(message))
-
-    producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "on_delivery": report,
-                         "queue.buffering.max.kbytes": 32768})
-    record = b"x" * 50_000
+def flood(servers: str, topic: str, partitions: str, seconds: str) -> None:
+    """Writes as fast as the cluster takes it, and then prints the acknowledged bytes."""
+    sizes: list[int] = []
+    producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "queue.buffering.max.kbytes": 32768,
+                         "on_delivery": lambda error, message: sizes.append(0 if error else len(message))})
+    record, end = bytes(10_000), time.monotonic() + float(seconds)
     for partition in itertools.cycle(range(int(partitions))):
+        if time.monotonic() > end:
+            break
         try:
             producer.produce(topic, record, partition=partition)
         except BufferError:
             producer.poll(0.1)
+    producer.poll(0)
+    print(sum(sizes))
+    producer.purge()
+    producer.flush()
 
 
 if __name__ == "__main__":

@@ -102,10 +102,13 @@ class Load:
         self.writers = [*self.producers, *self.echoes.values()]
         self.group = Client("group", "", home, [librdkafka("consume", "group", PLAIN, TRANSACTIONAL)])
         self.clients = [*self.writers, self.group]
-        require("all clients work", lambda: self.is_done_since(time.monotonic() - 1) and is_in_sync())
+        self.require_progress()
+        require("all replicas are in sync", is_in_sync)
 
-    def is_done_since(self, moment: float) -> bool:
-        return all(client.is_done_since(moment) for client in self.clients)
+    def require_progress(self) -> None:
+        moment = time.monotonic()
+        for client in self.clients:
+            require(f"{client.name} goes on", lambda: client.is_done_since(moment))
 
     def acknowledged(self, topic: str, partition: int) -> list[str]:
         return [label for writer in self.writers if writer.topic == topic for label in writer.labels(partition)]

@@ -161,8 +161,7 @@ class Trial:
         try:
             require("all is ok after the fault, with full ISRs",
                     lambda: set(self.health.values()) == {"ok\n"} and self.nodes.are_ok() and is_in_sync(), RETURN_SECONDS)
-            returned = time.monotonic()
-            require("all clients work after the fault", lambda: self.load.is_done_since(returned))
+            self.load.require_progress()
         finally:
             self.judge_stalls()
         self.recovered.set()
