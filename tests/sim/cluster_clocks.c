@@ -38,14 +38,17 @@ static void node_check(struct cluster_node *node)
     }
 }
 
-/* The simulated disks have no probe, so a clock is the only cause. */
+/* The simulated disks have no probe, so a clock and a bad link are the only causes. A pause, a
+ * crash or a slow disk must not pass for a bad link. */
 static void verdicts_check(struct cluster *cluster)
 {
+    bool has_bad_links = cluster->faults.cuts || cluster->faults.losses || cluster->faults.moments;
     if (cluster->has_moved_a_clock || cluster_has_wrong_clock(cluster))
         return;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        if (node->core.verdict.diagnosis.verdict.steps_back)
+        const struct verdict *verdict = &node->core.verdict.diagnosis.verdict;
+        if (verdict->steps_back && !(verdict->cause == VERDICT_NETWORK && has_bad_links))
             cluster_fail(cluster, "node %u steps back without a cause", node->number);
     }
 }
