@@ -220,6 +220,28 @@ static void a_producer_waits_for_what_it_took_beyond_its_rate(void **state)
     assert_int_equal(produce(f, "User:ann", "x", 1000000), 0);
 }
 
+static void a_flood_is_forgotten_and_a_rate_is_not(void **state)
+{
+    struct broker_fixture *f = *state;
+    set(f, "ann", absent, "producer_byte_rate", 1000);
+    assert_int_equal(produce(f, "User:ann", "x", 1000000), 990000);
+    simulated_executor_run_for(f->executor, 22000);
+    assert_int_equal(produce(f, "User:ann", "x", 1000), 12000);
+    /* A client that never waits sends at the rate, after another flood. */
+    int32_t ms = produce(f, "User:ann", "x", 1000000);
+    for (int i = 0; i < 30; i++) {
+        simulated_executor_run_for(f->executor, 1000);
+        ms = produce(f, "User:ann", "x", 1000);
+    }
+    assert_in_range(ms, 11000, 12000);
+    /* One that waits gets exactly the rate, also with batches of more than all windows. */
+    for (int i = 0; i < 20; i++) {
+        simulated_executor_run_for(f->executor, ms);
+        ms = produce(f, "User:ann", "x", 3000 * (uint32_t)(i + 1));
+        assert_int_equal(ms, 3000 * (i + 1));
+    }
+}
+
 /* The first of these that has the key counts; each step sets one before the last. */
 static void the_most_specific_entity_counts(void **state)
 {
@@ -380,6 +402,7 @@ int main(void)
         WITH_QUOTAS(a_filter_finds_what_it_names),
         WITH_QUOTAS(a_quota_is_described_as_it_was_set),
         WITH_QUOTAS(a_producer_waits_for_what_it_took_beyond_its_rate),
+        WITH_QUOTAS(a_flood_is_forgotten_and_a_rate_is_not),
         WITH_QUOTAS(the_most_specific_entity_counts),
         WITH_QUOTAS(a_quota_for_the_earlier_name_of_a_certificate_counts),
         WITH_QUOTAS(many_clients_take_no_more_memory),

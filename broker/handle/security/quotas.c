@@ -11,6 +11,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     METER_SETS = 4096,
@@ -23,6 +24,8 @@ static const int64_t NS_PER_MS = 1000000;
 struct meter {
     uint64_t id;
     int64_t paid_ns; /* Until when. A window ago is as good as never. */
+    /* For bytes: paid_ns as it would be with at most one span of debt from before `turned_ns`. */
+    int64_t young_ns, turned_ns;
 };
 
 struct quotas {
@@ -217,7 +220,7 @@ static struct meter *meter_of(struct quotas *quotas, const struct limit *limit)
         if (set[i].paid_ns < longest->paid_ns)
             longest = &set[i];
     }
-    *longest = (struct meter){.id = limit->id, .paid_ns = INT64_MIN};
+    *longest = (struct meter){.id = limit->id, .paid_ns = INT64_MIN, .turned_ns = INT64_MIN};
     return longest;
 }
 
@@ -248,6 +251,25 @@ static int64_t take(const struct quotas *quotas, struct meter *meter, double rat
     return wait_ms(meter, now);
 }
 
+/* Kafka forgets the bytes that are older than all its windows, the span. Otherwise the debt of a
+ * flood over many short connections would hold up the user's other clients long after it. A debt
+ * of up to one span is never forgiven, so the rate holds exactly for clients that wait. */
+static int64_t bytes_take(const struct quotas *quotas, struct meter *meter, double rate,
+                          double bytes)
+{
+    int64_t now = now_ns(quotas), span = quotas->windows * quotas->window_ns;
+    if (meter->turned_ns <= now - span) {
+        int64_t most = meter->turned_ns <= now - 2 * span ? now + span : meter->young_ns;
+        meter->paid_ns = MIN(meter->paid_ns, most);
+        meter->young_ns = MIN(meter->paid_ns, now + span);
+        meter->turned_ns = now;
+    }
+    struct meter young = {.paid_ns = meter->young_ns};
+    (void)take(quotas, &young, rate, bytes, quotas->windows - 1);
+    meter->young_ns = young.paid_ns;
+    return take(quotas, meter, rate, bytes, quotas->windows - 1);
+}
+
 /* Shows the wait in the list of clients, and returns it. */
 static int64_t wait_note(const struct quotas *quotas, const struct requester *requester, int64_t ms)
 {
@@ -270,8 +292,7 @@ int64_t quotas_charge_bytes(struct quotas *quotas, const struct requester *reque
                               : NULL;
     if (meter == NULL)
         return 0;
-    return wait_note(quotas, requester,
-                     take(quotas, meter, limit.rate, bytes, quotas->windows - 1));
+    return wait_note(quotas, requester, bytes_take(quotas, meter, limit.rate, bytes));
 }
 
 static void charge(struct quotas *quotas, struct request *request, enum quota_key key,
