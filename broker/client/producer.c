@@ -6,11 +6,11 @@
 #include "base/table.h"
 #include "client/producer_attempt.h"
 #include "client/producer_epochs.h"
+#include "client/producer_throttle.h"
 #include "handle/ask/backend.h"
 #include "handle/ask/request.h"
 
-/* A leader forgets a silent producer, by default after a day. */
-enum { ESTABLISHED_MS = 10000, THROTTLE_MS_MAX = 600000 };
+enum { ESTABLISHED_MS = 10000 }; /* A leader forgets a silent producer, by default after a day. */
 
 struct client_producer {
     struct broker *broker;
@@ -40,7 +40,7 @@ struct producer_queue {
     /* Until then the leader certainly knows this epoch. A leader that does not accepts any sequence
      * number, so only one batch is in flight. */
     int64_t established_until_ms;
-    int64_t throttled_until_ms;
+    struct producer_throttle throttle;
     uint64_t stored_order; /* The highest order of a numbered batch that is stored. */
     struct list link;      /* In producer->backing_off. */
     struct timer timer;
@@ -290,6 +290,7 @@ static void batch_out_of_sequence(struct client_batch *batch)
 static void batch_answered(struct client_batch *batch, enum error error, bool leaves_doubt)
 {
     struct producer_queue *queue = batch->queue;
+    producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
     list_remove(&batch->link);
     batch->is_in_flight = false;
     if (batch->is_final) { /* It was cancelled. */
@@ -299,9 +300,7 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
     batch->may_be_stored = batch->may_be_stored || leaves_doubt;
     bool is_repeatable = batch->stage != CLIENT_BATCH_NEW || !batch->may_be_stored;
     if (batch->throttle_ms > 0)
-        queue->throttled_until_ms =
-            now_of(queue) +
-            (batch->throttle_ms < THROTTLE_MS_MAX ? batch->throttle_ms : THROTTLE_MS_MAX);
+        queue->throttle.until_ms = now_of(queue) + batch->throttle_ms;
     if (error == ERROR_NONE || (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && batch->may_be_stored)) {
         batch_stored(batch);
     } else if (!client_backend(batch->broker)->knows_config && !batch->may_be_stored &&
@@ -375,8 +374,7 @@ static bool batch_send(struct client_batch *batch, const struct client_route *ro
     struct partition *replica = is_local ? replica_of(queue) : NULL;
     if (is_local && replica == NULL)
         return false; /* It is being created. */
-    if (now_of(queue) < queue->throttled_until_ms) {
-        /* The broker would read it only later, perhaps when the write has failed. */
+    if (producer_throttle_outlasts(&queue->throttle, batch)) {
         batch->error = ERROR_THROTTLING_QUOTA_EXCEEDED;
         return false;
     }
@@ -430,6 +428,7 @@ static void backoff_over(struct timer *timer)
     list_for_each_safe(link, &queue->waiting)
     {
         struct client_batch *batch = batch_at(link);
+        producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
         if (now_of(queue) >= batch->deadline_ms)
             batch_finish(batch, batch->error);
     }
@@ -564,6 +563,7 @@ enum error client_producer_send(struct client_producer *producer, struct client_
     batch->error = ERROR_REQUEST_TIMED_OUT; /* Until an attempt fails otherwise. */
     batch->is_resumed = batch->stage == CLIENT_BATCH_NUMBERED;
     queue->batch_count++;
+    producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
     list_push(&queue->waiting, &batch->link);
     if (batch->stage == CLIENT_BATCH_STORED)
         batch_finish(batch, ERROR_NONE);

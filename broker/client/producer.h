@@ -50,7 +50,7 @@ struct client_batch {
     int32_t partition;
     struct partition_append append; /* Buffer, batch, facts, acks and the fields for copies. */
     struct slice user;              /* Another node checks this user's rights. Borrowed. */
-    int64_t deadline_ms;            /* Monotonic. */
+    int64_t deadline_ms;            /* Monotonic. Throttles move it. */
     /* To resume a batch of the previous program, set these to what `save` was given last. */
     enum client_batch_stage stage;
     struct client_sequence sequence;

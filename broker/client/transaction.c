@@ -26,8 +26,33 @@ static struct client_transaction *transaction_of(struct client_request *request)
     return container_of(request, struct client_transaction, request);
 }
 
+/* Books the time for which quotas have delayed the request that has ended. */
+static void throttle_book(struct client_transaction *transaction)
+{
+    transaction->deadline_ms += transaction->request.throttled_ms;
+    transaction->throttled_ms += transaction->request.throttled_ms;
+    transaction->request.throttled_ms = 0;
+}
+
+/* The coordinator's clock does not stop for a quota. Its error only says that the epoch is over. */
+static void throttle_blame(struct client_transaction *transaction, enum error error)
+{
+    bool is_aborted = error == ERROR_PRODUCER_FENCED || error == ERROR_INVALID_PRODUCER_EPOCH ||
+                      error == ERROR_INVALID_TXN_STATE || error == ERROR_TRANSACTION_ABORTABLE;
+    transaction->is_outlasted =
+        is_aborted && transaction->throttled_ms > transaction->timeout_ms / 2;
+    if (!transaction->is_outlasted)
+        return;
+    text_done(&transaction->refusal);
+    text_add(&transaction->refusal,
+             "a quota has delayed the transaction by %lld s, and it may take only %d s",
+             (long long)transaction->throttled_ms / 1000, transaction->timeout_ms / 1000);
+}
+
 static void finish(struct client_transaction *transaction, enum error error)
 {
+    throttle_book(transaction);
+    throttle_blame(transaction, error);
     client_request_done(&transaction->request);
     client_halves_free(&transaction->halves);
     transaction->is_busy = false;
@@ -56,6 +81,7 @@ static void request_send(struct client_transaction *transaction,
 {
     struct client_request *request = &transaction->request;
     int64_t now_ms = executor_monotonic_ms(transaction->broker->executor);
+    throttle_book(transaction);
     request->attempt_ms = ATTEMPT_MS;
     request->should_retry = should_retry;
     request->done = done;
@@ -218,6 +244,7 @@ static void batch_done(struct client_request *request)
     const struct batch_header part = part_of(transaction);
     int32_t *next = &transaction->sequences[transaction->sequence_index].next;
     enum error error = request->error;
+    throttle_book(transaction);
     if (error == ERROR_NONE && transaction->stored != NULL)
         transaction->stored(transaction, &transaction->batch, slice_from(part.bytes, part.size),
                             client_produce_answer(request)->base_offset);
@@ -454,6 +481,7 @@ static enum error commit_send(struct client_transaction *transaction)
 static void request_next(struct client_transaction *transaction)
 {
     enum error error;
+    throttle_book(transaction);
     client_request_done(&transaction->request);
     if (transaction->is_cancelled)
         error = ERROR_INTERRUPTED;
@@ -480,6 +508,8 @@ static void call_begin(struct client_transaction *transaction, enum transaction_
     struct executor *executor = transaction->broker->executor;
     ASSERT(!transaction->is_busy);
     text_done(&transaction->refusal);
+    if (!transaction->is_open)
+        transaction->throttled_ms = 0;
     transaction->call = call;
     transaction->is_busy = true;
     transaction->is_decided = false;

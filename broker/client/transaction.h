@@ -83,9 +83,11 @@ struct client_transaction {
     bool has_epoch;   /* The next two are valid. */
     int64_t producer_id;
     int16_t producer_epoch;
-    int32_t timeout_ms; /* Then the coordinator aborts a transaction. 0: not asked for yet. */
+    int32_t timeout_ms;   /* Then the coordinator aborts a transaction. 0: not asked for yet. */
+    int64_t throttled_ms; /* Quotas have delayed the open or the last transaction so long. */
+    bool is_outlasted;    /* The last call has failed because that was too long. */
     enum transaction_call call; /* The last one. */
-    struct text refusal;        /* The leader's reason for refusing that call's batch, or empty. */
+    struct text refusal;        /* Why that call has failed, if more is known than the error. */
 
     /* The implementation's own. */
     struct transaction_batch batch;

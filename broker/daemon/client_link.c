@@ -87,6 +87,14 @@ static void reported(void *context, int32_t node_id, const char *host, uint16_t 
         foreign_link_report(cluster, node_id, host, port, reason);
 }
 
+static void throttled(void *context, int32_t node_id, const char *host, uint16_t port,
+                      const struct api *api, int64_t ms)
+{
+    struct foreign_cluster *cluster = *((struct client_link *)context)->cluster;
+    if (cluster != NULL)
+        foreign_link_throttle(cluster, node_id, host, port, api, ms);
+}
+
 enum error client_link_open(struct client_link *link, struct monitor *monitor,
                             struct failure *failure)
 {
@@ -96,6 +104,7 @@ enum error client_link_open(struct client_link *link, struct monitor *monitor,
         .context = link,
         .client = {.greet = greet,
                    .reported = reported,
+                   .throttled = throttled,
                    .id = client_property(link->properties, "client.id", link->id),
                    .address_family = link->properties->address_family}};
     return peers_open(&options, &link->peers, failure);

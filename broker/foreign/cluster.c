@@ -158,6 +158,13 @@ static bool trouble_add(struct broker *broker, const struct client_target *targe
     return true;
 }
 
+static int64_t throttled_ms(struct broker *broker, int32_t node_id)
+{
+    struct foreign_cluster *cluster = cluster_of(broker);
+    const struct foreign_node *node = node_find(cluster, node_id);
+    return node == NULL ? 0 : throttle_spent_ms(&node->throttle, cluster_now_ms(cluster));
+}
+
 static bool topic_is_denied(struct broker *broker, struct slice name)
 {
     const struct foreign_topic *topic = topic_find(cluster_of(broker), name);
@@ -187,6 +194,7 @@ static const struct client_backend backend = {
     .watch_start = watch_start,
     .watch_stop = watches_remove,
     .trouble_add = trouble_add,
+    .throttled_ms = throttled_ms,
     .is_refused_unsent = is_refused_unsent,
     /* Enough for a new connection and its login, and less than a classic member's session. */
     .answer_wait_ms = 8000,

@@ -8,6 +8,7 @@
 #include "handle/broker.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_metadata.h"
+#include "wire/throttle.h"
 
 struct describe_configs_response_describe_configs_result;
 
@@ -39,6 +40,7 @@ struct foreign_node {
     int64_t failed_ms;
     uint32_t unanswered; /* Requests on the shared connections, where none should wait. */
     int64_t silent_since_ms;
+    struct throttle throttle; /* Of all its connections together. */
 
     /* versions.c */
     bool is_known; /* `versions` hold for the present connections. */

@@ -22,8 +22,8 @@ struct running {
     struct list sent;  /* struct sent. */
     struct call *kept; /* The client's response points into this one. */
     uint32_t under_way;
-    uint32_t carried; /* Requests that the broker may have carried out in the client's name. */
-    int64_t deadline_ms;
+    uint32_t carried;    /* Requests that the broker may have carried out in the client's name. */
+    int64_t deadline_ms; /* By the clock of the node's throttle. */
     struct timer timer;
     struct task finishing;
     bool is_started;
@@ -129,6 +129,12 @@ void *exchange_response(struct exchange *exchange, struct call *sent)
 static void deadline_passed(struct timer *timer)
 {
     struct running *running = container_of(timer, struct running, timer);
+    int64_t delay_ms = throttle_delay_ms(
+        &running->node->throttle, cluster_now_ms(running->exchange.cluster), running->deadline_ms);
+    if (delay_ms > 0) {
+        executor_timer_start(running->exchange.broker->executor, timer, delay_ms);
+        return;
+    }
     if (running->under_way > 0 && !running->is_overdue) {
         running->is_overdue = true;
         executor_timer_start(running->exchange.broker->executor, timer, LINK_GRACE_MS);
@@ -147,7 +153,9 @@ int16_t exchange_version(const struct exchange *exchange, enum api_key key, int1
 
 int64_t exchange_time_left_ms(const struct exchange *exchange)
 {
-    int64_t left_ms = running_of(exchange)->deadline_ms - cluster_now_ms(exchange->cluster);
+    const struct running *running = running_of(exchange);
+    int64_t left_ms = running->deadline_ms - throttle_clock_ms(&running->node->throttle,
+                                                               cluster_now_ms(exchange->cluster));
     return left_ms > 0 ? left_ms : 0;
 }
 
@@ -340,7 +348,7 @@ static void caller_start(struct caller *caller, struct call *call)
     struct foreign_node *node = running->node;
     int64_t timeout_ms = call->timeout_ms < INT64_MAX / 4 ? call->timeout_ms : INT64_MAX / 4;
     bool is_first = list_empty(&node->waiting);
-    running->deadline_ms = cluster_now_ms(cluster) + timeout_ms;
+    running->deadline_ms = throttle_clock_ms(&node->throttle, cluster_now_ms(cluster)) + timeout_ms;
     running->timer.fire = deadline_passed;
     executor_timer_start(cluster->broker.executor, &running->timer, timeout_ms);
     list_push(&node->waiting, &running->waiting);

@@ -63,6 +63,11 @@ bool foreign_address_find(struct foreign_cluster *cluster, int32_t node_id,
 void foreign_link_report(struct foreign_cluster *cluster, int32_t node_id, const char *host,
                          uint16_t port, const char *reason);
 
+/* From the link: the broker holds a connection for `ms`, after a response of `api`. */
+struct api;
+void foreign_link_throttle(struct foreign_cluster *cluster, int32_t node_id, const char *host,
+                           uint16_t port, const struct api *api, int64_t ms);
+
 /* Calls that are under way end soon, and new ones end with CLOSING. All three accept NULL. */
 void foreign_stop(struct foreign_cluster *cluster);
 bool foreign_is_idle(const struct foreign_cluster *cluster);

@@ -6,6 +6,7 @@
 #include "catalog/mirror.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 enum { SILENT_MS = 1500, TROUBLES_SHOWN = 3 };
 
@@ -196,6 +197,20 @@ void foreign_link_report(struct foreign_cluster *cluster, int32_t node_id, const
         node->trouble[0] = '\0';
 }
 
+void foreign_link_throttle(struct foreign_cluster *cluster, int32_t node_id, const char *host,
+                           uint16_t port, const struct api *api, int64_t ms)
+{
+    struct foreign_node *node = node_at(cluster, node_id, host, port);
+    int64_t now_ms = cluster_now_ms(cluster);
+    char notice[THROTTLE_NOTICE_BYTES];
+    if (node == NULL)
+        return;
+    throttle_add(&node->throttle, now_ms, ms);
+    if (throttle_notice(&node->throttle, now_ms, api, ms, notice))
+        cluster_warn(cluster, SLICE_NULL, ERROR_THROTTLING_QUOTA_EXCEEDED, "%s:%u: %s", host, port,
+                     notice);
+}
+
 void node_call_init(struct foreign_node *node, struct call *call, struct caller *caller,
                     enum api_key key, enum call_channel channel, int64_t timeout_ms)
 {
@@ -240,8 +255,8 @@ void node_call_ended(struct foreign_node *node, const struct call *call)
 
 bool node_is_silent(const struct foreign_node *node)
 {
-    return node->unanswered > 0 &&
-           cluster_now_ms(node->cluster) - node->silent_since_ms >= SILENT_MS;
+    int64_t since_ms = MAX(node->silent_since_ms, node->throttle.until_ms);
+    return node->unanswered > 0 && cluster_now_ms(node->cluster) - since_ms >= SILENT_MS;
 }
 
 bool node_is_troubled(const struct foreign_node *node)
@@ -252,12 +267,16 @@ bool node_is_troubled(const struct foreign_node *node)
 bool node_trouble_add(const struct foreign_node *node, struct text *reason)
 {
     bool is_ipv6 = strchr(node->address.host, ':') != NULL;
+    bool is_throttled = throttle_left_ms(&node->throttle, cluster_now_ms(node->cluster)) > 0;
     if (node->trouble[0] == '\0' && node->unanswered == 0)
         return false;
     if (node->id >= 0)
         text_add(reason, "broker %d at ", node->id);
     text_add(reason, "%s%s%s:%u: %s", is_ipv6 ? "[" : "", node->address.host, is_ipv6 ? "]" : "",
-             node->address.port, node->trouble[0] != '\0' ? node->trouble : "no answer in time");
+             node->address.port,
+             node->trouble[0] != '\0' ? node->trouble
+             : is_throttled           ? "a quota delays this client"
+                                      : "no answer in time");
     return true;
 }
 

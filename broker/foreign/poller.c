@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "foreign/fetched.h"
 #include "handle/broker.h"
+#include "wire/throttle.h"
 
 enum {
     LONG_WAIT_MS = 2000,
@@ -20,7 +21,6 @@ enum {
     LINGER_GROWTHS = 2, /* or until it has grown so often. */
     BACKOFF_MS_MIN = 10,
     BACKOFF_MS_MAX = 1000,
-    THROTTLE_MS_MAX = 30000,
     REQUEST_BYTES_MAX = 64 << 20,
     /* A Fetch that gets a hint does not wait. A watch needs no records, and the leader's end. */
     FETCH_WITHOUT_HINTS = 10,

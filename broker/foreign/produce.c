@@ -9,10 +9,10 @@
 #include "wire/api_init_producer_id.h"
 #include "wire/api_produce.h"
 #include "wire/api_txn_offset_commit.h"
+#include "wire/throttle.h"
 
 /* The first versions with each ability. */
 enum {
-    PRODUCE_EARLY_THROTTLE = 6, /* Before it a broker delays the answer itself (KIP-219). */
     PRODUCE_ZSTD = 7,
     PRODUCE_KIP_890 = 12,
     PRODUCE_TOPIC_IDS = 13,
@@ -127,8 +127,7 @@ static struct slice reason_of(const struct producing *producing, struct arena *a
 static void produce_answered(struct exchange *exchange, struct call *sent)
 {
     struct produce_response *response = sent->response;
-    if (sent->version < PRODUCE_EARLY_THROTTLE)
-        response->throttle_time_ms = 0;
+    response->throttle_time_ms = (int32_t)throttle_asked_ms(sent->api, sent->version, response);
     /* The client refuses an answer of another shape. */
     if (response->responses_count == 1 && response->responses->partition_responses_count == 1) {
         struct produce_response_partition_produce_response *answer =

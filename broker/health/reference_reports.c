@@ -218,7 +218,7 @@ const struct reference_entry reference_reports[] = {
     {"mount_killed, cluster_warning",
      "These come from topicfs-mount(1). mount_killed: the mount's process was killed, so mount "
      "again. cluster_warning: the mount has noticed a problem that no file operation reports, such "
-     "as another cluster at the same address."},
+     "as another cluster at the same address, or a quota that slows it down."},
     {"mount_not_kept", "The mount works, but open files will fail when the node restarts; the line "
                        "says why. Stop the node with systemctl stop rather than with kill."},
     {"node_crashed",
@@ -312,6 +312,9 @@ const struct reference_entry reference_reports[] = {
     {"mirror_records_missed",
      "The source of a mirror has removed records before they were copied. Or copied records may "
      "differ from the source's, and the line says why. The copy goes on. See topicfs-mirror(7)."},
+    {"mirror_throttled",
+     "A quota of the source slows a mirror down, and the line names it. The copy goes on. If the "
+     "lag grows, raise that quota on the source."},
     {"restore_damaged", "A restore cannot read an object of the backup. The line names it. See "
                         "RESTORING in topicfs-backup(7)."},
     {"restored_behind", "The checkpoint that is being restored may lack the newest records of this "

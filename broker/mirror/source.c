@@ -7,6 +7,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/report.h"
 #include "mirror/definition.h"
 #include "mirror/dialer.h"
 
@@ -118,6 +119,20 @@ static void cluster_started(void *context, enum error error, const char *reason)
     source->state = READY;
 }
 
+/* The status has words of its own for the cluster's other warnings. */
+static void cluster_warned(void *context, struct slice topic, enum error error, const char *line)
+{
+    const struct source *source = context;
+    char name[MIRROR_CLIENT_BYTES], subject[sizeof name + 8], said[REPORT_LINE_BYTES];
+    (void)topic;
+    if (error != ERROR_THROTTLING_QUOTA_EXCEEDED)
+        return;
+    (void)snprintf(subject, sizeof subject, "client=%s",
+                   report_escape(source->client, strlen(source->client), name, sizeof name));
+    report(REPORT_WARNING, "mirror_throttled", subject, "reason=\"%s\" lost=nothing",
+           report_escape(line, strlen(line), said, sizeof said));
+}
+
 static void link_opened(struct mirror_link *link, const struct failure *failure)
 {
     struct source *source = container_of(link, struct source, connection);
@@ -134,6 +149,7 @@ static void link_opened(struct mirror_link *link, const struct failure *failure)
                                             .gives_up_early = true,
                                             .start_timeout_ms = MIRROR_LOGIN_TIMEOUT_MS,
                                             .started = cluster_started,
+                                            .warn = cluster_warned,
                                             .context = source};
     source->state = STARTING;
     enum error error =

@@ -52,6 +52,25 @@ static void reported(void *context, int32_t node_id, const char *host, uint16_t 
         (void)snprintf(admin->reason, sizeof admin->reason, "%s", reason == NULL ? "" : reason);
 }
 
+static void throttled(void *context, int32_t node_id, const char *host, uint16_t port,
+                      const struct api *api, int64_t ms)
+{
+    struct admin *admin = context;
+    char notice[THROTTLE_NOTICE_BYTES];
+    (void)node_id;
+    throttle_add(&admin->throttle, clock_now_ms(), ms);
+    if (throttle_notice(&admin->throttle, clock_now_ms(), api, ms, notice))
+        tool_warn(admin->tool, "%s:%u: %s", host, port, notice);
+}
+
+int64_t admin_now_ms(struct admin *admin)
+{
+    monitor_enter(admin->monitor);
+    int64_t now_ms = throttle_clock_ms(&admin->throttle, clock_now_ms());
+    monitor_leave(admin->monitor);
+    return now_ms;
+}
+
 static void wake(void *context)
 {
     (void)sem_post(&((struct admin *)context)->woken);
@@ -92,6 +111,7 @@ void admin_open_with(struct admin *admin, struct properties *properties, struct 
         .context = admin,
         .client = {.greet = greet,
                    .reported = reported,
+                   .throttled = throttled,
                    .id = properties_take(properties, "client.id", tool->name)}};
     struct failure failure = {0};
     if (peers_open(&options, &admin->peers, &failure) != ERROR_NONE)
@@ -244,13 +264,13 @@ void *admin_try(struct admin *admin, const char *address, enum api_key key, cons
 
 void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request)
 {
-    int64_t deadline_ms = clock_now_ms() + admin->timeout_ms;
+    int64_t deadline_ms = admin_now_ms(admin) + admin->timeout_ms;
     for (bool has_warned = false;; has_warned = true) {
         const char *problem = NULL;
         void *response = admin_try(admin, address, key, request, &problem);
         if (response != NULL)
             return response;
-        if (clock_now_ms() >= deadline_ms)
+        if (admin_now_ms(admin) >= deadline_ms)
             tool_fail(admin->tool, "Timed out waiting for a node assignment. %s", problem);
         if (!has_warned)
             tool_warn(admin->tool, "waiting for %s", problem);
@@ -262,9 +282,9 @@ bool admin_retries(struct admin *admin, int16_t code)
 {
     enum error error = error_from_kafka(code);
     if (admin->retry_deadline_ms == 0)
-        admin->retry_deadline_ms = clock_now_ms() + admin->timeout_ms;
+        admin->retry_deadline_ms = admin_now_ms(admin) + admin->timeout_ms;
     if ((error_is_retriable(error) || error == ERROR_THROTTLING_QUOTA_EXCEEDED) &&
-        clock_now_ms() < admin->retry_deadline_ms) {
+        admin_now_ms(admin) < admin->retry_deadline_ms) {
         admin_pause();
         return true;
     }
@@ -288,8 +308,9 @@ struct metadata_response *admin_metadata(struct admin *admin, bool with_topics)
 {
     const struct metadata_request request = {.topics = with_topics ? NULL : WIRE_EMPTY};
     struct metadata_response *metadata = admin_call(admin, NULL, API_METADATA, &request);
-    for (int64_t deadline_ms = clock_now_ms() + admin->timeout_ms; metadata->brokers_count == 0;) {
-        if (clock_now_ms() >= deadline_ms)
+    for (int64_t deadline_ms = admin_now_ms(admin) + admin->timeout_ms;
+         metadata->brokers_count == 0;) {
+        if (admin_now_ms(admin) >= deadline_ms)
             tool_fail(admin->tool, "Timed out waiting for a node assignment. No broker is up.");
         admin_pause();
         metadata = admin_call(admin, NULL, API_METADATA, &request);

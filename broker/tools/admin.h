@@ -9,6 +9,7 @@
 #include "wire/api_api_versions.h"
 #include "wire/api_describe_configs.h"
 #include "wire/api_metadata.h"
+#include "wire/throttle.h"
 
 #include <semaphore.h>
 
@@ -47,6 +48,7 @@ struct admin {
     struct peers *peers;
     sem_t woken;
     _Atomic int64_t deadline_ms; /* The attempt ends then. */
+    struct throttle throttle;    /* Of all brokers, inside the monitor. */
     /* Inside the monitor, about the broker `last`. */
     char reason[PEER_REASON_BYTES];
     struct failure refusal; /* A failed handshake that is not retried. */
@@ -107,5 +109,8 @@ enum { ADMIN_NO_LEADER = -2 };
  * partition or leader. */
 int64_t admin_offset(struct admin *admin, const struct metadata_response *metadata,
                      struct slice topic, int32_t partition, int64_t time);
+
+/* The clock for timeouts. It stands still while a quota delays the command. */
+int64_t admin_now_ms(struct admin *admin);
 
 #endif

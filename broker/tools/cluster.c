@@ -125,9 +125,9 @@ void cub_run(struct admin *admin)
         tool_fail(tool, "usage: cub kafka-ready -b HOST:PORT EXPECTED_BROKERS TIMEOUT_SECONDS");
     int64_t expected = tool_parse_number(tool, "the count of brokers", words[1], INT32_MAX);
     admin->timeout_ms = tool_parse_number(tool, "the timeout", words[2], INT32_MAX) * 1000;
-    int64_t deadline_ms = clock_now_ms() + admin->timeout_ms;
+    int64_t deadline_ms = admin_now_ms(admin) + admin->timeout_ms;
     for (uint32_t count; (count = admin_metadata(admin, false)->brokers_count) < expected;) {
-        if (clock_now_ms() >= deadline_ms)
+        if (admin_now_ms(admin) >= deadline_ms)
             tool_fail(tool, "Expected %" PRId64 " brokers but found only %u.", expected, count);
         admin_pause();
     }

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     REFUSAL_MS_MIN = 250,
@@ -34,7 +35,8 @@ static void link_retire(struct link *link)
 /* The connection has to stay, because a share session and its locks end with it. */
 static void login_renew(struct link *link)
 {
-    int64_t pause_ms = link->next_login_ms - peers_now_ms(link->peers);
+    int64_t pause_ms =
+        MAX(link->next_login_ms, link->throttle.until_ms) - peers_now_ms(link->peers);
     link->is_login_old = true;
     /* A broker keeps an idle connection whose login has ended, so that one waits for a call. */
     if (link->on_way != NULL || (!link->was_used && list_empty(&link->waiting)))
@@ -225,7 +227,8 @@ static int64_t progress_ms(struct link *link)
             link->received_ms = peers_now_ms(link->peers);
         }
     }
-    return link->received_ms > oldest->sent_ms ? link->received_ms : oldest->sent_ms;
+    int64_t moved_ms = MAX(link->received_ms, oldest->sent_ms);
+    return MAX(moved_ms, link->throttle.until_ms);
 }
 
 void client_link_overdue(struct link *link, struct outbound *outbound)

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 enum { LOGIN_PAUSE_MS = 1000 /* Kafka refuses a repeated login so soon after the last one. */ };
+enum { DROPPED_ARENA_BYTES_MAX = 16 << 20 };
 
 /* ---- outbounds ---- */
 
@@ -37,6 +38,7 @@ struct outbound *outbound_new(struct peers *peers, struct call *call)
     *outbound = (struct outbound){
         .call = call,
         .api = call->api,
+        .version = call->version,
         .timeout_ms = call->timeout_ms,
         .deadline = {.fire = deadline_fired},
     };
@@ -82,6 +84,8 @@ static void deadline_fired(struct timer *timer)
 {
     struct outbound *outbound = container_of(timer, struct outbound, deadline);
     struct link *link = outbound->owner;
+    if (outbound_deadline_postpone(outbound))
+        return;
     if (outbound->hh.tbl == NULL) { /* Not encoded. */
         bool is_news = peers_are_clients(link->peers) && link->node->reason[0] == '\0';
         if (is_news && link->dial != NULL)
@@ -130,6 +134,7 @@ static void link_idle(struct link *link)
     link->is_retiring = false;
     link->is_login_old = false;
     link->next_login_ms = 0;
+    link_throttle_end(link);
     peers_timer_stop(link->peers, &link->retry);
     peers_timer_stop(link->peers, &link->expiry);
     peers_timer_stop(link->peers, &link->watchdog);
@@ -382,7 +387,7 @@ void link_add(struct link *link, struct outbound *outbound)
         link_renew(link, false);
     outbound->owner = link;
     list_push(&link->waiting, &outbound->link);
-    peers_timer_start(link->peers, &outbound->deadline, outbound->timeout_ms);
+    outbound_deadline_start(outbound);
     if (link->state == LINK_IDLE)
         link_dial(link);
     else if (link->state == LINK_READY)
@@ -403,11 +408,47 @@ void link_cancel(struct link *link, struct outbound *outbound)
 }
 
 /* A broker that lacks a version of ApiVersions says so in version 0. */
-static int16_t answer_version(const struct call *call, struct slice frame)
+static int16_t answer_version(const struct outbound *outbound, struct slice frame)
 {
-    bool is_refusal = call->api->key == API_API_VERSIONS && frame.size >= 6 &&
+    bool is_refusal = outbound->api->key == API_API_VERSIONS && frame.size >= 6 &&
                       load_be16(frame.data + 4) == error_to_kafka(ERROR_UNSUPPORTED_VERSION);
-    return is_refusal ? 0 : call->version;
+    return is_refusal ? 0 : outbound->version;
+}
+
+static enum error answer_take(const struct outbound *outbound, struct slice frame,
+                              struct arena *arena, void **ret_response)
+{
+    const struct api *api = outbound->api;
+    struct reader reader;
+    int32_t correlation_id;
+    reader_init(&reader, frame);
+    if (api->key == API_METADATA) /* It may list a whole cluster. The arena bounds it. */
+        reader.elements_left = UINT32_MAX;
+    enum error error = frame_response_decode(&reader, api, outbound->version, &correlation_id);
+    if (error != ERROR_NONE)
+        return error;
+    *ret_response = arena_allocate(arena, api->response.size);
+    if (*ret_response == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    error = api->response.decode(&reader, answer_version(outbound, frame), arena, *ret_response);
+    if (error == ERROR_NONE)
+        link_throttle_take(outbound->owner, api, outbound->version, *ret_response);
+    return error;
+}
+
+/* The call has ended, but the throttle in its answer holds for the calls behind it. */
+static void answer_drop(struct outbound *outbound, struct slice frame)
+{
+    struct link *link = outbound->owner;
+    if (peers_are_clients(link->peers) && outbound->api->throttle_at >= 0) {
+        struct arena arena;
+        void *response;
+        arena_init(&arena, DROPPED_ARENA_BYTES_MAX);
+        (void)answer_take(outbound, frame, &arena, &response); /* No call waits for an error. */
+        arena_done(&arena);
+    }
+    client_link_answered(link, outbound->api);
+    outbound_free(outbound);
 }
 
 enum error link_answered(struct link *link, struct buffer *buffer, struct slice frame)
@@ -421,22 +462,11 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
         return ERROR_MALFORMED;
     struct call *call = outbound->call;
     if (call == NULL) {
-        client_link_answered(link, outbound->api);
-        outbound_free(outbound);
+        answer_drop(outbound, frame);
         return ERROR_NONE;
     }
-    struct reader reader;
-    reader_init(&reader, frame);
-    if (call->api->key == API_METADATA) /* It may list a whole cluster. The arena bounds it. */
-        reader.elements_left = UINT32_MAX;
     void *response = NULL;
-    enum error error = frame_response_decode(&reader, call->api, call->version, &correlation_id);
-    if (error == ERROR_NONE) {
-        response = arena_allocate(&call->arena, call->api->response.size);
-        error = response == NULL ? ERROR_OUT_OF_MEMORY
-                                 : call->api->response.decode(&reader, answer_version(call, frame),
-                                                              &call->arena, response);
-    }
+    enum error error = answer_take(outbound, frame, &call->arena, &response);
     if (call->ends_lane && link->lane != 0)
         link->is_retiring = true;
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)

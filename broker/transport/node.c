@@ -36,9 +36,13 @@ enum error peer_node_link(struct peer_node *node, const struct call *call, struc
 {
     node->used_ms = peers_now_ms(node->peers);
     bool is_client = peers_are_clients(node->peers);
-    struct link **shared = &node->links[call->channel];
+    /* A throttled change of topics must not hold up heartbeats. A client has no other use for the
+     * shared connection of this channel. */
+    enum call_channel channel =
+        is_client && throttle_is_mutation(call->api) ? CALL_REPLICA : call->channel;
+    struct link **shared = &node->links[channel];
     if (*shared == NULL)
-        *shared = link_new(node, call->channel);
+        *shared = link_new(node, channel);
     if (*shared == NULL)
         return ERROR_OUT_OF_MEMORY;
     *ret_link = *shared;

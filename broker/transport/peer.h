@@ -50,6 +50,10 @@ struct peers_client {
      * on the peers' thread, before the calls that it ended are done. May be NULL. */
     void (*reported)(void *context, int32_t node_id, const char *host, uint16_t port,
                      const char *reason);
+    /* A response of `api` holds its connection for `ms` (wire/throttle.h). It comes as `reported`
+     * does, also if the call was cancelled. May be NULL. */
+    void (*throttled)(void *context, int32_t node_id, const char *host, uint16_t port,
+                      const struct api *api, int64_t ms);
     const char *id;       /* Kafka's client.id. Borrowed until peers_free. NULL: "topicfs". */
     int address_family;   /* AF_INET or AF_INET6. 0: both. */
     int64_t lane_idle_ms; /* An unused lane is closed after it. 0: PEER_LANE_IDLE_MS. */

@@ -15,6 +15,7 @@
 #include "secure/tls_session.h"
 #include "transport/lookup.h"
 #include "transport/peer.h"
+#include "wire/throttle.h"
 
 #include <pthread.h>
 #include <uv.h>
@@ -93,7 +94,9 @@ struct outbound {
     struct link *owner;
     struct call *call; /* NULL: cancelled; its answer is thrown away. */
     const struct api *api;
+    int16_t version;
     struct timer deadline;
+    int64_t throttled_ms;     /* So much of the link's throttled time is allowed for in it. */
     struct outgoing outgoing; /* What is left to send. */
     int64_t timeout_ms;
     int64_t sent_ms;         /* All of it is with the system since (or since it was missed last);
@@ -137,6 +140,8 @@ struct link {
     int32_t correlation_id;      /* The last one given. */
 
     /* A client's. */
+    struct throttle throttle;
+    struct timer resume; /* READY: nothing is encoded while it runs. */
     uint32_t lane;
     struct list lane_link;
     struct timer unused;     /* Frees a lane. */
@@ -265,6 +270,19 @@ const char *client_closed_reason(const struct stream *stream, const char *why);
 /* Words for a response that cannot be read. `size_bytes` are its first four if they are at fault,
  * otherwise NULL. Returns NULL for a node's link. */
 const char *client_garbage_reason(const struct stream *stream, const uint8_t *size_bytes);
+
+/* ---- throttle.c: a client's link under a quota ---- */
+
+/* For each decoded response. It does nothing for a node's link. */
+void link_throttle_take(struct link *link, const struct api *api, int16_t version,
+                        const void *response);
+/* The connection has ended. */
+void link_throttle_end(struct link *link);
+bool link_is_throttled(const struct link *link);
+
+void outbound_deadline_start(struct outbound *outbound);
+/* When its timer fires. True: it runs again, for the throttled time. */
+bool outbound_deadline_postpone(struct outbound *outbound);
 
 /* ---- stream.c: bytes of a link's socket ---- */
 

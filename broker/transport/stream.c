@@ -151,8 +151,8 @@ void stream_pump(struct stream *stream)
 {
     struct link *link = stream->owner;
     while (!stream->send_blocked) {
-        while (!link->is_retiring && !link->is_login_old && !list_empty(&link->waiting) &&
-               link->unsent_bytes < ENCODED_BYTES_MAX)
+        while (!link->is_retiring && !link->is_login_old && !link_is_throttled(link) &&
+               !list_empty(&link->waiting) && link->unsent_bytes < ENCODED_BYTES_MAX)
             encode_next(link);
         if (list_empty(&link->sending))
             break;

@@ -34,7 +34,7 @@ static void right_add(const struct client_transaction *producer, enum error erro
 static void refusal_add(const struct client_transaction *producer, enum error error,
                         struct text *reason)
 {
-    if (is_aborted(error) || error == ERROR_TRANSACTION_ABORTABLE)
+    if (!producer->is_outlasted && (is_aborted(error) || error == ERROR_TRANSACTION_ABORTABLE))
         text_add(reason,
                  "the cluster has aborted the transaction: it took longer than %d s, or another "
                  "producer took the transactional id %s",

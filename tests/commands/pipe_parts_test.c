@@ -62,6 +62,36 @@ static void runs_grow_and_shrink_with_the_program(void **state)
     assert_int_equal(settled(&pace, 1000, 5000000), 1);
 }
 
+static void transactions_fit_a_quota(void **state)
+{
+    enum { RECORD_BYTES = 1000, TIMEOUT_MS = 60000 };
+    static const int64_t rates[] = {INT32_MAX, 10000, 100000, 2000, INT32_MAX};
+    struct pace pace = pace_begin(PACE_RECORDS_MAX, 1, LIMIT_MS);
+    (void)state;
+    for (size_t i = 0; i < sizeof rates / sizeof rates[0]; i++) {
+        struct pace_commit commit = {.timeout_ms = TIMEOUT_MS};
+        for (int round = 0; round < 16; round++) {
+            commit.records = pace_piece_records(&pace);
+            commit.bytes = (size_t)commit.records * RECORD_BYTES;
+            int64_t ms = (int64_t)commit.bytes * 1000 / rates[i];
+            assert_true(ms < TIMEOUT_MS || round < 4);
+            commit.throttled_ms = ms < TIMEOUT_MS ? ms : TIMEOUT_MS;
+            pace_note_commit(&pace, &commit);
+        }
+        if (rates[i] == INT32_MAX)
+            assert_int_equal(commit.records, PACE_RECORDS_MAX);
+        else
+            assert_in_range(commit.throttled_ms, TIMEOUT_MS / 12, TIMEOUT_MS / 6);
+    }
+    /* Other clients use the quota up, so the size does not matter. */
+    for (int round = 0; round < 16; round++) {
+        uint32_t records = pace_piece_records(&pace);
+        pace_note_commit(&pace, &(struct pace_commit){records, (size_t)records * RECORD_BYTES,
+                                                      TIMEOUT_MS / 2, TIMEOUT_MS});
+    }
+    assert_int_equal(pace_piece_records(&pace), 16);
+}
+
 static void a_slow_start_gets_long_runs_within_the_limit(void **state)
 {
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
@@ -149,6 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_table_agrees_with_an_array),
         cmocka_unit_test(runs_grow_and_shrink_with_the_program),
+        cmocka_unit_test(transactions_fit_a_quota),
         cmocka_unit_test(a_slow_start_gets_long_runs_within_the_limit),
         cmocka_unit_test(runs_do_not_shrink_where_that_saves_no_time),
         cmocka_unit_test(a_size_that_reached_the_limit_is_not_tried_again),

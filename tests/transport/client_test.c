@@ -424,6 +424,95 @@ static void refused_memory_ends_a_call_and_nothing_else(void **state)
     }
 }
 
+/* ---- quotas ---- */
+
+enum { THROTTLE_MS = 600, SHORT_MS = 50 }; /* The second is for calls and for silence. */
+
+static void throttle_write(int descriptor, uint32_t correlation_id, uint32_t ms)
+{
+    uint8_t bytes[16] = {0, 0, 0, 12};
+    store_be32(bytes + 4, correlation_id);
+    store_be32(bytes + 9, ms);
+    bytes_send(descriptor, bytes, sizeof bytes);
+}
+
+static int64_t real_ms(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void a_throttle_holds_calls_and_counts_against_no_deadline(void **state)
+{
+    (void)state;
+    for (uint32_t lane = 0; lane < 2; lane++) {
+        struct world world;
+        struct beat first, held;
+        world_start(&world, 0, 0);
+        beat_start(&world, &first, 1, lane);
+        int descriptor = connection_accept(&world);
+        uint32_t id = request_read(descriptor, 1);
+        int64_t begun_ms = real_ms();
+        throttle_write(descriptor, id, THROTTLE_MS);
+        assert_int_equal(asked_wait(&first.asked), ERROR_NONE);
+        beat_init(&world, &held, 2, lane);
+        held.asked.call.timeout_ms = SHORT_MS;
+        asked_begin(&world.asker, &held.asked);
+        /* It is sent after the throttle, and then still has a deadline. */
+        (void)request_read(descriptor, 2);
+        assert_true(real_ms() - begun_ms >= THROTTLE_MS - SHORT_MS);
+        assert_int_equal(asked_wait(&held.asked), ERROR_REQUEST_TIMED_OUT);
+        world_stop(&world);
+        (void)close(descriptor);
+    }
+}
+
+/* The throttle comes in the answer to a cancelled call, and another request is under way. */
+static void a_throttled_connection_is_not_dead(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat cancelled, behind;
+    world_start(&world, 4 * SHORT_MS, 0); /* Six times that is death. */
+    int descriptor = connection_make(&world);
+    beat_start(&world, &cancelled, 1, 0);
+    beat_start(&world, &behind, 2, 0);
+    uint32_t first = request_read(descriptor, 1), second = request_read(descriptor, 2);
+    asked_cancel(&cancelled.asked);
+    assert_int_equal(asked_wait(&cancelled.asked), ERROR_INTERRUPTED);
+    throttle_write(descriptor, first, 3 * THROTTLE_MS);
+    assert_false(is_readable(descriptor, 3 * THROTTLE_MS)); /* Nor is it closed. */
+    response_write(descriptor, second);
+    assert_int_equal(asked_wait(&behind.asked), ERROR_NONE);
+    assert_int_equal(world.troubles, 0);
+    world_stop(&world);
+    end_wait(descriptor);
+}
+
+static void a_throttle_ends_with_its_connection(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat, other;
+    world_start(&world, 0, 0);
+    int descriptor = connection_make(&world);
+    beat_start(&world, &beat, 1, 0);
+    throttle_write(descriptor, request_read(descriptor, 1), INT32_MAX);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_NONE);
+    beat_start(&world, &beat, 2, 0);
+    beat_start(&world, &other, 3, 5);
+    int lane = connection_accept(&world);
+    serve(lane, &other);
+    assert_false(is_readable(descriptor, 0));
+    (void)close(descriptor);
+    descriptor = connection_accept(&world);
+    serve(descriptor, &beat);
+    world_stop(&world);
+    end_wait(descriptor);
+    end_wait(lane);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -439,6 +528,9 @@ int main(void)
         cmocka_unit_test(a_connection_closed_when_idle_costs_no_error),
         cmocka_unit_test(a_silent_broker_is_noticed),
         cmocka_unit_test(a_slow_link_is_kept),
+        cmocka_unit_test(a_throttle_holds_calls_and_counts_against_no_deadline),
+        cmocka_unit_test(a_throttled_connection_is_not_dead),
+        cmocka_unit_test(a_throttle_ends_with_its_connection),
         cmocka_unit_test(a_broker_that_moves_is_followed),
         cmocka_unit_test(another_protocol_is_named),
         cmocka_unit_test(an_old_brokers_refusal_of_api_versions_is_read),

@@ -30,6 +30,17 @@ static void reported(void *context, int32_t node_id, const char *host, uint16_t 
         (void)snprintf(connection->reason, sizeof connection->reason, "%s", reason);
 }
 
+static void throttled(void *context, int32_t node_id, const char *host, uint16_t port,
+                      const struct api *api, int64_t ms)
+{
+    struct files_connection *connection = context;
+    char notice[THROTTLE_NOTICE_BYTES];
+    (void)node_id;
+    throttle_add(&connection->throttle, clock_now_ms(), ms);
+    if (throttle_notice(&connection->throttle, clock_now_ms(), api, ms, notice))
+        tool_warn(connection->tool, "%s:%u: %s", host, port, notice);
+}
+
 static void wake(void *context)
 {
     (void)sem_post(&((struct files_connection *)context)->woken);
@@ -54,10 +65,10 @@ static const void *exchange(struct files_connection *connection, enum api_key ke
     monitor_enter(connection->monitor);
     call_done(call);
     call_init(call, peers_caller(connection->peers), api_find((int16_t)key), -1, CALL_CONTROL,
-              (key == API_FILES ? ANSWER_MS : connection->greeting_ms) + connection->throttle_ms);
+              (key == API_FILES ? ANSWER_MS : connection->greeting_ms));
     call->host = connection->node->host;
     call->port = connection->node->port;
-    call->lane = connection->lane; /* Only a lane may be silent for as long as a quota demands. */
+    call->lane = connection->lane; /* Only a lane may be silent for long. */
     call->version = version;
     call->body = body;
     call->done = call_ended;
@@ -101,7 +112,6 @@ static const char *node_try(struct files_connection *connection)
                            problem_of(connection));
     if (response == NULL)
         return problem_of(connection);
-    connection->throttle_ms = response->throttle_time_ms > 0 ? response->throttle_time_ms : 0;
     if (response->is_pending)
         response = files_ask(connection, (struct files_request){.action = FILES_WAIT});
     return response->error_number == EAGAIN ? "the node is starting or stopping" : NULL;
@@ -136,6 +146,7 @@ void files_connect(struct files_connection *connection, const struct brokers *br
                                           .context = connection,
                                           .client = {.greet = greet,
                                                      .reported = reported,
+                                                     .throttled = throttled,
                                                      .id = id != NULL ? id : FILES_SOFTWARE_NAME,
                                                      .lane_idle_ms = INT32_MAX}};
     if (peers_open(&options, &connection->peers, &failure) != ERROR_NONE)
@@ -171,7 +182,6 @@ const struct files_response *files_ask(struct files_connection *connection,
                       connection->node->port, problem_of(connection),
                       connection->changes ? "the change, or its first lines, may be stored"
                                           : "the output is incomplete");
-        connection->throttle_ms = response->throttle_time_ms > 0 ? response->throttle_time_ms : 0;
         if (!response->is_pending)
             return response;
     }

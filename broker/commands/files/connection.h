@@ -10,6 +10,7 @@
 #include "tools/tool.h"
 #include "transport/peer.h"
 #include "wire/api_files.h"
+#include "wire/throttle.h"
 
 #include <semaphore.h>
 
@@ -24,8 +25,8 @@ struct files_connection {
     sem_t woken;
     int64_t greeting_ms; /* The limit for a node's first answer. */
     uint32_t lane;
-    _Atomic bool is_refused; /* A broker has answered, and waiting does not help. */
-    int32_t throttle_ms;
+    _Atomic bool is_refused;        /* A broker has answered, and waiting does not help. */
+    struct throttle throttle;       /* Inside the monitor. */
     char reason[PEER_REASON_BYTES]; /* Why the connection failed; inside the monitor. */
 };
 

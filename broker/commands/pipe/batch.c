@@ -127,6 +127,9 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
                                       .extra_bytes = change_extra_bytes(worker->options)},
                           .windows.options = worker->options,
                           .watermark = PIPE_NO_TIME};
+    piece.closing_bytes = worker->pace.commit_bytes == 0
+                              ? CHANGES_BYTES_MAX
+                              : MIN(worker->pace.commit_bytes, CHANGES_BYTES_MAX);
     const struct outbox empty = {.codec = worker->codec, .source = batch->partition->index};
     for (uint32_t i = 0; i < worker->options->output_count; i++) {
         piece.outputs[i] = empty;
@@ -200,7 +203,7 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
                              struct search *search)
 {
     struct pipe_worker *worker = batch->partition->worker;
-    uint32_t width = MIN(search->width, worker->pace.records);
+    uint32_t width = MIN(search->width, pace_piece_records(&worker->pace));
     struct piece piece =
         piece_of(batch, search->next, MIN(width, batch->inbox.count - search->next));
     piece.is_last_try = search->tries == PIPE_TRIES - 1;

@@ -53,7 +53,8 @@ struct piece {
     /* The rest is for changes.h. */
     struct windows windows;
     struct text scratch;
-    int64_t watermark; /* The committed one, or the end of a later window that it closes. */
+    size_t closing_bytes; /* It closes about so much of the state at most. */
+    int64_t watermark;    /* The committed one, or the end of a later window that it closes. */
     int64_t late_count;
     int64_t disorder_ms; /* A record has begun a session so far behind the watermark. */
 };

@@ -182,7 +182,7 @@ static enum error change_settle(struct piece *piece, struct key_row row, int64_t
 enum error piece_settle(struct piece *piece)
 {
     struct closing closing = {piece, MAX(piece_watermark(piece), piece->batch->closes_until),
-                              piece->changes.bytes + CHANGES_BYTES_MAX};
+                              piece->changes.bytes + piece->closing_bytes};
     struct key_row row;
     enum error error =
         store_due_walk(&piece->batch->partition->state, closing.until, due_take, &closing);

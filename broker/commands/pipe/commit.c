@@ -32,6 +32,16 @@ static enum error call_await(struct procedure *self, struct pipe_partition *part
     return error != ERROR_NONE ? error : partition->commit_error;
 }
 
+static enum error call_judge(struct pipe_partition *partition, enum error error, const char *verb,
+                             const char *topic, const char *right)
+{
+    const struct client_transaction *transaction = &partition->transaction;
+    if (error != ERROR_NONE && transaction->is_outlasted)
+        pipe_warn(partition->worker, "cannot %s %s yet, trying again with fewer records: %s", verb,
+                  topic, transaction->refusal.size > 0 ? transaction->refusal.bytes : "a quota");
+    return pipe_judge(partition->worker, error, verb, topic, right);
+}
+
 void pipe_transaction_init(struct pipe_partition *partition)
 {
     static const bool never = false; /* A stop cancels the calls that take too long. */
@@ -79,7 +89,7 @@ static enum error outbox_send_await(struct procedure *self, struct piece *piece,
         return pipe_fail(partition->worker, "cannot write to %s: %s", outbox->topic.name,
                          refusal->bytes);
     if (!is_refusal(error))
-        return pipe_judge(partition->worker, error, "write to", outbox->topic.name, "WRITE");
+        return call_judge(partition, error, "write to", outbox->topic.name, "WRITE");
     (void)snprintf(piece->cause, sizeof piece->cause, "cannot write to %s: %s", outbox->topic.name,
                    refusal->size > 0 ? refusal->bytes : error_text(error));
     if (outbox == &piece->finals) /* The record that closes a window is not to blame. */
@@ -193,7 +203,7 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
     memory_free(places);
     memory_free(rooms);
     worker->needs_mark = true;
-    return pipe_judge(worker, error, "commit an offset of", worker->options->input, "READ");
+    return call_judge(partition, error, "commit an offset of", worker->options->input, "READ");
 }
 
 enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition)
@@ -220,6 +230,27 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     return next;
 }
 
+static size_t outbox_bytes(const struct outbox *outbox)
+{
+    size_t bytes = 0;
+    for (const struct parcel *one = outbox->first; one != NULL; one = one->next)
+        bytes += one->batch->size;
+    return bytes;
+}
+
+static void commit_note(const struct piece *piece)
+{
+    struct pipe_partition *partition = piece->batch->partition;
+    struct pace_commit commit = {.records = piece->count,
+                                 .bytes = outbox_bytes(&piece->changelog) +
+                                          outbox_bytes(&piece->finals) + outbox_bytes(&piece->dead),
+                                 .throttled_ms = partition->transaction.throttled_ms,
+                                 .timeout_ms = partition->transaction.timeout_ms};
+    for (uint32_t i = 0; i < partition->worker->options->output_count; i++)
+        commit.bytes += outbox_bytes(&piece->outputs[i]);
+    pace_note_commit(&partition->worker->pace, &commit);
+}
+
 static enum error store_await(struct procedure *self, struct piece *piece)
 {
     struct pipe_partition *partition = piece->batch->partition;
@@ -237,6 +268,8 @@ static enum error store_await(struct procedure *self, struct piece *piece)
         error = outbox_send_await(self, piece, &piece->dead);
     if (error == ERROR_NONE)
         error = checkpoint_commit_await(self, partition, &next, piece);
+    if (error == ERROR_NONE || partition->transaction.is_outlasted)
+        commit_note(piece);
     /* Of two partitions that commit at the same time, at least one sees the other now. */
     if (error == ERROR_NONE && rules_out_more)
         error = pipe_placement_check_await(self, partition, next.ruled_out);

@@ -78,6 +78,7 @@ static bool may_pass(enum error error)
     case ERROR_DUPLICATE_SEQUENCE_NUMBER:
     case ERROR_NOT_ENOUGH_REPLICAS: /* The cluster may recover from these. */
     case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ERROR_THROTTLING_QUOTA_EXCEEDED:
     case ERROR_STORAGE:
     case ERROR_UNKNOWN_SERVER:
     case ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Only the catalog says that a topic is deleted. */

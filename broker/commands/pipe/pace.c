@@ -2,11 +2,15 @@
 /* The next size follows from the rate of the last run. */
 #include "commands/pipe/pace.h"
 
+#include <stdbool.h>
 #include <sys/param.h>
 
 enum { RUN_US = 1000000, STARTS_PER_RUN = 4, FETCH_BYTES_MIN = 64 << 10 };
 /* Large batches cost memory, and help only a program that is slow to start. */
 enum { BYTES_PER_START_US = 128 };
+/* Quotas should delay a transaction for a sixth of its timeout. Below the least size a smaller one
+ * saves no time, because other clients are using the quota up. */
+enum { THROTTLED_PARTS = 6, COMMIT_BYTES_MIN = 16 << 10 };
 
 struct pace pace_begin(uint32_t records, uint32_t records_min, int64_t limit_ms)
 {
@@ -78,6 +82,30 @@ void pace_note_timeout(struct pace *pace, uint32_t records)
 {
     pace->records = 1;
     pace->too_many = records == 1 ? UINT32_MAX : MIN(pace->too_many, records);
+}
+
+void pace_note_commit(struct pace *pace, const struct pace_commit *commit)
+{
+    int64_t wanted_ms = commit->timeout_ms / THROTTLED_PARTS;
+    bool is_slow = commit->throttled_ms > wanted_ms;
+    if (commit->bytes == 0 || (!is_slow && pace->commit_bytes == 0))
+        return;
+    uint64_t bytes = commit->throttled_ms * 2 <= wanted_ms
+                         ? commit->bytes * 2
+                         : commit->bytes * (uint64_t)wanted_ms / (uint64_t)commit->throttled_ms;
+    bytes = MAX(bytes, COMMIT_BYTES_MIN);
+    if (!is_slow) /* A small transaction is no reason to shrink. */
+        bytes = MAX(bytes, pace->commit_bytes);
+    pace->commit_bytes = bytes;
+    if (commit->records == 0) /* It has only closed windows. */
+        return;
+    uint64_t records = MIN(commit->records * bytes / commit->bytes, PACE_RECORDS_MAX);
+    pace->commit_records = (uint32_t)MAX(records, 1);
+}
+
+uint32_t pace_piece_records(const struct pace *pace)
+{
+    return pace->commit_records == 0 ? pace->records : MIN(pace->records, pace->commit_records);
 }
 
 int32_t pace_fetch_bytes(const struct pace *pace)

@@ -21,6 +21,10 @@ struct pace {
     uint32_t too_many;     /* The smallest run of several records that has reached the limit. */
     uint32_t slow_records; /* The first of the latest runs that were all too slow. 0: none. */
     int64_t slow_us;
+    /* What a quota lets one transaction have: records of the input, and bytes written. 0: no limit.
+     */
+    uint32_t commit_records;
+    size_t commit_bytes;
 };
 
 struct pace pace_begin(uint32_t records, uint32_t records_min, int64_t limit_ms);
@@ -28,6 +32,17 @@ struct pace pace_begin(uint32_t records, uint32_t records_min, int64_t limit_ms)
 void pace_note(struct pace *pace, uint32_t records, int64_t took_us);
 /* After a run that has reached the limit. */
 void pace_note_timeout(struct pace *pace, uint32_t records);
+
+struct pace_commit {
+    uint32_t records;
+    size_t bytes;
+    int64_t throttled_ms, timeout_ms;
+};
+
+/* After a transaction, also a failed one. The coordinator's timeout does not stop for a quota. */
+void pace_note_commit(struct pace *pace, const struct pace_commit *commit);
+/* The most records for one run and its transaction. */
+uint32_t pace_piece_records(const struct pace *pace);
 int32_t pace_fetch_bytes(const struct pace *pace);
 
 #endif

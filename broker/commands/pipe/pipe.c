@@ -69,6 +69,14 @@ static void cluster_started(void *context, enum error error, const char *reason)
         pipe_worker_start(worker, worker->broker->executor, worker_ended);
 }
 
+/* The worker has words of its own for the cluster's other warnings. */
+static void cluster_warned(void *context, struct slice topic, enum error error, const char *line)
+{
+    (void)topic;
+    if (error == ERROR_THROTTLING_QUOTA_EXCEEDED)
+        pipe_say(&((struct process *)context)->worker, "%s", line);
+}
+
 /* Inside the monitor. */
 static enum error cluster_open(struct process *process)
 {
@@ -81,6 +89,7 @@ static enum error cluster_open(struct process *process)
                                             .start_timeout_ms = ANSWER_WAIT_MS,
                                             .gives_up_early = true,
                                             .started = cluster_started,
+                                            .warn = cluster_warned,
                                             .context = process};
     enum error error = foreign_open(&options, &process->cluster);
     if (error != ERROR_NONE)

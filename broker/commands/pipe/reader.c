@@ -61,6 +61,26 @@ static void flag_await(struct procedure *self, const bool *flag, int64_t timeout
         timeout_ms = until_ms - executor_monotonic_ms(self->executor);
 }
 
+static int64_t throttled_since(const struct pipe_reader *reader, struct client_throttle_mark *mark)
+{
+    const struct client_target leader = client_to_leader(reader->topic->id, reader->partition);
+    struct client_route route;
+    (void)client_target_find(reader->worker->broker, &leader,
+                             &route); /* Node -1 throttles nothing. */
+    return client_throttled_since(reader->worker->broker, route.node_id, mark);
+}
+
+static void arrival_await(struct procedure *self, const struct pipe_reader *reader,
+                          const struct fetching *fetching)
+{
+    struct client_throttle_mark mark = {0};
+    (void)throttled_since(reader, &mark);
+    for (int64_t ms = PIPE_REQUEST_MS;
+         ms > 0 && !fetching->has_arrived && procedure_error(self) == ERROR_NONE;
+         ms = throttled_since(reader, &mark))
+        flag_await(self, &fetching->has_arrived, ms);
+}
+
 static void silence_warn(const struct pipe_reader *reader)
 {
     struct text reason = {0};
@@ -116,7 +136,7 @@ enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, 
     consumer->arrived = arrived;
     consumer->ended = ended;
     client_consumer_fetch(consumer);
-    flag_await(self, &fetching.has_arrived, PIPE_REQUEST_MS);
+    arrival_await(self, reader, &fetching);
     client_consumer_end(consumer);
     if (operation_await(self, NULL, NULL) != ERROR_NONE)
         return procedure_error(self);

@@ -123,7 +123,7 @@ static enum error live_read(struct aside_log *log, uint32_t segment, int64_t at,
     struct admin *admin = &partition->command->session.admin;
     const struct set_aside_request request = {.action = SET_ASIDE_FETCH, .offset = at};
     (void)segment;
-    for (int64_t deadline_ms = clock_now_ms() + admin->timeout_ms;; admin_pause()) {
+    for (int64_t deadline_ms = admin_now_ms(admin) + admin->timeout_ms;; admin_pause()) {
         const struct set_aside_response *response;
         enum error error = partition_ask(partition, request, &response);
         size_t size = error == ERROR_NONE ? response->bytes.size : 0;
@@ -132,7 +132,7 @@ static enum error live_read(struct aside_log *log, uint32_t segment, int64_t at,
         admin_release_last(admin);
         if (error != ERROR_NONE || size > 0)
             return error;
-        if (clock_now_ms() >= deadline_ms)
+        if (admin_now_ms(admin) >= deadline_ms)
             return ERROR_REQUEST_TIMED_OUT;
     }
 }

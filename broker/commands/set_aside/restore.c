@@ -107,14 +107,16 @@ static const aside_topic *topic_make(struct aside_command *command, int32_t part
                                                           .configs_count = 1};
     const struct create_topics_request request = {
         .topics = &topic, .topics_count = 1, .timeout_ms = (int32_t)admin->request_timeout_ms};
-    const struct create_topics_response *response =
-        admin_call(admin, NULL, API_CREATE_TOPICS, &request);
-    const struct create_topics_response_creatable_topic_result *result =
-        ADMIN_ONLY(admin, response->topics);
+    const struct create_topics_response_creatable_topic_result *result;
+    do {
+        const struct create_topics_response *response =
+            admin_call(admin, NULL, API_CREATE_TOPICS, &request);
+        result = ADMIN_ONLY(admin, response->topics);
+    } while (admin_retries(admin, result->error_code));
     if (error_from_kafka(result->error_code) != ERROR_TOPIC_ALREADY_EXISTS)
         tool_check(&command->tool, result->error_code, result->error_message);
-    for (int64_t deadline_ms = clock_now_ms() + admin->timeout_ms; clock_now_ms() < deadline_ms;
-         admin_pause()) {
+    for (int64_t deadline_ms = admin_now_ms(admin) + admin->timeout_ms;
+         admin_now_ms(admin) < deadline_ms; admin_pause()) {
         const aside_topic *made = aside_topic_find(command, UUID_ZERO, command->into);
         if (made != NULL)
             return made;
@@ -216,7 +218,7 @@ static bool fork_restore(struct aside_copy *fork, const aside_topic *target)
                                          .batch_bytes_max = (size_t)most,
                                          .append = batch_append}};
     uint64_t progress = 0;
-    for (int64_t progress_ms = clock_now_ms();; admin_pause()) {
+    for (int64_t progress_ms = admin_now_ms(&command->session.admin);; admin_pause()) {
         struct aside_plan *plan = &writing.planning.plan;
         uint64_t before = writing.writer.written_count;
         enum error error = aside_copy_plan(fork, target, &writing.planning);
@@ -231,10 +233,10 @@ static bool fork_restore(struct aside_copy *fork, const aside_topic *target)
         const char *problem = aside_problem(command, error);
         if (plan->counts.present + written > progress) {
             progress = plan->counts.present + written;
-            progress_ms = clock_now_ms();
+            progress_ms = admin_now_ms(&command->session.admin);
         }
-        if (!is_worth_repeating(error) ||
-            clock_now_ms() - progress_ms >= command->session.admin.timeout_ms) {
+        if (!is_worth_repeating(error) || admin_now_ms(&command->session.admin) - progress_ms >=
+                                              command->session.admin.timeout_ms) {
             tool_warn(&command->tool, "%s is not restored whole: %s. It is safe to repeat this",
                       aside_copy_label(fork), problem);
             return false;

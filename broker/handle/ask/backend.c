@@ -107,6 +107,19 @@ bool client_trouble_add(struct broker *broker, const struct client_target *targe
     return backend->trouble_add != NULL && backend->trouble_add(broker, target, reason);
 }
 
+int64_t client_throttled_since(struct broker *broker, int32_t node_id,
+                               struct client_throttle_mark *mark)
+{
+    const struct client_backend *backend = client_backend(broker);
+    if (backend->throttled_ms == NULL)
+        return 0;
+    const struct client_throttle_mark last = *mark;
+    *mark = (struct client_throttle_mark){true, node_id, backend->throttled_ms(broker, node_id)};
+    bool is_same =
+        last.is_set && last.node_id == node_id && last.throttled_ms <= mark->throttled_ms;
+    return is_same ? mark->throttled_ms - last.throttled_ms : 0;
+}
+
 void client_request_spare(struct client_request *request)
 {
     if (client_backend(request->broker)->lanes == NULL)

@@ -78,6 +78,8 @@ struct client_backend {
     /* Adds why the target cannot be reached: "broker 2 at kafka-2:9092: Connection refused".
      * False: no such trouble is known. */
     bool (*trouble_add)(struct broker *, const struct client_target *, struct text *reason);
+    /* For how long this broker has throttled the client so far (wire/throttle.h). */
+    int64_t (*throttled_ms)(struct broker *, int32_t node_id);
     /* Whether a call with this error was never sent, and another attempt would not help. */
     bool (*is_refused_unsent)(enum error);
 
@@ -115,6 +117,11 @@ bool client_is_fresh(struct broker *broker, enum foreign_subject subject, struct
 bool client_topic_is_denied(struct broker *broker, struct slice name);
 bool client_trouble_add(struct broker *broker, const struct client_target *target,
                         struct text *reason);
+
+/* For how long the broker has throttled the client since the last call with this `mark`. A deadline
+ * moves by that time. The first call, and the first for another broker, return 0. */
+int64_t client_throttled_since(struct broker *broker, int32_t node_id,
+                               struct client_throttle_mark *mark);
 
 /* For a short request about partitions, after its channel and attempt_ms are set. Where requests
  * hold up each other, it gets more time and does not wait behind the records that are being read.

@@ -7,6 +7,7 @@
 #include "handle/ask/backend.h"
 #include "handle/cluster/guesses.h"
 #include "handle/security/user_origin.h"
+#include "wire/throttle.h"
 
 enum {
     BACKOFF_MAX_MS = 200,
@@ -89,6 +90,17 @@ static void backoff_over(struct timer *timer)
         attempt_start(request);
 }
 
+/* Whether the broker has refused a change of topics for now. The link holds the next attempt until
+ * its time has come. A wait that is longer than the whole timeout is not begun. */
+static bool is_put_off(const struct client_request *request)
+{
+    const void *response = request->attempt.call.response;
+    if (response == NULL || !throttle_is_refusal(request->api, response))
+        return false;
+    int64_t ms = throttle_asked_ms(request->api, request->version, response);
+    return ms > 0 && ms <= request->attempt.timeout_ms;
+}
+
 /* Records the result of an attempt. True: another attempt follows. */
 static bool retry(struct client_request *request, enum error error)
 {
@@ -98,6 +110,7 @@ static bool retry(struct client_request *request, enum error error)
         return false;
     bool is_wanted = request->should_retry == NULL ? error_is_retriable(error)
                                                    : request->should_retry(request, error);
+    is_wanted = is_wanted || is_put_off(request);
     if (attempt->is_cancelled && (is_wanted || error_is_retriable(error)))
         request->error = ERROR_INTERRUPTED;
     if (attempt->is_cancelled || !is_wanted)
@@ -160,6 +173,8 @@ static bool topic_is_deleted(struct client_request *request)
 /* The other node's catalog may be behind ours: it does not know the topic or this node yet. */
 static enum error response_error(struct client_request *request)
 {
+    if (is_put_off(request))
+        return ERROR_THROTTLING_QUOTA_EXCEEDED;
     enum error error = request->error_of == NULL ? ERROR_NONE : request->error_of(request);
     if (request->target.kind == CLIENT_TO_LEADER &&
         (error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION))
@@ -226,6 +241,12 @@ static void handler_answered(struct request *local)
 static void call_answered(struct call *call)
 {
     struct client_request *request = container_of(call, struct client_request, attempt.call);
+    struct client_attempt *attempt = &request->attempt;
+    int64_t throttled_ms =
+        client_throttled_since(request->broker, call->node_id, &attempt->throttle);
+    request->throttled_ms += throttled_ms;
+    if (attempt->deadline_ms <= INT64_MAX - throttled_ms)
+        attempt->deadline_ms += throttled_ms;
     if (call->error != ERROR_NONE) {
         attempt_end(request, call_error(request));
         return;
@@ -286,6 +307,7 @@ static void call_send(struct client_request *request, int64_t limit_ms)
     attempt->call.user = request->user;
     attempt->call.body = request->body;
     attempt->call.done = call_answered;
+    (void)client_throttled_since(broker, request->route.node_id, &attempt->throttle);
     call_start(broker->executor, &attempt->call);
 }
 
@@ -374,7 +396,9 @@ void client_request_start(struct client_request *request, int64_t timeout_ms)
     request->is_running = true;
     request->timed_out = false;
     request->maybe_applied = false;
+    request->throttled_ms = 0;
     attempt->is_cancelled = false;
+    attempt->timeout_ms = timeout_ms;
     attempt->deadline_ms = timeout_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + timeout_ms;
     attempt->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
     attempt->is_watching =

@@ -34,6 +34,8 @@ struct client_attempt {
     bool is_cancelled;
     bool is_abandoned; /* The node lost its role while the call was under way. */
     bool is_switched;  /* error_of has put another request in place of the answered one. */
+    struct client_throttle_mark throttle;
+    int64_t timeout_ms;
     int64_t deadline_ms;
     int64_t backoff_ms;
 };
@@ -78,7 +80,8 @@ struct client_request {
      * answer. UNKNOWN_TOPIC_OR_PARTITION: the target's topic is deleted. INTERRUPTED: cancelled.
      * CLOSING, OUT_OF_MEMORY. Or what error_of found. */
     enum error error;
-    bool timed_out; /* `error` would have been retried, but the deadline has passed. */
+    bool timed_out;       /* `error` would have been retried, but the deadline has passed. */
+    int64_t throttled_ms; /* A quota has delayed it so long, and the deadline has moved. */
     /* An attempt that failed may have been carried out all the same. False: every failed attempt
      * was certainly without effect. */
     bool maybe_applied;

@@ -63,6 +63,13 @@ struct client_route {
     int32_t leader_epoch; /* -1 unless the target is a partition's leader. */
 };
 
+/* For client_throttled_since of backend.h. Zero it before the first use. */
+struct client_throttle_mark {
+    bool is_set;
+    int32_t node_id;
+    int64_t throttled_ms;
+};
+
 /* Looks the target up and changes nothing. LEADER_NOT_AVAILABLE, COORDINATOR_NOT_AVAILABLE: no node
  * has the role now. UNKNOWN_TOPIC_OR_PARTITION: the partition does not exist. */
 enum error client_target_find(struct broker *broker, const struct client_target *target,

@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "foreign/fetched.h"
 #include "mirror/copy/copying.h"
+#include "wire/throttle.h"
 
 #include <stdio.h>
 
@@ -62,7 +63,8 @@ void puller_finish(struct puller *puller, enum error error, int64_t bytes, int32
         max_bytes *= 2;
     puller->max_bytes = (int32_t)clamp(max_bytes, ANSWER_BYTES_MIN, ANSWER_BYTES_MAX);
     puller->rests_until_ms =
-        now_ms + clamp(throttle_ms, bytes < ANSWER_BYTES_FIRST / 4 ? GATHER_MS : 0, TIMEOUT_MS);
+        now_ms +
+        clamp(throttle_ms, bytes < ANSWER_BYTES_FIRST / 4 ? GATHER_MS : 0, THROTTLE_MS_MAX);
     rate_charge(puller, bytes);
     puller->state = PULLER_RESTS;
     puller->is_session_stale = puller->is_session_stale || error != ERROR_NONE;
