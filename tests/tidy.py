@@ -111,6 +111,7 @@ MUTABLE_GLOBALS = {
     "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/crash.c": "a signal handler gets no context",
     "broker/base/disk_gate.c": "the page cache is the whole process's, and any thread may start its read-ahead",
+    "broker/base/host_names.c": "the last address of a name serves every thread and every kind of connection",
     "broker/base/json_document.c": "jansson passes no context to its allocator",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",

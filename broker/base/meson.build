@@ -25,6 +25,7 @@ base_sources = files(
     'file_cache_parking.c',
     'future_stamps.c',
     'gated_read.c',
+    'host_names.c',
     'json_document.c',
     'latency.c',
     'lost_pages.c',

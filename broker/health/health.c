@@ -21,6 +21,7 @@
 #include "health/login_state.h"
 #include "health/mirror_state.h"
 #include "health/mistakes.h"
+#include "health/name_state.h"
 #include "health/obstacles.h"
 #include "health/producers.h"
 #include "health/rack_loss.h"
@@ -153,6 +154,7 @@ static void add_own_state(struct health_lines *lines, struct broker *broker)
     add_stall(lines, broker);
     add_shortages(lines, broker);
     clocks_write_health(lines, broker);
+    name_state_health(lines, broker);
     producers_write_health(lines, broker);
 }
 

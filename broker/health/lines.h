@@ -45,6 +45,7 @@ enum health_audience {
     X(MIRROR_BEHIND, "mirror behind", OPERATORS)                                                   \
     X(MIRROR_STOPPED, "mirror stopped", OPERATORS)                                                 \
     X(MIRROR_TROUBLE, "mirror trouble", OPERATORS)                                                 \
+    X(NAME_TROUBLE, "name trouble", OPERATORS)                                                     \
     X(NO_CONTROLLER, "no controller", ALL)                                                         \
     X(NO_LEASE, "no lease", ALL)                                                                   \
     X(NO_MAJORITY, "no majority", ALL)                                                             \

@@ -10,6 +10,7 @@ health_library = build_target('health', files(
     'login_state.c',
     'mirror_state.c',
     'mistakes.c',
+    'name_state.c',
     'notices.c',
     'producers.c',
     'rack_loss.c',

@@ -74,6 +74,10 @@ static const struct reference_entry health_lines[] = {
      "partition's copy may no longer match the source, for example because the source has lost "
      "records or its topic was created anew. mirror trouble: something cannot be copied, and the "
      "line says why. See WATCHING in topicfs-mirror(7)."},
+    {"name trouble",
+     "A host name does not resolve on this node, or a node's name leads to a wrong address. The "
+     "node uses the last address that it knows, but a restart forgets it. Mend the entry in the "
+     "DNS, or the name servers. The line follows ok, unless a node's name has failed for an hour."},
     {"no controller",
      "The voters are electing a controller, half of them or more are down, or this node is cut "
      "off. If that lasts, check the network and start the voters that the line names."},

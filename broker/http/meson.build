@@ -10,6 +10,7 @@ http_client_needs = [base_dep, threads]
 foreach name : ['libcurl', 'expat']
     http_client_needs += dependency(name, include_type: 'system').partial_dependency(compile_args: true, includes: true)
 endforeach
-http_client_library = build_target('http_client', files('client/address.c', 'client/exchange.c', 'client/libraries.c', 'client/shunned.c'),
+http_client_library = build_target('http_client', files('client/address.c', 'client/exchange.c', 'client/libraries.c', 'client/pins.c',
+        'client/shunned.c'),
     dependencies: http_client_needs, target_type: room_type)
 http_client_dep = declare_dependency(link_with: http_client_library, dependencies: http_client_needs)

@@ -168,6 +168,13 @@ static enum error admission_check(const struct login *login, struct conversation
     return conversation_call(conversation, API_METADATA, version, &request, &response);
 }
 
+static bool checks_name(const struct login *login)
+{
+    return login->tls != NULL &&
+           !login_value_is(login, "enable.ssl.certificate.verification", "false") &&
+           !login_value_is(login, "ssl.endpoint.identification.algorithm", "none");
+}
+
 static enum error greet(struct login *login, struct conversation *conversation,
                         struct greeting *greeting)
 {
@@ -175,6 +182,9 @@ static enum error greet(struct login *login, struct conversation *conversation,
     struct sasl sasl = {.login = login, .conversation = conversation, .host = greeting->host};
     bool has_sasl = login->mechanism != LOGIN_NONE;
     enum error error = ERROR_NONE;
+    if (greeting->is_name_gone && has_sasl && !checks_name(login))
+        return failure_because(conversation->failure, ERROR_NETWORK,
+                               "no login is tried there, because TLS does not check the name");
     /* A silent proxy must leave time for the next address. */
     int64_t spared_ms = greeting->has_next_address ? greeting->timeout_ms / 2 : 0;
     conversation->deadline_ms -= spared_ms;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Internet addresses, over getaddrinfo(3) and inet_ntop(3). */
+/* Internet addresses, over base/host_names.h and inet_ntop(3). */
 #include "net/address.h"
 
 #include "base/assertion.h"
+#include "base/host_names.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -39,19 +40,19 @@ enum error address_resolve(const char *host, uint16_t port, struct address *ret_
         any_address(port, ret_address);
         return ERROR_NONE;
     }
-    char service[8];
-    (void)snprintf(service, sizeof service, "%u", port);
-    struct addrinfo hints = {
-        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    struct addrinfo *found = NULL;
-    int refused = getaddrinfo(host, service, &hints, &found);
-    if (refused != 0)
-        return failure_because(failure, ERROR_NOT_FOUND, "resolve %s: %s", host,
-                               gai_strerror(refused));
-    ASSERT(found->ai_addrlen <= sizeof ret_address->storage);
-    *ret_address = (struct address){.size = found->ai_addrlen};
-    memcpy(&ret_address->storage, found->ai_addr, found->ai_addrlen);
-    freeaddrinfo(found);
+    struct host_question question = {0};
+    struct host_answer answer;
+    enum error error = host_ask(&question, host, HOST_ANY);
+    if (error != ERROR_NONE)
+        return failure_because(failure, ERROR_NOT_FOUND, "resolve %s: %s", host, error_text(error));
+    /* A start asks for each name several times, and waits for a slow name server only once. */
+    host_wait(&question, host_patience_ms(&question, HOST_SLOW_MS));
+    while (!host_answer_get(&question, &answer) && answer.count == 0 && answer.reason[0] == '\0')
+        host_wait(&question, HOST_SLOW_MS);
+    host_question_end(&question);
+    if (answer.count == 0)
+        return failure_because(failure, ERROR_NOT_FOUND, "resolve %s: %s", host, answer.reason);
+    ret_address->size = host_address_with_port(&answer.addresses[0], port, &ret_address->storage);
     return ERROR_NONE;
 }
 

@@ -16,7 +16,8 @@ struct address {
     socklen_t size;
 };
 
-/* "" is every address of the machine, IPv6 and IPv4. NOT_FOUND when the name has none. */
+/* "" is every address of the machine, IPv6 and IPv4. NOT_FOUND when the name has never had one.
+ * While a name server is slow, the result is that of the last look-up. */
 enum error address_resolve(const char *host, uint16_t port, struct address *ret_address,
                            struct failure *failure);
 

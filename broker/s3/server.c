@@ -118,6 +118,8 @@ static void headers_add(struct call *call, struct exchange *exchange)
     if (call->credentials.token[0] != '\0')
         exchange_add_header(exchange, "x-amz-security-token", call->credentials.token);
     encryption_add(call, exchange);
+    exchange->has_no_secret = call->credentials.token[0] == '\0' &&
+                              call->server->settings.encryption != ENCRYPTION_CUSTOMER;
 }
 
 static struct exchange exchange_of(struct call *call)

@@ -18,6 +18,8 @@ struct greeting {
     const char *host; /* As it was advertised: for the certificate's name, and for Kerberos. */
     uint16_t port;
     int64_t timeout_ms;
+    bool
+        is_name_gone; /* The address is the last one that `host` had. A stranger may have it now. */
     bool has_next_address; /* Then a first answer is needed, in half of the time. */
     /* The connection has a login with a lifetime, and no request under way. `tls` and
      * `sasl_version` are the results of its last greeting. */

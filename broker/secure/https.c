@@ -5,6 +5,7 @@
  *                                                                             '--> exit status */
 #include "secure/https.h"
 
+#include "base/host_names.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "base/watched_file.h"
@@ -183,12 +184,42 @@ bool http_address_is_local(const char *address)
            (inet_pton(AF_INET, host, number) == 1 && number[0] == 127);
 }
 
-static enum error fetch(const char *address, struct inputs inputs, int stop, struct text *text,
-                        struct failure *failure)
+/* Writes the value of --resolve, or nothing. Each curl is a new process, which knows no earlier
+ * answer. It also looks the name up by itself while none is known here. Only with TLS, because the
+ * name may have left the address. */
+static void addresses_write(const char *address, struct text *text)
+{
+    static const char scheme[] = "https://";
+    struct host_question question = {0};
+    struct host_answer answer;
+    char host[HOST_NAME_BYTES];
+    if (strncmp(address, scheme, sizeof scheme - 1) != 0)
+        return;
+    address += sizeof scheme - 1;
+    size_t size = strcspn(address, ":/?#");
+    if (size >= sizeof host || address[0] == '[' || address[strcspn(address, "@/?#")] == '@')
+        return;
+    (void)snprintf(host, sizeof host, "%.*s", (int)size, address);
+    /* Behind a proxy the name need not resolve here. */
+    if (getenv("https_proxy") != NULL || getenv("HTTPS_PROXY") != NULL || host_is_number(host) ||
+        host_ask(&question, host, HOST_ANY) != ERROR_NONE)
+        return;
+    host_wait(&question, host_patience_ms(&question, HOST_PROMPT_MS));
+    (void)host_answer_get(&question, &answer);
+    host_question_end(&question);
+    if (answer.count == 0)
+        return;
+    text_add(text, "%s:%lu:", host,
+             address[size] == ':' ? strtoul(address + size + 1, NULL, 10) : 443);
+    host_answer_write(&answer, text);
+}
+
+static enum error fetch(const char *address, const char *addresses, struct inputs inputs, int stop,
+                        struct text *text, struct failure *failure)
 {
     /* What ~/.curlrc and other protocols would add stays out. With authorities of its own the
      * server is not trusted for those of the system. */
-    enum { ALWAYS = 17, OPTIONAL = 6 };
+    enum { ALWAYS = 17, OPTIONAL = 8 };
     const char *arguments[ALWAYS + OPTIONAL + 1] = {
         "curl",       "--disable", "--silent",    "--show-error",  "--fail", "--globoff",
         "--location", "--proto",   "=http,https", "--proto-redir", "=https", "--max-time",
@@ -200,6 +231,10 @@ static enum error fetch(const char *address, struct inputs inputs, int stop, str
         *next++ = "/dev/fd/3";
         *next++ = "--capath";
         *next++ = "/dev/fd/3/";
+    }
+    if (addresses != NULL) {
+        *next++ = "--resolve";
+        *next++ = addresses;
     }
     /* Through a proxy the keys would cross the network in clear. */
     if (http_address_is_local(address)) {
@@ -238,8 +273,13 @@ enum error https_get(const struct https_request *request, struct text *ret_body,
         error = refuse(failure, "memfd_create");
     if (error == ERROR_NONE && request->token_file != NULL)
         error = header_write(request->token_file, inputs.header, failure);
+    struct text addresses = {0};
+    addresses_write(request->address, &addresses);
+    if (error == ERROR_NONE && addresses.failed)
+        error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE)
-        error = fetch(request->address, inputs, request->stop, &text, failure);
+        error = fetch(request->address, addresses.bytes, inputs, request->stop, &text, failure);
+    text_done(&addresses);
     (void)close(inputs.header);
     if (inputs.authorities >= 0)
         (void)close(inputs.authorities);

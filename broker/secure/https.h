@@ -19,9 +19,9 @@ struct https_request {
 /* Whether the address is http://HOST[:PORT]/..., and HOST is localhost or a loopback address. */
 bool http_address_is_local(const char *address);
 
-/* Blocks for 10 seconds at most. The whole document in `ret_body`, which text_done frees. NETWORK:
- * the failure is what curl says. CLOSING: it was stopped. INVALID_CONFIG: the token file cannot be
- * used. OUT_OF_MEMORY. */
+/* Blocks for about 10 seconds at most. The whole document in `ret_body`, which text_done frees.
+ * NETWORK: the failure is what curl says. CLOSING: it was stopped. INVALID_CONFIG: the token file
+ * cannot be used. OUT_OF_MEMORY. */
 enum error https_get(const struct https_request *request, struct text *ret_body,
                      struct failure *failure);
 

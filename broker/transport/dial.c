@@ -3,7 +3,10 @@
  *
  *   LOOKUP --> CONNECT --> a node's PROOF (prover.h), or a client's GREET (greeter.c) --> done
  *                 ^  |        |    lookup, connect and handshake each in time
- *                 '--'--------'    the next address, unless the node has refused */
+ *                 '--'--------'    the next address, unless the node has refused
+ *
+ * A slow look-up goes on beside the other steps, which use the name's last addresses meanwhile. If
+ * its answer lacks the address in use, the dial begins again. */
 #include "base/assertion.h"
 #include "secure/tls_relay.h"
 #include "transport/state.h"
@@ -23,6 +26,8 @@ enum {
     KEEPALIVE_IDLE_S = 5,
     KEEPALIVE_INTERVAL_S = 2,
     KEEPALIVE_COUNT = 3,
+    /* For an address that is in doubt, so that it does not delay the right one. */
+    DOUBTED_TIMEOUT_MS = 400,
     /* A client's link may be slow, and lose packets for some seconds. */
     CLIENT_CONNECT_TIMEOUT_MS = 4000,
     CLIENT_PATIENCE = 4 /* Multiplies the times of the user timeout and of keepalive. */
@@ -44,9 +49,14 @@ struct dial {
     char host[PEER_HOST_BYTES];
     char own_address[PEER_ADDRESS_BYTES_MAX + 1];
     struct timer deadline;
-    struct lookup *lookup; /* LOOKUP */
-    struct lookup_result found;
-    uint32_t address_next;
+    struct list link; /* In peers.asking, or alone. */
+    struct host_question question;
+    struct host_answer found;
+    /* Those of `found`. A node adds its proven address if the name has left that, and then the
+     * name's addresses that were given too little time. */
+    union host_address addresses[2 * HOST_ADDRESSES_MAX + 1];
+    uint32_t address_count, address_next;
+    bool has_fallback; /* The proven address was added. */
     bool refused;      /* By every address so far. */
     bool was_accepted; /* By one of them. */
     struct attempt *attempt;
@@ -89,8 +99,8 @@ static void dial_free(struct dial *dial)
 {
     ASSERT(dial->state != DIAL_CLOSED);
     dial->state = DIAL_CLOSED;
-    if (dial->lookup != NULL)
-        lookup_cancel(dial->lookup);
+    host_question_end(&dial->question);
+    list_remove(&dial->link);
     if (dial->greeter != NULL)
         greeter_cancel(dial->greeter);
     attempt_end(dial, false);
@@ -101,7 +111,7 @@ static void dial_free(struct dial *dial)
 const char *dial_waits_for(const struct dial *dial)
 {
     if (dial->state == DIAL_LOOKUP)
-        return "its name was not found in time";
+        return dial->address_count > 0 ? dial->reason : "its name was not found in time";
     return dial->state == DIAL_CONNECT ? "it did not accept a connection in time"
                                        : "it accepts connections and did not answer in time";
 }
@@ -112,6 +122,34 @@ void dial_cancel(struct dial *dial)
 }
 
 static void connect_next(struct dial *dial);
+
+static bool is_at_fallback(const struct dial *dial)
+{
+    return dial->has_fallback && dial->address_next == dial->found.count + 1;
+}
+
+/* The name and the last proof disagree about this address, or the name is gone. */
+static bool is_doubted(const struct dial *dial)
+{
+    return dial->found.is_gone ||
+           (dial->has_fallback && dial->address_next <= dial->found.count + 1);
+}
+
+static void dial_end(struct dial *dial, enum error error, const char *why)
+{
+    char reason[PEER_REASON_BYTES];
+    struct dial_options options = dial->options;
+    /* The node may live at an address that no name server has told yet. */
+    bool refused = dial->refused && dial->found.is_current;
+    if (dial->found.reason[0] == '\0' || error != ERROR_LEADER_NOT_AVAILABLE)
+        (void)snprintf(reason, sizeof reason, "%s", why);
+    else
+        (void)snprintf(reason, sizeof reason, "its name is not found: %s%s%.170s",
+                       dial->found.reason, dial->address_count > 0 ? "; at its last address: " : "",
+                       dial->address_count > 0 ? why : "");
+    dial_free(dial);
+    options.done(options.context, error, -1, NULL, reason, refused);
+}
 
 /* Gives up this address. LEADER_NOT_AVAILABLE lets the next one be tried. */
 static void dial_fail(struct dial *dial, enum error error, const char *format, ...)
@@ -124,16 +162,18 @@ static void dial_fail(struct dial *dial, enum error error, const char *format, .
     va_start(arguments, format);
     (void)vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
-    if (error == ERROR_LEADER_NOT_AVAILABLE && dial->address_next < dial->found.count) {
-        memcpy(dial->reason, reason, sizeof reason);
-        attempt_end(dial, false);
-        connect_next(dial);
+    /* A stranger may have got a doubted address, so its refusal is not the node's. */
+    if (is_doubted(dial) && !peers_are_clients(dial->peers))
+        error = ERROR_LEADER_NOT_AVAILABLE;
+    if (error != ERROR_LEADER_NOT_AVAILABLE) {
+        dial->refused = false;
+        dial_end(dial, error, reason);
         return;
     }
-    struct dial_options options = dial->options;
-    bool refused = dial->refused;
-    dial_free(dial);
-    options.done(options.context, error, -1, NULL, reason, refused);
+    if (!is_at_fallback(dial))
+        memcpy(dial->reason, reason, sizeof reason);
+    attempt_end(dial, false);
+    connect_next(dial);
 }
 
 static void dial_succeed(struct dial *dial, struct tls_session *tls)
@@ -141,12 +181,15 @@ static void dial_succeed(struct dial *dial, struct tls_session *tls)
     struct dial_options options = dial->options;
     int descriptor = dial->descriptor;
     if (options.ret_outcome != NULL) {
-        const struct lookup_result *found = &dial->found;
         options.ret_outcome->is_direct = dial->proof.is_direct;
         options.ret_outcome->is_premature = dial->proof.is_premature;
-        options.ret_outcome->address = found->addresses[dial->address_next - 1];
-        options.ret_outcome->next_address = found->addresses[dial->address_next % found->count];
+        options.ret_outcome->address = dial->addresses[dial->address_next - 1];
+        options.ret_outcome->next_address =
+            dial->addresses[dial->address_next % dial->address_count];
     }
+    if (!peers_are_clients(dial->peers))
+        host_proved(&dial->question, &dial->addresses[dial->address_next - 1],
+                    is_at_fallback(dial));
     attempt_end(dial, true);
     dial_free(dial);
     if (options.purpose == PEER_RAFT && tls != NULL) {
@@ -159,17 +202,23 @@ static void dial_succeed(struct dial *dial, struct tls_session *tls)
 }
 
 static void connect_failed(struct dial *dial, int errno_value);
+static void lookup_overdue(struct dial *dial);
 
 static void deadline_fired(struct timer *timer)
 {
     struct dial *dial = container_of(timer, struct dial, deadline);
+    if (dial->state == DIAL_LOOKUP) {
+        lookup_overdue(dial);
+        return;
+    }
     if (dial->state == DIAL_CONNECT) {
+        if (dial->has_fallback && dial->address_next <= dial->found.count && !dial->found.is_gone)
+            dial->addresses[dial->address_count++] = dial->addresses[dial->address_next - 1];
         connect_failed(dial, ETIMEDOUT);
         return;
     }
     dial->refused = false;
-    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s",
-              dial->state == DIAL_PROOF ? dial->proof.reason : dial_waits_for(dial));
+    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", dial->proof.reason);
 }
 
 /* ---- the handshake ---- */
@@ -222,7 +271,8 @@ static void dial_greet(struct dial *dial)
     const struct greeting greeting = {.descriptor = dial->descriptor,
                                       .host = dial->host,
                                       .port = dial->options.port,
-                                      .has_next_address = dial->address_next < dial->found.count};
+                                      .is_name_gone = dial->found.is_gone,
+                                      .has_next_address = dial->address_next < dial->address_count};
     dial->greeter = greeter_start(dial->peers, &greeting, greeted, dial);
     if (dial->greeter == NULL) {
         dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
@@ -258,7 +308,7 @@ static void address_leave(struct dial *dial, int errno_value)
 {
     if (errno_value != ECONNREFUSED)
         dial->refused = false;
-    if (!dial->was_accepted)
+    if (!dial->was_accepted && !is_at_fallback(dial))
         (void)snprintf(dial->reason, sizeof dial->reason, "%s", strerror(errno_value));
     attempt_end(dial, false);
 }
@@ -313,15 +363,15 @@ static void dial_event(uv_poll_t *poll, int status, int events)
 }
 
 /* 0, or the errno. */
-static int attempt_start(struct dial *dial, const struct sockaddr_storage *address)
+static int attempt_start(struct dial *dial, const union host_address *host)
 {
-    socklen_t size =
-        address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
-    dial->descriptor = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    struct sockaddr_storage address;
+    socklen_t size = host_address_with_port(host, dial->options.port, &address);
+    dial->descriptor = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (dial->descriptor < 0)
         return errno;
     options_set(dial->descriptor, peers_are_clients(dial->peers) ? CLIENT_PATIENCE : 1);
-    if (connect(dial->descriptor, (const struct sockaddr *)address, size) != 0 &&
+    if (connect(dial->descriptor, (const struct sockaddr *)&address, size) != 0 &&
         errno != EINPROGRESS)
         return errno;
     struct attempt *attempt = memory_allocate(sizeof *attempt);
@@ -342,51 +392,141 @@ static int attempt_start(struct dial *dial, const struct sockaddr_storage *addre
 static void connect_next(struct dial *dial)
 {
     dial->state = DIAL_CONNECT;
-    while (dial->address_next < dial->found.count) {
-        int errno_value = attempt_start(dial, &dial->found.addresses[dial->address_next++]);
+    while (dial->address_next < dial->address_count) {
+        int errno_value = attempt_start(dial, &dial->addresses[dial->address_next++]);
         if (errno_value == 0) {
             int64_t most_ms = dial->peers->options.attempt_timeout_ms;
             int64_t wait_ms =
                 peers_are_clients(dial->peers) ? CLIENT_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+            if (is_doubted(dial))
+                wait_ms = DOUBTED_TIMEOUT_MS;
             peers_timer_start(dial->peers, &dial->deadline, most_ms < wait_ms ? most_ms : wait_ms);
             dial_wait(dial, UV_WRITABLE);
             return;
         }
         address_leave(dial, errno_value);
     }
-    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", dial->reason);
+    if (list_empty(&dial->link)) {
+        dial_end(dial, ERROR_LEADER_NOT_AVAILABLE, dial->reason);
+        return;
+    }
+    /* The wait is short, because calls to a dead node must end soon to go to its successor. */
+    dial->state = DIAL_LOOKUP;
+    peers_timer_start(dial->peers, &dial->deadline,
+                      host_patience_ms(&dial->question, HOST_SLOW_MS));
+}
+
+/* ---- the name ---- */
+
+/* Lists the addresses of `found`, from `first` on if that is among them. A client has no fallback:
+ * it would give its credentials to an address that the name has left. */
+static void addresses_list(struct dial *dial, union host_address first)
+{
+    const struct host_answer *found = &dial->found;
+    uint32_t start = 0;
+    dial->has_fallback =
+        !peers_are_clients(dial->peers) && found->proven.any.sa_family != AF_UNSPEC;
+    for (uint32_t i = 0; i < found->count; i++) {
+        if (host_address_equals(&found->addresses[i], &first))
+            start = i;
+        if (host_address_equals(&found->addresses[i], &found->proven))
+            dial->has_fallback = false;
+    }
+    for (uint32_t i = 0; i < found->count; i++)
+        dial->addresses[i] = found->addresses[(start + i) % found->count];
+    dial->addresses[found->count] = found->proven;
+    dial->address_count = found->count + dial->has_fallback;
+    dial->address_next = 0;
+}
+
+static void connect_first(struct dial *dial)
+{
+    if (dial->greeter != NULL)
+        greeter_cancel(dial->greeter);
+    dial->greeter = NULL;
+    attempt_end(dial, false);
+    addresses_list(dial, dial->options.first_address);
+    dial->refused = true;
+    dial->was_accepted = false;
+    connect_next(dial);
+}
+
+/* False: the look-up has not ended. */
+static bool answer_take(struct dial *dial)
+{
+    struct host_answer answer;
+    if (!host_answer_get(&dial->question, &answer))
+        return false;
+    /* The login has to know that the name is gone. */
+    bool may_stay = dial->state != DIAL_LOOKUP &&
+                    (dial->state != DIAL_GREET || dial->found.is_gone || !answer.is_gone);
+    list_remove(&dial->link);
+    dial->found = answer;
+    if (may_stay) {
+        union host_address in_use = dial->addresses[dial->address_next - 1];
+        addresses_list(dial, in_use);
+        dial->address_next = 1;
+        if (host_address_equals(&dial->addresses[0], &in_use))
+            return true;
+    }
+    connect_first(dial);
+    return true;
+}
+
+static void lookup_overdue(struct dial *dial)
+{
+    if (answer_take(dial))
+        return;
+    if (dial->address_count == 0 && dial->found.count > 0)
+        connect_first(dial);
+    else
+        dial_end(dial, ERROR_LEADER_NOT_AVAILABLE, dial_waits_for(dial));
+}
+
+void dials_deliver(struct peers *peers)
+{
+    struct list asking;
+    list_move(&peers->asking, &asking);
+    /* One at a time, because the end of a dial may cancel others. */
+    for (struct list *link; (link = list_take(&asking)) != NULL;) {
+        list_push(&peers->asking, link);
+        (void)answer_take(container_of(link, struct dial, link));
+    }
+}
+
+static void question_woke(struct host_question *question)
+{
+    (void)uv_async_send(&container_of(question, struct dial, question)->peers->wake);
 }
 
 /* ---- beginning ---- */
-
-static void found(void *context, const struct lookup_result *result)
-{
-    struct dial *dial = context;
-    dial->lookup = NULL;
-    dial->found = *result;
-    lookup_result_rotate(&dial->found, &dial->options.first_address);
-    dial->refused = result->count > 0;
-    memcpy(dial->reason, result->reason, sizeof result->reason);
-    connect_next(dial);
-}
 
 /* The first step, from the loop and not from inside dial_start. */
 static void begin_fired(struct timer *timer)
 {
     struct dial *dial = container_of(timer, struct dial, deadline);
     struct peers *peers = dial->peers;
-    dial->deadline.fire = deadline_fired;
-    peers_timer_start(peers, &dial->deadline, peers->options.attempt_timeout_ms);
-    struct lookup_result result;
     struct prover *prover = peers->options.prover;
+    int family = peers->options.client.address_family;
     enum error error = ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    dial->deadline.fire = deadline_fired;
     if (peers_are_clients(peers) || prover->can_prove(prover))
-        error = lookup_start(peers->desk, dial->host, dial->options.port, found, dial,
-                             &dial->lookup, &result);
-    if (error != ERROR_NONE)
-        dial_fail(dial, error, "%s", error_text(error));
-    else if (dial->lookup == NULL)
-        found(dial, &result);
+        error = host_ask(&dial->question, dial->host,
+                         family == AF_INET    ? HOST_IPV4
+                         : family == AF_INET6 ? HOST_IPV6
+                                              : HOST_USABLE);
+    if (error != ERROR_NONE) {
+        dial_end(dial, error, error_text(error));
+        return;
+    }
+    if (host_answer_get(&dial->question, &dial->found)) {
+        connect_first(dial);
+        return;
+    }
+    list_push(&peers->asking, &dial->link);
+    peers_timer_start(peers, &dial->deadline,
+                      dial->found.count > 0 ? host_patience_ms(&dial->question, HOST_PROMPT_MS)
+                                            : peers->options.attempt_timeout_ms);
 }
 
 struct dial *dial_start(struct peers *peers, const struct dial_options *options)
@@ -397,6 +537,8 @@ struct dial *dial_start(struct peers *peers, const struct dial_options *options)
     dial->peers = peers;
     dial->options = *options;
     dial->descriptor = -1;
+    dial->question.wake = question_woke;
+    list_init(&dial->link);
     (void)snprintf(dial->host, sizeof dial->host, "%s", options->host);
     dial->options.host = dial->host;
     (void)snprintf(dial->own_address, sizeof dial->own_address, "%s", options->address);

@@ -3,7 +3,6 @@ transport_library = build_target('transport', files(
     'dial.c',
     'greeter.c',
     'link.c',
-    'lookup.c',
     'node.c',
     'peers.c',
     'stream.c',

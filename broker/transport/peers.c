@@ -341,15 +341,9 @@ void peers_settle(struct peers *peers)
 static void woken(uv_async_t *wake)
 {
     struct peers *peers = wake->data;
-    lookup_desk_deliver(peers->desk);
+    dials_deliver(peers);
     greeters_deliver(peers);
     peers_settle(peers);
-}
-
-/* Any thread, from the desk. */
-static void desk_woke(void *context)
-{
-    (void)uv_async_send(&((struct peers *)context)->wake);
 }
 
 /* ---- connects ---- */
@@ -392,8 +386,6 @@ void peers_check_closed(struct peers *peers)
     if (!idle)
         return; /* A settle is under way, or to come. */
     ASSERT(list_empty(&peers->ended));
-    lookup_desk_free(peers->desk);
-    peers->desk = NULL;
     uv_close((uv_handle_t *)&peers->wake, NULL);
     uv_close((uv_handle_t *)&peers->timer, NULL);
 }
@@ -420,9 +412,9 @@ static void peers_init(struct peers *peers, const struct peers_options *options)
         peers->options.client.id = "topicfs";
     if (peers->options.client.lane_idle_ms == 0)
         peers->options.client.lane_idle_ms = PEER_LANE_IDLE_MS;
-    struct list *lists[] = {&peers->calls, &peers->cancelled, &peers->connects,
-                            &peers->nodes, &peers->dialing,   &peers->ended,
-                            &peers->lost,  &peers->spares,    &peers->greeters};
+    struct list *lists[] = {&peers->calls,    &peers->cancelled, &peers->connects, &peers->nodes,
+                            &peers->dialing,  &peers->ended,     &peers->lost,     &peers->spares,
+                            &peers->greeters, &peers->asking};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
 }
@@ -435,11 +427,8 @@ enum error peers_new(const struct peers_options *options, struct peers **ret_pee
         goto failed;
     peers_init(peers, options);
     peers->scratch = scratch;
-    if (lookup_desk_new(desk_woke, peers, &peers->desk) != ERROR_NONE)
-        goto failed;
-    lookup_desk_limit(peers->desk, options->client.address_family);
     if (uv_loop_init(&peers->uv) != 0)
-        goto failed_loop;
+        goto failed;
     if (uv_async_init(&peers->uv, &peers->wake, woken) != 0)
         goto failed_wake;
     peers->wake.data = peers;
@@ -451,8 +440,6 @@ enum error peers_new(const struct peers_options *options, struct peers **ret_pee
 
 failed_wake:
     (void)uv_loop_close(&peers->uv);
-failed_loop:
-    lookup_desk_free(peers->desk);
 failed:
     memory_free(scratch);
     memory_free(peers);

@@ -10,10 +10,10 @@
 #ifndef BROKER_TRANSPORT_STATE_H
 #define BROKER_TRANSPORT_STATE_H
 
+#include "base/host_names.h"
 #include "base/table.h"
 #include "base/timer_heap.h"
 #include "secure/tls_session.h"
-#include "transport/lookup.h"
 #include "transport/peer.h"
 #include "wire/throttle.h"
 
@@ -38,7 +38,6 @@ struct peers {
     uv_async_t wake;
     uv_timer_t timer; /* The earliest of `timers`. */
     pthread_t thread;
-    struct lookup_desk *desk;
     struct timer_heap timers;
 
     pthread_mutex_t mutex;  /* Guards the rest of this paragraph. */
@@ -53,6 +52,7 @@ struct peers {
 
     struct list nodes;    /* struct peer_node.link */
     struct list dialing;  /* struct peer_connect.link: with a dial. */
+    struct list asking;   /* struct dial.link: their look-ups have not ended. */
     struct list ended;    /* struct call.link: result set, to be completed. */
     struct list lost;     /* struct link.lost_link: `lost` is to be called. */
     struct list greeters; /* struct greeter.link: those with a thread first. */
@@ -74,10 +74,10 @@ struct peer_node {
     int32_t node_id;
     char host[PEER_HOST_BYTES]; /* For id -1. A client also keeps a broker's latest here. */
     uint16_t port;
-    struct link *links[CALL_CHANNELS];     /* Each made by its first call. */
-    int64_t used_ms;                       /* Last call. */
-    struct sockaddr_storage first_address; /* Of those of its name, a dial begins with this one. */
-    char reason[PEER_REASON_BYTES];        /* Why it is not reached, as reported last; "": it is. */
+    struct link *links[CALL_CHANNELS]; /* Each made by its first call. */
+    int64_t used_ms;                   /* Last call. */
+    union host_address first_address;  /* Of those of its name, a dial begins with this one. */
+    char reason[PEER_REASON_BYTES];    /* Why it is not reached, as reported last; "": it is. */
 
     /* A client's. */
     struct list lanes;        /* struct link.lane_link */
@@ -107,9 +107,9 @@ struct outbound {
 
 /* What a dial has learnt about its connection. */
 struct dial_outcome {
-    struct sockaddr_storage address;
-    struct sockaddr_storage next_address; /* The one after it among those of the name. */
-    int64_t lifetime_ms;                  /* These two are a client's, of struct greeting. */
+    union host_address address;
+    union host_address next_address; /* The one after it among those of the name. */
+    int64_t lifetime_ms;             /* These two are a client's, of struct greeting. */
     int16_t sasl_version;
     bool is_direct, is_premature; /* See struct proof. */
 };
@@ -313,13 +313,13 @@ struct dial;
 struct dial_options {
     const char *host; /* Copied, as the rest. */
     uint16_t port;
-    struct sockaddr_storage first_address; /* It is tried first, if the name has it. */
-    int32_t node_id;                       /* Who is meant to be there; -1: anybody. */
+    union host_address first_address; /* It is tried first, if the name has it. */
+    int32_t node_id;                  /* Who is meant to be there; -1: anybody. */
     enum peer_purpose purpose;
     const char *address; /* For Raft; otherwise "". */
     /* NONE with the socket, which is non-blocking and the callee's, as is `tls`, what its bytes are
      * in (NULL: they are clear; always for Raft); otherwise why not, in words too. `refused`:
-     * nobody listens there. Never from inside dial_start. */
+     * nobody listens at the addresses that the name has now. Never from inside dial_start. */
     void (*done)(void *context, enum error error, int descriptor, struct tls_session *tls,
                  const char *reason, bool refused);
     void *context;
@@ -334,6 +334,9 @@ const char *dial_waits_for(const struct dial *dial);
 
 /* `done` does not come any more. */
 void dial_cancel(struct dial *dial);
+
+/* After a wake: gives the dials the answers of their look-ups. */
+void dials_deliver(struct peers *peers);
 
 /* ---- greeter.c ---- */
 

@@ -27,7 +27,7 @@ int __wrap_getaddrinfo(const char *host, const char *service, const struct addri
                        struct addrinfo **ret_found)
 {
     const struct addrinfo numeric = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
-    if (host == NULL || strcmp(host, TWO_ADDRESSES) != 0)
+    if (host == NULL || strcmp(host, TWO_ADDRESSES) != 0 || (hints->ai_flags & AI_NUMERICHOST) != 0)
         return __real_getaddrinfo(host, service, hints, ret_found);
     int status = __real_getaddrinfo("127.0.0.2", service, &numeric, ret_found);
     return status != 0 ? status

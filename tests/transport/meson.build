@@ -3,7 +3,6 @@ peer_fixture_dep = declare_dependency(link_with: peer_fixture, dependencies: [pe
 foreach name : [
     'dial_test',
     'link_test',
-    'lookup_test',
     'peers_test',
     'stream_test',
 ]
@@ -12,3 +11,4 @@ endforeach
 test('client_test', executable('client_test', 'client_test.c', 'client_fixture.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 test('addresses_test', executable('addresses_test', 'addresses_test.c', link_args: '-Wl,--wrap=getaddrinfo',
     dependencies: [static_rooms_dep, peer_fixture_dep]), suite: 'unit', timeout: 120)
+test('transport_names_test', executable('names_test', 'names_test.c', dependencies: [name_server_dep, peer_fixture_dep]), suite: 'unit', timeout: 120)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A cluster from Kafka's keys: controller.quorum.voters or .bootstrap.servers, and process.roles.
  * The listed controllers are the founders, and every other node joins them. */
+#include "base/host_names.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "config/node/data_origin.h"
@@ -237,6 +238,9 @@ static enum error names_wait(const struct options *options, const struct setting
     (void)sigaddset(&ending, SIGTERM);
     (void)sigaddset(&ending, SIGINT);
     (void)pthread_sigmask(SIG_BLOCK, &ending, &before);
+    /* Side by side, because each may take seconds. */
+    for (uint32_t i = 0; i < settings->cluster.node_count; i++)
+        host_prefetch(settings->cluster.nodes[i].host, HOST_ANY);
     for (uint32_t round = 0; error == ERROR_NONE && !names_resolve(settings, &why); round++) {
         settings_hide_secrets(options);
         if (waiter != NULL)

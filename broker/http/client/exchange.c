@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/clock.h"
+#include "http/client/pins.h"
 #include "http/client/shunned.h"
 
 #include <arpa/inet.h>
@@ -13,12 +14,15 @@ enum {
     BUFFER_BYTES = 256 << 10,
     REFUSAL_BYTES_MAX = 64 << 10,
     FIRST_BYTES = 16 << 10, /* Of a body of unknown size. */
-    ATTEMPTS_MAX = 8,       /* Each at another address of the name. */
+    ATTEMPTS_MAX = 9,       /* One with decoys, and each other at another address of the name. */
 };
 
 struct transfer {
     const struct channel *channel;
     struct exchange *exchange;
+    struct pins *pins;
+    bool needs_socket;  /* A run with decoys has found no kept connection. */
+    struct pin *wanted; /* The name that it tried to dial, or NULL. */
     size_t sent;
     uint64_t to_skip;
     size_t bytes_max;
@@ -165,6 +169,11 @@ static curl_socket_t on_socket(void *context, curlsocktype purpose, struct curl_
                     address->family == AF_INET ? (void *)&to.four.sin_addr
                                                : (void *)&to.six.sin6_addr,
                     ip, sizeof ip);
+    if (transfer->pins->are_decoys) {
+        transfer->needs_socket = true;
+        transfer->wanted = pins_wanted(transfer->pins, ip);
+        return CURL_SOCKET_BAD;
+    }
     uint32_t entries = shunned_find(ip, ntohs(to.four.sin_port), clock_now_ms());
     transfer->skipped |= entries;
     if (entries != 0)
@@ -245,22 +254,26 @@ static CURLcode perform(struct transfer *transfer, char ret_reason[CURL_ERROR_SI
     const struct channel *channel = transfer->channel;
     const struct libraries *libraries = channel->libraries;
     const struct exchange *exchange = transfer->exchange;
-    struct curl_slist *lines = NULL;
+    struct curl_slist *lines = NULL, *pins = NULL;
     struct text url = {0};
     text_add(&url, "%s://%s%s", exchange->address->is_tls ? "https" : "http",
              exchange->address->host, exchange->target);
     /* A server that refuses a large upload closes the connection, and its reason would be lost. */
     const struct header expect = {"Expect",
                                   exchange->upload.size > BUFFER_BYTES ? "100-continue" : ""};
-    bool is_ready = !url.failed && line_add(libraries, &lines, expect);
+    bool is_ready = !url.failed && line_add(libraries, &lines, expect) &&
+                    pins_list(transfer->pins, libraries, &pins);
     for (size_t i = 0; is_ready && i < exchange->header_count; i++)
         is_ready = line_add(libraries, &lines, exchange->headers[i]);
     libraries->easy_reset(channel->handle);
     CURLcode code = CURLE_OUT_OF_MEMORY;
-    if (is_ready && options_set(transfer, url.bytes, lines) && SET(ERRORBUFFER, ret_reason))
+    if (is_ready && options_set(transfer, url.bytes, lines) && SET(RESOLVE, pins) &&
+        SET(ERRORBUFFER, ret_reason))
         code = libraries->easy_perform(channel->handle);
     /* The handle outlives this call's memory. */
-    (void)(SET(ERRORBUFFER, NULL) && SET(NOPROGRESS, 1L) && SET(HTTPHEADER, NULL));
+    (void)(SET(ERRORBUFFER, NULL) && SET(NOPROGRESS, 1L) && SET(HTTPHEADER, NULL) &&
+           SET(RESOLVE, NULL));
+    libraries->slist_free_all(pins);
     libraries->slist_free_all(lines);
     text_done(&url);
     return code;
@@ -336,6 +349,62 @@ static enum error attempt(struct transfer *transfer, CURLcode *ret_code, struct 
                    reason[0] != '\0' ? reason : channel->libraries->easy_strerror(code), failure);
 }
 
+/* ---- names ---- */
+
+/* Waits for the first addresses of a name as long as the exchange allows, and for newer ones only
+ * briefly. */
+static enum error answer_wait(struct transfer *transfer, int64_t deadline_ms)
+{
+    enum { STEP_MS = 100 };
+    const struct exchange *exchange = transfer->exchange;
+    struct pin *pin = transfer->wanted;
+    struct host_question question = {0};
+    if (exchange->limit_ms == 0)
+        deadline_ms = INT64_MAX;
+    enum error error = host_ask(&question, pin->host, HOST_ANY);
+    if (error != ERROR_NONE)
+        return error;
+    host_wait(&question, host_patience_ms(&question, HOST_PROMPT_MS));
+    while (!host_answer_get(&question, &pin->answer) && pin->answer.count == 0 &&
+           error == ERROR_NONE) {
+        host_wait(&question, STEP_MS);
+        if (on_progress(transfer, 0, transfer->moved, 0, 0) != 0)
+            error = transfer->error;
+        else if (clock_now_ms() >= deadline_ms)
+            error = ERROR_REQUEST_TIMED_OUT;
+    }
+    host_question_end(&question);
+    return pin->answer.count > 0 && error == ERROR_REQUEST_TIMED_OUT ? ERROR_NONE : error;
+}
+
+/* Replaces the decoys. */
+static enum error pins_fill(struct transfer *transfer, int64_t deadline_ms, struct failure *failure)
+{
+    const struct exchange *exchange = transfer->exchange;
+    const struct pin *pin = transfer->wanted;
+    transfer->pins->are_decoys = false;
+    if (pin == NULL)
+        return ERROR_NONE;
+    /* A proxy's URL may be malformed so that its host is a part of its password. */
+    bool is_proxy = pin == &transfer->pins->pins[PIN_PROXY];
+    enum error error = answer_wait(transfer, deadline_ms);
+    if (error != ERROR_NONE && error != ERROR_REQUEST_TIMED_OUT)
+        return failure_because(failure, error, "%s", error_text(error));
+    bool is_safe = !is_proxy && (exchange->has_no_secret || (exchange->address->is_tls &&
+                                                             !transfer->channel->tls->skips_name));
+    if (pin->answer.count > 0 && (!pin->answer.is_gone || is_safe))
+        return ERROR_NONE;
+    if (is_proxy)
+        return explain(
+            &(struct transfer){.channel = transfer->channel, .exchange = transfer->exchange},
+            CURLE_COULDNT_RESOLVE_PROXY, "", failure);
+    if (error != ERROR_NONE)
+        return failure_because(failure, error, "%s: its name was not found in time",
+                               exchange->address->host);
+    return failure_because(failure, ERROR_NETWORK, "%s: its name is not found: %s",
+                           exchange->address->host, pin->answer.reason);
+}
+
 /* After a timeout, or a request that must not be repeated, the caller's next exchange goes on to
  * the next address. */
 enum error exchange_run(const struct channel *channel, struct exchange *exchange,
@@ -345,10 +414,12 @@ enum error exchange_run(const struct channel *channel, struct exchange *exchange
     bool has_connected = false, goes_on = true;
     int64_t deadline_ms = clock_now_ms() + exchange->limit_ms;
     struct failure kept = {0};
+    struct pins pins;
+    pins_init(&pins, exchange->address);
     exchange->is_sent = false;
     for (int i = 0; i < ATTEMPTS_MAX && goes_on; i++) {
         struct transfer transfer = {
-            .channel = channel, .exchange = exchange, .moved_ms = clock_now_ms()};
+            .channel = channel, .exchange = exchange, .pins = &pins, .moved_ms = clock_now_ms()};
         struct failure met = {0};
         CURLcode code;
         if (exchange->limit_ms > 0)
@@ -357,6 +428,12 @@ enum error exchange_run(const struct channel *channel, struct exchange *exchange
         enum error error = attempt(&transfer, &code, &met);
         if (error == ERROR_NONE)
             return ERROR_NONE;
+        if (transfer.needs_socket && transfer.error == ERROR_NONE) {
+            error = pins_fill(&transfer, deadline_ms, failure);
+            if (error != ERROR_NONE)
+                return error;
+            continue;
+        }
         if (code != CURLE_COULDNT_CONNECT || !has_connected)
             kept = met;
         if (code == CURLE_COULDNT_CONNECT) { /* The name has no better address. */

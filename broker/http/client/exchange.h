@@ -48,6 +48,9 @@ struct exchange {
      * server may answer a Range header with the whole object. */
     bool is_range;
     uint64_t position;
+    /* Nothing in it lets a stranger log in. Otherwise it goes to the last address of a name that is
+     * gone only if TLS checks the name. */
+    bool has_no_secret;
     bool is_repeatable; /* It may be carried out twice, as any GET may. */
     int64_t stall_ms;   /* For how long no byte may move. */
     int64_t limit_ms;   /* For the whole request. 0: none. */

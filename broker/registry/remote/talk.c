@@ -132,6 +132,7 @@ static enum error attempt(struct talk *talk, struct slice body, int64_t left_ms,
                                 .address = &talk->url->address,
                                 .target = target.bytes,
                                 .upload = body,
+                                .has_no_secret = talk->url->authorization == NULL,
                                 .bytes_max = ANSWER_BYTES_MAX,
                                 .stall_ms = stall_ms,
                                 .limit_ms = left_ms};
