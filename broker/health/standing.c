@@ -66,7 +66,7 @@ void standing_write_health(struct health_lines *lines, const struct broker *brok
         return;
     }
     text_add(health_remedy(lines, ". "),
-             "%s. Until then writes wait, and this node serves the committed records that it "
-             "has. If a majority is gone for good, run topicfs recover (man topicfs-cluster)",
+             "%s. Until then writes wait, and reads fail where records may be missing. "
+             "If a majority is gone for good, run topicfs recover (man topicfs-cluster)",
              absence.remedy);
 }

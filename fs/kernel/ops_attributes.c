@@ -6,6 +6,7 @@
 #include "fs/kernel/splice.h"
 #include "fs/kinds/kinds.h"
 #include "fs/process/size_need.h"
+#include "fs/sources/lag.h"
 #include "fs/tree/held_inode.h"
 #include "handle/broker.h"
 
@@ -109,6 +110,8 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
                                (S_ISREG(inode->class->mode) && late_is_pending(tree, inode)) ||
                                (ops->must_wait != NULL && ops->must_wait(tree, inode)));
     bool is_open = inode->open_files > 0;
+    bool may_doubt =
+        inode->class->file != NULL && inode->class->file->has_layouts && sources_may_doubt(tree);
     if (alive && !must_wait)
         guard_stat(tree, caller, inode, &stat);
     monitor_leave(tree->monitor);
@@ -120,6 +123,8 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
         if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
             size_caller_describe(op->thread, fuse_req_ctx(request)->uid,
                                  is_open && !tree->options.counts_sizes, op->program);
+        else if (may_doubt) /* So does an old size. */
+            size_caller_describe(op->thread, fuse_req_ctx(request)->uid, false, op->program);
         node_op_run(op, NEED_SEE, call_stat);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);

@@ -75,7 +75,7 @@ static void ops_getxattr(fuse_req_t request, fuse_ino_t number, const char *name
     }
     struct tree *tree = tree_of(request);
     struct inode *inode = inode_of(tree, number);
-    if (!tree_can(tree)->has_fast_link && inode_ops_of(inode)->getxattr != NULL) {
+    if (inode_ops_of(inode)->getxattr != NULL) {
         struct node_op *op = node_op_new(tree, request, inode, NULL, reply_asked);
         if (op == NULL)
             return;

@@ -27,3 +27,17 @@ enum size_need size_need_of(const char *caller)
         return SIZE_TRUSTED;
     return name != NULL && strstr(streaming, name) != NULL ? SIZE_UNUSED : SIZE_WANTED;
 }
+
+bool size_is_ignored_by(const char *caller)
+{
+    static const char ignoring[] = "(ls)(find)(tree)(du)(rm)(test)([)(sh)(bash)(dash)(zsh)"
+                                   "(cat)(grep)(cp)(dd)(cut)(sed)(awk)(gawk)(jq)";
+    const char *name = strchr(caller, '(');
+    return name != NULL && strstr(ignoring, name) != NULL;
+}
+
+bool size_may_be_followed_by(const char *caller)
+{
+    const char *name = strchr(caller, '(');
+    return name == NULL || strcmp(name, "(tail)") == 0;
+}

@@ -21,4 +21,11 @@ void size_caller_describe(pid_t thread, uid_t uid, bool has_file_open, char out[
 /* From that description. Pure. */
 enum size_need size_need_of(const char *caller);
 
+/* Whether the program only looks for names, or else reads until it meets the end or a failure. An
+ * old size then shortens no result. topicfs-files(7) has this list too. Pure. */
+bool size_is_ignored_by(const char *caller);
+
+/* Whether the program is tail, or is not known. Pure. */
+bool size_may_be_followed_by(const char *caller);
+
 #endif

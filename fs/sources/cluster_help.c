@@ -12,7 +12,8 @@ static const char mirrors_part[] =
 static const char node_part[] =
     "\n"
     "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
-    "majority of the cluster says so in .health; it still reads the committed records it has.\n"
+    "majority of the cluster says so in .health; its reads fail where records may be missing.\n"
+    "To read what it has for an hour: echo allow-stale > .brokers/ITS_ID/.ctl\n"
     "Without a mount: topicfs files cat PATH, write PATH TEXT for >, append PATH TEXT for >>.\n";
 
 /* A mount without a node leaves out the entries that begin so. */

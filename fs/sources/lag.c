@@ -4,48 +4,30 @@
 #include "fs/sources/lag.h"
 
 #include "catalog/ids.h"
+#include "fs/sources/leader_end.h"
 #include "fs/sources/rows.h"
 #include "handle/cluster/node_address.h"
 
-enum { HEARING_MS = 1000, FAILOVER_MS = 5000 };
+/* A follower hears of a commit within HEARING_MS, unless something is wrong. */
+enum { HEARING_MS = 100, FAILOVER_MS = 5000 };
 
 #define OUT_OF_SYNC_REASON "the replica on this node is out of sync: wait, or use another node"
 
-/* With too few replicas in sync, the high watermark stays where it is. */
-static bool commits_rest(const struct source *source, const struct catalog_partition *partition)
+void sources_allow_stale(struct tree *tree, int64_t duration_ms)
 {
-    return partition->isr_count < partition->replica_count &&
-           (int32_t)partition->isr_count < partition_config(source->replica)->min_insync_replicas;
+    tree->sources->stale_until_ms = duration_ms == 0 ? 0 : sources_now_ms(tree) + duration_ms;
 }
 
-const char *source_lag_check(struct source_lag *lag, const struct source *source,
-                             const struct source_extent *extent)
+bool sources_are_stale_allowed(struct tree *tree)
 {
-    struct catalog_partition partition;
-    const struct broker *broker = source->tree->broker;
-    const struct partition_offsets *offsets = &extent->offsets;
-    if (source->replica == NULL || broker->only_reads || !source_assignment(source, &partition) ||
-        (partition.replica_count == 1 && partition.replicas[0] == broker->node_id))
-        return NULL;
-    bool leads = partition.leader == broker->node_id;
-    if (!partition_table_is_leased(broker->partitions))
-        return CUT_OFF_REASON;
-    if (partition.leader < 0 || partition.comparing)
-        return "the partition has no leader, so its end is not known: see .health";
-    if (!ids_contain(partition.isr, partition.isr_count, broker->node_id))
-        return OUT_OF_SYNC_REASON;
-    if (extent->state != EXTENT_KNOWN)
-        return NULL;
-    if (!lag->has_target)
-        *lag = (struct source_lag){
-            true, leads ? partition_epoch_start(source->replica) : offsets->log_end_offset,
-            sources_now_ms(source->tree), offsets->leader_epoch};
-    if (offsets->high_watermark >= lag->target_offset ||
-        offsets->high_watermark >= offsets->log_end_offset ||
-        (!leads && commits_rest(source, &partition) &&
-         sources_now_ms(source->tree) - lag->noted_ms >= HEARING_MS))
-        return NULL;
-    return "this node does not know yet whether its last records are committed: see .health";
+    return tree->sources->stale_until_ms != 0 &&
+           sources_now_ms(tree) < tree->sources->stale_until_ms;
+}
+
+bool sources_may_doubt(struct tree *tree)
+{
+    return (!tree_can(tree)->has_replicas || catalog_node_count(tree->broker->catalog) > 1) &&
+           !sources_are_stale_allowed(tree);
 }
 
 bool sources_expect_leaders(struct tree *tree)
@@ -54,41 +36,132 @@ bool sources_expect_leaders(struct tree *tree)
     return !cluster_controller_absence(tree->broker, &absence) || !absence.lacks_majority;
 }
 
-int64_t sources_recovery_ms(struct tree *tree)
+static bool is_cut_off_for(struct tree *tree, int64_t duration_ms)
 {
     const struct broker *broker = tree->broker;
-    if (!broker->has_crashed || broker->only_reads || catalog_node_count(broker->catalog) < 2)
-        return 0;
-    int64_t left_ms =
-        tree->sources->started_ms + tree->options.answer_timeout_ms - sources_now_ms(tree);
-    return left_ms > 0 && sources_expect_leaders(tree) ? left_ms : 0;
+    return broker->only_reads || (!partition_table_is_leased(broker->partitions) &&
+                                  cluster_standing_of(broker).unleased_ms >= duration_ms);
 }
 
-bool source_lag_is_borne(const struct source_find *find)
+bool sources_doubt_lasts(struct tree *tree)
+{
+    return tree_can(tree)->has_replicas &&
+           is_cut_off_for(tree, sources_expect_leaders(tree) ? tree->options.answer_timeout_ms
+                                                             : FAILOVER_MS);
+}
+
+const char *sources_topic_doubt(struct tree *tree)
+{
+    return tree_can(tree)->has_replicas && sources_may_doubt(tree) &&
+                   is_cut_off_for(tree, FAILOVER_MS)
+               ? CUT_OFF_REASON
+               : NULL;
+}
+
+static bool has_told_end(const struct source_lag *lag, const struct source_extent *extent)
+{
+    return lag->target == TARGET_TOLD && lag->leader_epoch == extent->offsets.leader_epoch &&
+           extent->offsets.high_watermark >= lag->offset;
+}
+
+const char *source_lag_check(struct source_lag *lag, const struct source *source,
+                             const struct source_extent *extent)
+{
+    struct catalog_partition partition;
+    const struct broker *broker = source->tree->broker;
+    const struct partition_offsets *offsets = &extent->offsets;
+    if (source->replica == NULL || !sources_may_doubt(source->tree) ||
+        !source_assignment(source, &partition) ||
+        (partition.replica_count == 1 && partition.replicas[0] == broker->node_id) ||
+        has_told_end(lag, extent))
+        return NULL;
+    if (!partition_table_is_leased(broker->partitions))
+        return CUT_OFF_REASON;
+    if (partition.leader < 0 || partition.comparing)
+        return "the partition has no leader, so its end is not known: see .health";
+    if (!ids_contain(partition.isr, partition.isr_count, broker->node_id))
+        return OUT_OF_SYNC_REASON;
+    if (extent->state != EXTENT_KNOWN)
+        return NULL;
+    if (lag->target == TARGET_NONE)
+        *lag = (struct source_lag){.target = TARGET_OWN,
+                                   .offset = partition.leader == broker->node_id
+                                                 ? partition_epoch_start(source->replica)
+                                                 : offsets->log_end_offset};
+    if (offsets->high_watermark >= lag->offset ||
+        offsets->high_watermark >= offsets->log_end_offset)
+        return NULL;
+    return "this node does not know yet whether its last records are committed: see .health";
+}
+
+bool source_end_is_proved(const struct source *source)
+{
+    struct source_lag lag = {0};
+    const struct source_extent extent = source_extent(source);
+    if (source->replica != NULL)
+        return source_lag_check(&lag, source, &extent) == NULL;
+    const struct remote_partition *known =
+        remote_find(source->tree, &source->topic_id, source->index);
+    return !sources_may_doubt(source->tree) ||
+           (remote_is_fresh(source->tree, &source->topic_id, source->index, FAILOVER_MS) &&
+            known->settling_until_ms == 0);
+}
+
+/* ---- a find that has met a doubt ---- */
+
+/* Whether a place would be another one if the partition had more records. */
+static bool places_need_end(const struct source_find *find, const struct source_extent *extent)
+{
+    for (uint32_t i = 0; i < find->place_count; i++) {
+        const struct source_place *place = &find->places[i];
+        bool is_inside = place->kind == SOURCE_OFFSET
+                             ? place->value <= extent->end_offset
+                             : place->kind == SOURCE_TIME &&
+                                   extent->end_offset == extent->offsets.log_end_offset &&
+                                   place->value <= source_figure(find->source, FIGURE_LARGEST_TIME);
+        if (!is_inside)
+            return true;
+    }
+    return false;
+}
+
+/* A leader with a lease knows the end, also if this node has none. */
+static bool leader_may_tell(const struct source *source)
+{
+    struct catalog_partition partition;
+    return source_assignment(source, &partition) && partition.leader >= 0 &&
+           partition.leader != source->tree->broker->node_id &&
+           sources_expect_leaders(source->tree);
+}
+
+enum lag_verdict source_lag_judge(struct source_find *find)
 {
     const struct source *source = find->source;
     struct tree *tree = source->tree;
+    int64_t waited_ms = sources_now_ms(tree) - (find->deadline_ms - find->timeout_ms);
+    bool is_late = waited_ms >= find->timeout_ms;
     if (source->replica == NULL)
-        return false;
-    if (!sources_expect_leaders(tree))
-        return true;
+        return is_late ? LAG_FAILS : LAG_WAITS;
     const struct source_extent extent = source_extent(source);
-    int64_t now_ms = sources_now_ms(tree);
-    if (extent.may_lag)
-        return false;
-    if (!partition_table_is_leased(tree->broker->partitions)) {
-        const struct cluster_standing standing = cluster_standing_of(tree->broker);
-        bool had_lease = standing.unleased_ms < now_ms - tree->sources->started_ms;
-        return had_lease && (extent.offsets.high_watermark >= extent.offsets.log_end_offset ||
-                             standing.unleased_ms >= FAILOVER_MS || now_ms >= find->deadline_ms);
-    }
-    /* A leader that outlasts a failover is alive. It would have told of a commit by now. */
-    return find->lag.has_target && partition_role(source->replica) == PARTITION_FOLLOWER &&
-           find->lag.leader_epoch == extent.offsets.leader_epoch &&
-           (now_ms - find->lag.noted_ms >= FAILOVER_MS || now_ms >= find->deadline_ms);
+    bool is_told =
+        find->lag.target == TARGET_TOLD && find->lag.leader_epoch == extent.offsets.leader_epoch;
+    bool asks = leader_may_tell(source);
+    if (asks && !is_told && waited_ms >= HEARING_MS)
+        leader_end_ask(find);
+    is_late = is_late || (sources_doubt_lasts(tree) && (!asks || waited_ms >= LEADER_END_WAIT_MS));
+    if (find->allowed_lag == LAG_NONE)
+        return is_late ? LAG_FAILS : LAG_WAITS;
+    if (!places_need_end(find, &extent))
+        return is_late || waited_ms >= FAILOVER_MS ? LAG_IS_BORNE : LAG_WAITS;
+    /* A follower that begins too early misses nothing. */
+    bool follows = source->inode->class->follows && find->place_count == 1;
+    return !is_late ? LAG_WAITS : follows ? LAG_IS_BORNE : LAG_FAILS;
 }
 
-const char *source_end_doubt(const struct source *source)
+/* ---- a reader at the end ---- */
+
+/* A node that knows of a fault of its own does not end a file, however that was opened. */
+static const char *replica_fault(const struct source *source)
 {
     char cause[CLUSTER_CAUSE_BYTES];
     const struct broker *broker = source->tree->broker;
@@ -105,6 +178,18 @@ const char *source_end_doubt(const struct source *source)
         return "more records follow, but since its crash this node has not learnt whether they "
                "are committed: start the other nodes, or see .health";
     return NULL;
+}
+
+const char *source_end_doubt(struct source_cursor *cursor)
+{
+    const char *reason = replica_fault(cursor->source);
+    if (reason != NULL || !source_cursor_is_in_doubt(cursor))
+        return reason;
+    const struct source_extent extent = source_extent(cursor->source);
+    reason = source_lag_check(&cursor->lag, cursor->source, &extent);
+    if (reason == NULL)
+        source_cursor_prove(cursor);
+    return reason;
 }
 
 const char *source_stall_reason(struct tree *tree, const struct inode *inode)

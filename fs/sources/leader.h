@@ -51,6 +51,8 @@ struct fetch_protocol {
 
 /* ---- leader_read.c ---- */
 
+/* The result of a read at the end. */
+struct source_batches leader_no_batches(const struct source_read *read);
 void leader_read(struct source_read *read);
 /* Ends the read if the log was cut before the reader's place. Otherwise another attempt follows. */
 void leader_place_check(struct source_read *read);

@@ -61,10 +61,10 @@ static void find_answered(struct remote_look *look)
         return;
     }
     if (look->error == ERROR_NONE && known != NULL && known->settling_until_ms != 0 &&
-        !source_find_bears_lag(find,
-                               "the new leader does not know the partition's end yet: see .health"))
+        !source_find_bears_lag(find, NEW_LEADER_REASON))
         return;
     memcpy(find->places, look->places, sizeof find->places);
+    find->is_in_doubt = false;
     find->error = look->error;
     find->only_opens = true; /* A replica may have come meanwhile. */
     source_find_attempt(find);
@@ -77,6 +77,7 @@ void leader_find(struct source_find *find)
         return;
     if (find->only_opens ||
         (find->place_count == 0 && find->lag_delay_ms == 0 &&
+         (find->allowed_lag == LAG_ANY || source_end_is_proved(source)) &&
          remote_is_fresh(source->tree, &source->topic_id, source->index, find->age_ms))) {
         source_find_finish(find, ERROR_NONE);
         return;

@@ -290,6 +290,24 @@ static enum error batches_take(struct source_read *read, struct fetch *fetch,
     return error;
 }
 
+/* A new leader shows no record above its high watermark, which may be too low at first. */
+static bool ends_too_early(const struct source_read *read, const struct fetch *fetch)
+{
+    return fetch->records.size == 0 && fetch->known.settling_until_ms != 0 &&
+           read->cursor->proved_offset >= 0 && !source_read_has_all(read);
+}
+
+static void end_ask_again(struct source_read *read)
+{
+    if (time_left_ms(read) > 0) {
+        read->must_look = true;
+        source_read_pause(read);
+    } else {
+        read->lag_reason = NEW_LEADER_REASON;
+        source_read_finish(read, ERROR_REQUEST_TIMED_OUT);
+    }
+}
+
 static void fetch_answered(struct source_read *read, struct fetch *fetch, enum error error)
 {
     struct source_cursor *cursor = read->cursor;
@@ -303,6 +321,11 @@ static void fetch_answered(struct source_read *read, struct fetch *fetch, enum e
         read->damage.kind = error == ERROR_NONE ? CLIENT_DAMAGE_RECEIVED : CLIENT_DAMAGE_REPORTED;
     if (fetch->request.timed_out)
         cursor->fetch_bytes = 0; /* The link may have become slower. */
+    if (error == ERROR_NONE && ends_too_early(read, fetch)) {
+        fetch_free(fetch);
+        end_ask_again(read);
+        return;
+    }
     if (error == ERROR_NONE)
         error = batches_take(read, fetch, &run);
     if (error == ERROR_NONE && run.needed == 0 && place_note(cursor, &run, read->epoch)) {
@@ -368,13 +391,22 @@ static bool ahead_take(struct source_read *read)
     return true;
 }
 
+struct source_batches leader_no_batches(const struct source_read *read)
+{
+    return (struct source_batches){.text = read->at.text,
+                                   .moves = UINT32_MAX,
+                                   .end_offset = leader_extent(read->cursor->source).end_offset};
+}
+
 void leader_read(struct source_read *read)
 {
+    if (read->must_look) {
+        read->must_look = false;
+        read_go_on(read, ERROR_PENDING);
+        return;
+    }
     if (pacing_end_is_known(read)) {
-        read->batches =
-            (struct source_batches){.text = read->at.text,
-                                    .moves = UINT32_MAX,
-                                    .end_offset = leader_extent(read->cursor->source).end_offset};
+        read->batches = leader_no_batches(read);
         source_read_finish(read, ERROR_NONE);
         return;
     }

@@ -73,7 +73,7 @@ static bool local_is_settled(const struct source *source)
 
 static bool local_is_current(const struct source *source)
 {
-    return local_is_settled(source) && sources_recovery_ms(source->tree) == 0;
+    return local_is_settled(source) && source_end_is_proved(source);
 }
 
 /* ---- finding ---- */
@@ -235,7 +235,7 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
     if (error == ERROR_NONE && location.slice.size == 0)
         error = partition_end_error(cursor->source->replica, tree_view(tree));
     if (error == ERROR_NONE && location.slice.size == 0 && cursor->needs_true_end &&
-        source_end_doubt(cursor->source) != NULL)
+        source_end_doubt(cursor) != NULL)
         error = ERROR_OFFSET_NOT_AVAILABLE;
     if (error == ERROR_NONE)
         error = log_view_extend(log, tree_view(tree), SIZE_MAX, &location);
@@ -310,6 +310,14 @@ static void read_resumed(struct log_lookup *lookup)
     source_read_attempt(container_of(lookup, struct source_read, lookup));
 }
 
+static bool end_is_awaited(const struct source_cursor *cursor)
+{
+    struct tree *tree = cursor->source->tree;
+    if (!source_cursor_is_in_doubt(cursor))
+        return sources_expect_leaders(tree);
+    return sources_now_ms(tree) < cursor->doubt_until_ms && !sources_doubt_lasts(tree);
+}
+
 static void local_read(struct source_read *read)
 {
     struct tree *tree = read->tree;
@@ -322,12 +330,12 @@ static void local_read(struct source_read *read)
     }
     bool is_early_end = error == ERROR_OFFSET_NOT_AVAILABLE;
     if (sources_now_ms(tree) < read->deadline_ms && read->miss.code == ERROR_NONE &&
-        (is_early_end ? sources_expect_leaders(tree) : source_read_repeats(read, error))) {
+        (is_early_end ? end_is_awaited(read->cursor) : source_read_repeats(read, error))) {
         source_read_pause(read);
         return;
     }
     if (is_early_end) {
-        read->lag_reason = source_end_doubt(read->cursor->source);
+        read->lag_reason = source_end_doubt(read->cursor);
         error = ERROR_REQUEST_TIMED_OUT;
     }
     bool is_overdue = read->miss.code == ERROR_PENDING && sources_now_ms(tree) >= read->deadline_ms;

@@ -14,8 +14,9 @@ enum { REPEAT_PAUSE_MS = 50 };
 struct sources {
     struct list cursors;
     struct remotes remotes;
-    int64_t started_ms; /* Monotonic. */
-    uint64_t detours;   /* How often a replica on this node was passed over. */
+    int64_t started_ms;     /* Monotonic. */
+    int64_t stale_until_ms; /* Monotonic: see sources_allow_stale. 0: never. */
+    uint64_t detours;       /* How often a replica on this node was passed over. */
     /* See pacing.c. */
     struct list asking; /* struct source_read.turn_link: these have their turn. */
     uint32_t asking_count;
@@ -50,6 +51,9 @@ bool source_find_settle(struct source_find *find);
  * later, or has failed. */
 bool source_find_bears_lag(struct source_find *find, const char *reason);
 
+/* Whether the reader has got every record that was acknowledged before its open. */
+bool source_read_has_all(const struct source_read *read);
+
 /* A row ends an operation with these. */
 void source_find_finish(struct source_find *find, enum error error);
 void source_read_finish(struct source_read *read, enum error error);
@@ -65,10 +69,13 @@ extern const struct client_name client_names[];
 
 /* False: the node knows that no leader can be elected or reached. */
 bool sources_expect_leaders(struct tree *tree);
-/* Whether a find with LAG_SHORT goes on although source_lag_check has a reason. */
-bool source_lag_is_borne(const struct source_find *find);
-/* Says why the replica's end may not be the partition's. NULL: a reader may end there. */
-const char *source_end_doubt(const struct source *source);
+/* Whether this node has been cut off for longer than a reader would wait. */
+bool sources_doubt_lasts(struct tree *tree);
+/* What a find does while source_lag_check has a reason. It may ask the leader meanwhile. */
+enum lag_verdict { LAG_WAITS, LAG_IS_BORNE, LAG_FAILS };
+enum lag_verdict source_lag_judge(struct source_find *find);
+/* Says why the replica's end may not be the partition's. NULL: the reader may end there. */
+const char *source_end_doubt(struct source_cursor *cursor);
 
 /* ---- supply.c ---- */
 

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "fs/sources/leader.h"
+#include "fs/sources/leader_end.h"
 #include "handle/ask/backend.h"
 #include "log/repair/hole_text.h"
 
@@ -103,6 +104,7 @@ void source_find_start(struct source_find *find)
     find->timer.fire = find_due;
     find->lag = (struct source_lag){0};
     find->lag_reason = NULL;
+    find->is_in_doubt = false;
     find->lag_delay_ms = 0;
     source_find_attempt(find);
 }
@@ -122,11 +124,15 @@ bool source_find_settle(struct source_find *find)
 bool source_find_bears_lag(struct source_find *find, const char *reason)
 {
     struct tree *tree = find->source->tree;
-    int64_t now_ms = sources_now_ms(tree);
-    if (reason == NULL || find->allowed_lag == LAG_ANY ||
-        (find->allowed_lag == LAG_SHORT && source_lag_is_borne(find)))
+    find->is_in_doubt = false;
+    if (reason == NULL || find->allowed_lag == LAG_ANY)
         return true;
-    if (now_ms < find->deadline_ms) {
+    enum lag_verdict verdict = source_lag_judge(find);
+    if (verdict == LAG_IS_BORNE) {
+        find->is_in_doubt = true;
+        return true;
+    }
+    if (verdict == LAG_WAITS) {
         find->lag_delay_ms = backoff_next(find->lag_delay_ms, 1, LAG_RETRY_MS_MAX);
         executor_timer_start(tree_executor(tree), &find->timer, find->lag_delay_ms);
     } else {
@@ -138,6 +144,7 @@ bool source_find_bears_lag(struct source_find *find, const char *reason)
 
 void source_find_finish(struct source_find *find, enum error error)
 {
+    leader_end_stop(find);
     log_lookup_end(&find->lookup);
     if (error != ERROR_NONE)
         find->error = error;
@@ -149,6 +156,7 @@ void source_find_stop(struct source_find *find)
     if (timer_running(&find->timer))
         executor_timer_stop(tree_executor(find->source->tree), &find->timer);
     remote_look_stop(&find->look);
+    leader_end_stop(find);
     log_lookup_end(&find->lookup);
 }
 
@@ -180,7 +188,7 @@ void source_wait_stop(struct source_wait *wait)
 
 void source_cursor_open(struct source_cursor *cursor, struct source *source, bool is_alone)
 {
-    *cursor = (struct source_cursor){.source = source};
+    *cursor = (struct source_cursor){.source = source, .proved_offset = -1};
     cursor->place = is_alone ? &source->place : &cursor->own_place;
     list_push(&source->tree->sources->cursors, &cursor->link);
 }
@@ -200,6 +208,31 @@ void source_cursor_accept_stale(struct source_cursor *cursor)
     cursor->accepts_stale = true;
     cursor->needs_true_end = false;
     cursor->source->stale_cursors++;
+}
+
+void source_cursor_prove(struct source_cursor *cursor)
+{
+    cursor->proved_offset = source_extent(cursor->source).end_offset;
+}
+
+void source_cursor_doubt(struct source_cursor *cursor)
+{
+    struct tree *tree = cursor->source->tree;
+    cursor->proved_offset = INT64_MAX;
+    cursor->doubt_until_ms = sources_now_ms(tree) + tree->options.answer_timeout_ms;
+}
+
+void source_cursor_judge(struct source_cursor *cursor, const struct source_find *find)
+{
+    if (!cursor->needs_true_end)
+        return;
+    if (!find->is_in_doubt) {
+        source_cursor_prove(cursor);
+        return;
+    }
+    source_cursor_doubt(cursor);
+    cursor->doubt_until_ms = find->deadline_ms;
+    cursor->lag = find->lag;
 }
 
 void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t epoch)
@@ -317,15 +350,36 @@ void source_read_start(struct source_read *read)
     read->miss.code = ERROR_NONE;
     read->asked_bytes = 0;
     read->lag_reason = NULL;
+    read->must_look = false;
     if (read->is_repeated)
         source_read_pause(read);
     else
         source_read_attempt(read);
 }
 
+bool source_read_has_all(const struct source_read *read)
+{
+    int64_t proved_offset = read->cursor->proved_offset;
+    return proved_offset == 0 || (proved_offset > 0 && read->at.anchor.offset >= proved_offset);
+}
+
+/* A reader that has all records of its open, and all that a size has promised, needs no leader. */
+static bool ends_despite_silence(const struct source_read *read)
+{
+    const struct source *source = read->cursor->source;
+    return tree_can(read->tree)->has_replicas && source->replica == NULL &&
+           read->miss.code == ERROR_NONE && source_read_has_all(read) &&
+           !source_cursor_is_due(read->cursor) &&
+           !text_is_before(read->at.text, source_extent(source).text_end);
+}
+
 void source_read_finish(struct source_read *read, enum error error)
 {
     log_lookup_end(&read->lookup);
+    if (error == ERROR_REQUEST_TIMED_OUT && ends_despite_silence(read)) {
+        error = ERROR_NONE;
+        read->batches = leader_no_batches(read);
+    }
     read->error = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error;
     if (error == ERROR_NONE)
         read->miss.code = ERROR_NONE;

@@ -23,8 +23,7 @@
 #include "log/lookup.h"
 #include "partition/partition.h"
 
-/* How long stat(2) waits for a leader: longer than a dead one takes to be replaced, and shorter
- * than a user waits for `ls`. */
+/* How long `ls` waits for a leader: longer than a dead one takes to be replaced. */
 enum { PARTITION_STAT_WAIT_MS = 3000 };
 
 /* One partition, as an inode sees it. Zero it, and call source_bind. */
@@ -88,15 +87,17 @@ struct source_find {
     bool only_opens;    /* Waits for the disk only, and asks no other node. */
     bool makes_log;     /* A replica that has no log yet gets one. */
     /* The extent may lack acknowledged records. NONE waits for them, and fails after the timeout.
-     * SHORT does so too, but not on a node that is cut off: see source_lag_is_borne. */
+     * SHORT waits out an election, and then goes on in doubt unless a place depends on the end. */
     enum source_lag_allowed { LAG_ANY, LAG_SHORT, LAG_NONE } allowed_lag;
     void (*done)(struct source_find *find);
     enum error error;       /* Results. UNKNOWN_TOPIC_OR_PARTITION: the topic is deleted. */
     struct failure miss;    /* Set if an object in the bucket is the reason. */
     const char *lag_reason; /* Set if `allowed_lag` is the reason. */
+    bool is_in_doubt;       /* With LAG_SHORT: it has succeeded, but the end is not proved. */
+    struct source_lag lag;  /* For further calls of source_lag_check. */
 
     /* Private. */
-    struct source_lag lag;
+    struct leader_end *leader_end;
     int64_t lag_delay_ms;
     int64_t deadline_ms;
     struct timer timer;
@@ -112,6 +113,11 @@ struct source_cursor {
 
     /* Private. */
     bool accepts_stale;
+    /* The records that were acknowledged before the open lie before it. INT64_MAX: the end is in
+     * doubt. -1: the open was not judged. */
+    int64_t proved_offset;
+    int64_t doubt_until_ms; /* Monotonic: until then a reader in doubt waits at the end. */
+    struct source_lag lag;
     struct list link;
     struct client_place own_place;
     int32_t fetch_bytes;   /* Grows while the reader goes straight on. 0: begin anew. */
@@ -173,6 +179,7 @@ struct source_read {
     int32_t least_bytes; /* The first batch is so large, or less holds no record. */
     int32_t asked_bytes; /* The limit of the fetch that brought the batches; 0: none did. */
     bool has_fetched;
+    bool must_look;           /* The leader did not know its end, so it is asked again. */
     int64_t repeats_until_ms; /* 0: it was not repeated yet. */
     bool is_repeated;
     struct timer repeat_timer;
@@ -264,6 +271,9 @@ static inline bool source_is_current(const struct source *source)
     return source->ops->is_current != NULL && source->ops->is_current(source);
 }
 
+/* Whether the extent of now has every acknowledged record, by a replica or a recent answer. */
+bool source_end_is_proved(const struct source *source);
+
 /* Whether records have come since the read of these batches, for which no wait would be woken. */
 static inline bool source_has_grown(const struct source *source,
                                     const struct source_batches *batches)
@@ -309,6 +319,18 @@ void source_cursor_open(struct source_cursor *cursor, struct source *source, boo
 void source_cursor_close(struct source_cursor *cursor);
 /* The reader wants this node's copy, even if it lags. */
 void source_cursor_accept_stale(struct source_cursor *cursor);
+
+/* Judges the reader by the find of its open. A proved end spares it any failure for silence. A
+ * reader in doubt gets all that the node has, and then fails unless the end is proved by then. */
+void source_cursor_judge(struct source_cursor *cursor, const struct source_find *find);
+/* The same without a find: the present extent is proved, or it is in doubt. */
+void source_cursor_prove(struct source_cursor *cursor);
+void source_cursor_doubt(struct source_cursor *cursor);
+
+static inline bool source_cursor_is_in_doubt(const struct source_cursor *cursor)
+{
+    return cursor->proved_offset == INT64_MAX;
+}
 
 /* The reader relies on the records before `offset`, none of which is newer than `epoch`. After a
  * setback it reads no more until that is checked. */
@@ -376,10 +398,6 @@ static inline void source_suspect(struct source_cursor *cursor, uint64_t text)
 
 /* Chooses the cluster's row, for tree_setup. Any thread. */
 const struct abilities *cluster_abilities(const struct broker *broker);
-
-/* For the mount's timeo after a crash, sizes wait for the leaders as reads do. Returns the rest of
- * that time, or 0. */
-int64_t sources_recovery_ms(struct tree *tree);
 
 enum error sources_init(struct tree *tree);
 /* After tree_done. */

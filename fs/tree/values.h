@@ -137,6 +137,7 @@ struct kept_file {
     uint64_t rewrites;    /* A truncation was refused, so writes are too. */
     uint64_t skips_flush; /* A close stores nothing, so it need not wait for a node. */
     int64_t process;      /* See open_file.process. */
+    uint64_t is_in_doubt; /* Its end was not proved when it was opened. */
 };
 
 struct kept_write {

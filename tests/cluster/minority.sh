@@ -30,7 +30,8 @@ for role in leader follower; do
     check_error 'so is who makes a topic' 'timed out' timeout 60 mkdir "$mount/other-$role"
     check 'for the same reason' grep -q "mkdir.other-$role.ETIMEDOUT.no majority: " "$mount/.errors"
     check_equal 'what was committed is read' committed "$(timeout 10 head -n 1 "$mount/orders/0")"
-    check 'and listed' timeout 10 test -s "$mount/orders/0"
+    check_error 'but its end is not known' 'timed out' timeout 30 cat "$mount/orders/0"
+    check 'it is listed' timeout 10 test -s "$mount/orders/0"
     check_not 'it does not say that all is well' grep -q '^ok' "$mount/.health"
     for number in "${others[@]}"; do member_start "$number"; done
     check 'with the others back writes go on' wait_for 30 append_line "$mount/orders/0" "again $role"

@@ -109,7 +109,7 @@ cut_off "$lonely"
 check 'a node that is cut off says so' wait_for 20 health_says "$lonely" '^no majority: .* 1 of 3 voters.* Not reached: node'
 check_equal 'and still reads what was committed' "$(seq 100 | sha256sum)" "$(timeout 20 cat "$root/orders/1" | sha256sum)"
 check 'and its topics' test -e "$root/orders/.info"
-check 'with offsets' bash -c "timeout 20 grep -q '^1.*100.100.100' $root/orders/.info"
+check 'without offsets, which may have moved' timeout 20 grep -q $'^1\t.*\t-\t-\t-\t-' "$root/orders/.info"
 check 'the others see that it is gone' wait_for 20 grep -qx fenced "$(mount_of "$witness")/.brokers/$lonely/state"
 check 'and which voters it does not reach' wait_for 10 eval "[ \$(grep -c unreachable '$root/.cluster/quorum') = 2 ]"
 heal "$lonely"

@@ -54,7 +54,9 @@ member_kill 2
 member_kill 3
 member_stop 1
 member_start 1
-check_equal 'the survivor restarts and serves its records' "$(seq 101)" "$(timeout 10 cat "$one/orders/0")"
+check_error 'the survivor restarts, and does not know the end' 'timed out' timeout 10 cat "$one/orders/0"
+type_on 1 guides/majority_lost.md 6
+check_equal 'after the order it serves its records' "$(seq 101) 0" "$(timeout 10 cat "$one/orders/0") $?"
 check 'its port answers' grep -q 'topic "orders"' <(kcat -L -b "$(address_of 1)")
 type_on 1 guides/majority_lost.md 1
 check 'its health says that writes are refused, and the way out' grep -q '^writes refused: .*topicfs recover' "$one/.health"

@@ -116,7 +116,7 @@ static void open_ranged(struct node_op *op)
 /* The topic's partitions are those of now, also in another cluster. */
 static void open_refreshed(struct node_op *op)
 {
-    range_ask_to_open(op, op->file->inode, open_ranged);
+    range_ask_exact(op, op->file->inode, open_ranged);
 }
 
 static void all_open(struct node_op *op, struct inode *inode)
@@ -263,7 +263,7 @@ void search_file_open(struct node_op *op, struct search *search)
         return;
     file->keeps_positions = false;
     all_file_of(file)->search = search;
-    range_ask_to_open(op, file->inode, open_ranged);
+    range_ask_exact(op, file->inode, open_ranged);
 }
 
 const struct inode_class all_class = {

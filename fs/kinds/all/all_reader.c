@@ -155,7 +155,9 @@ static void ends_known(struct node_op *op)
             memory_free(end);
         memory_free(fresh);
     }
-    node_op_done(op, error);
+    /* The reader has every record of its open, so a silent leader does not fail it. */
+    bool is_silent = error == ERROR_REQUEST_TIMED_OUT && tree_can(op->op.tree)->has_replicas;
+    node_op_done(op, is_silent ? ERROR_NONE : error);
 }
 
 /* Nobody waits for this answer but the reader. */

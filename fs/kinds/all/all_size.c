@@ -8,6 +8,7 @@
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/pinned_file.h"
+#include "fs/kinds/records/size_doubt.h"
 #include "fs/process/size_need.h"
 #include "fs/sources/lost_log.h"
 
@@ -275,7 +276,7 @@ static void first_size_take(struct all_reader *reader, const struct range *range
     all_reader_refetch(reader);
 }
 
-/* A leader that does not answer is not waited for long: then the size is that of before. */
+/* If a leader is silent, a caller that can do with it gets the size of before. */
 static void stat_ranged(struct node_op *op)
 {
     enum error error;
@@ -283,10 +284,13 @@ static void stat_ranged(struct node_op *op)
     struct all_reader *reader = reader_of(op);
     struct range *range = range_new(op, inode, &error);
     bool is_promised = (op->op.tree->options.counts_sizes && inode->open_files == 0) ||
-                       size_need_of(op->program) == SIZE_TRUSTED;
+                       size_need_of(op->program) == SIZE_TRUSTED ||
+                       leader_stats_of(op)->must_be_exact;
     if (range == NULL && error == ERROR_REQUEST_TIMED_OUT && !is_promised) {
         stat_end_as_before(op);
     } else if (range == NULL) {
+        if (error == ERROR_REQUEST_TIMED_OUT)
+            op->op.verb = "stat"; /* So that .errors has the reason. */
         node_op_done(op, error);
     } else if (lacks_a_size(op->op.tree, inode, range)) {
         memory_free(range);
@@ -348,6 +352,8 @@ void all_getattr(struct node_op *op)
             range_ask(op, inode, size_budget_of(op)->wait_ms, budget_ranged);
     } else if (reader != NULL && (inode->class->is_selection || reader->course.reached > 0)) {
         range_ask_end(op, inode, PARTITION_STAT_WAIT_MS, false, ends_ranged);
+    } else if (reader == NULL && !size_may_be_old(op)) {
+        range_ask_exact(op, inode, stat_ranged);
     } else {
         range_ask(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
     }

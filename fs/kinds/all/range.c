@@ -78,15 +78,19 @@ static bool places_prepare(struct node_op *op, struct inode *inode, bool wants_s
 void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                void (*done)(struct node_op *op))
 {
-    int64_t recovery_ms = sources_recovery_ms(op->op.tree);
-    if (!places_prepare(op, inode, true))
-        return;
-    leader_stats_of(op)->must_be_exact = recovery_ms > 0;
-    leader_stats_gather(op, recovery_ms > timeout_ms ? recovery_ms : timeout_ms, done);
+    if (places_prepare(op, inode, true))
+        leader_stats_gather(op, timeout_ms, done);
 }
 
-void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op))
+void range_ask_exact(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op))
 {
+    const char *doubt = sources_topic_doubt(op->op.tree);
+    if (doubt != NULL && !reader_accepts_stale(op) && !inode->class->follows && inode->index < 0) {
+        if (op->op.verb == NULL)
+            op->op.verb = "stat"; /* So that .errors has the reason. */
+        node_op_fail(op, ERROR_REQUEST_TIMED_OUT, "%s", doubt);
+        return;
+    }
     if (!places_prepare(op, inode, true))
         return;
     leader_stats_of(op)->waits_for_leaders = true;

@@ -63,8 +63,9 @@ bool range_name_check(struct node_op *op, const char *selector);
 void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                void (*done)(struct node_op *op));
 
-/* The same for open(2), which waits up to timeo for a partition without a leader. */
-void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op));
+/* The same for open(2) and for a size that must be right. It waits up to timeo for a partition
+ * without a leader. */
+void range_ask_exact(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op));
 
 /* The same for a reader that goes on: the start, which may take a search, is left out. */
 void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,

@@ -247,7 +247,8 @@ static void add_line(struct node_op *op, const struct row *row, const struct cli
                      const struct assignments *all)
 {
     int64_t end = -1, lag = -1;
-    if (stat->answer != NULL) {
+    bool is_known = stat->answer != NULL && !stat->answer->unsettled;
+    if (is_known) {
         end = tree_end_offset(op->op.tree, stat->answer->high_watermark,
                               stat->answer->last_stable_offset);
         lag = lag_of(row, stat, end);
@@ -256,8 +257,8 @@ static void add_line(struct node_op *op, const struct row *row, const struct cli
         return;
     text_add(&op->text, "%.*s\t%d", SLICE_PRINT(row->place.topic), row->place.partition);
     add_cell(&op->text, row->has_commit, row->committed);
-    add_cell(&op->text, stat->answer != NULL, end);
-    add_cell(&op->text, stat->answer != NULL, lag);
+    add_cell(&op->text, is_known, end);
+    add_cell(&op->text, is_known, lag);
     add_members(&op->text, all, row->place);
 }
 

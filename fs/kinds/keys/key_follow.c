@@ -237,9 +237,14 @@ static void ends_poll(struct timer *timer)
             key_round_follow(index); /* The replica has left this node. */
             return;
         }
-        const char *lag = error == ERROR_NONE ? source_lag_check(&part->lag, part->source, &extent)
-                                              : part->find.lag_reason;
-        if (error == ERROR_PENDING || lag != NULL || (error == ERROR_NONE && extent.may_lag)) {
+        const char *lag = error == ERROR_NONE
+                              ? source_lag_check(&part->find.lag, part->source, &extent)
+                              : part->find.lag_reason;
+        if (error == ERROR_NONE && sources_topic_doubt(tree) != NULL) {
+            lag = sources_topic_doubt(tree);
+            error = ERROR_REQUEST_TIMED_OUT;
+        }
+        if (error == ERROR_PENDING || (error == ERROR_NONE && (lag != NULL || extent.may_lag))) {
             waits = true;
             error = waited_ms < part->find.timeout_ms ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
         }
@@ -291,11 +296,10 @@ void key_round_follow(struct key_index *index)
     index->finds_left = index->part_count + 1;
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_part *part = &index->parts[i];
-        part->lag = (struct source_lag){0};
         part->find = (struct source_find){
             .source = part->source,
             .timeout_ms = tree_answer_wait_ms(tree, tree->options.write_timeout_ms),
-            .allowed_lag = LAG_SHORT,
+            .allowed_lag = LAG_NONE,
             .done = find_ended};
         source_find_start(&part->find);
     }

@@ -16,7 +16,6 @@ struct key_part {
     struct key_index *index;
     struct source *source;
     struct source_find find;
-    struct source_lag lag;
     int64_t limit_offset;
     int64_t needed_offset; /* Only a scan can show the mount's own records below it. */
     bool is_cut;           /* This round has found that the log lost records. */

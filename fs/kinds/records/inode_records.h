@@ -50,8 +50,9 @@ struct inode_records {
     /* Counted files (counted.h): the size when it was last counted, and from where. */
     uint64_t counted_size;
     uint64_t counted_base;
-    bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
-    struct marks *marks; /* NULL: none, or no memory for them. */
+    bool size_is_wanted;          /* A reader may rely on the size that the kernel holds. */
+    atomic_bool is_size_in_doubt; /* At the last look-up. Any thread. */
+    struct marks *marks;          /* NULL: none, or no memory for them. */
     /* See pinned_file.h. */
     uint32_t pins;      /* The readers that have it open, also those of a selection on a node. */
     pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */

@@ -178,7 +178,8 @@ bool reader_must_miss_nothing(const struct node_op *op, bool follows)
 
 bool reader_accepts_stale(const struct node_op *op)
 {
-    return op->op.tree->guard.visitors != NULL && !op->must_be_current;
+    struct tree *tree = op->op.tree;
+    return tree->guard.visitors != NULL ? !op->must_be_current : sources_are_stale_allowed(tree);
 }
 
 void partition_file_connect(struct tree *tree, struct open_file *file)

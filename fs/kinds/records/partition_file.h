@@ -60,7 +60,7 @@ static inline bool open_file_follows(const struct open_file *file)
 /* Whether the file that the op opens fails when its next record was deleted. Readers on a mount,
  * and followers of `topicfs files`, go on at the log's start instead. */
 bool reader_must_miss_nothing(const struct node_op *op, bool follows);
-/* Whether a caller of the door has asked for outdated records. */
+/* Whether a caller of the door, or the mount's operator, has asked for outdated records. */
 bool reader_accepts_stale(const struct node_op *op);
 
 /* Opens a new file's cursor. Inside the monitor. */

@@ -136,6 +136,8 @@ static void open_looked(struct node_op *op)
     }
     if (error == ERROR_NONE && file->keeps_positions && end == 0)
         growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
+    if (error == ERROR_NONE && file->keeps_positions)
+        source_cursor_judge(&partition_file_of(file)->cursor, look);
     if (error == ERROR_NONE)
         pinned_file_pin(tree, file);
     if (error == ERROR_NONE && !inode_is_counted(tree, inode))
@@ -234,6 +236,7 @@ static void file_save(struct tree *tree, struct open_file *file, struct kept_fil
     saved->first_offset = state->first_offset;
     saved->limit_offset = state->limit_offset;
     saved->rewrites = state->rewrites;
+    saved->is_in_doubt = source_cursor_is_in_doubt(&state->cursor);
 }
 
 static enum error file_resume(struct tree *tree, struct open_file *file,
@@ -246,6 +249,8 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
     state->first_offset = saved->first_offset;
     state->limit_offset = saved->limit_offset;
     state->rewrites = saved->rewrites;
+    if (saved->is_in_doubt)
+        source_cursor_doubt(&state->cursor);
     state->has_program = state->has_begun = true;
     state->log_start_text = saved->text_base;
     state->is_compacted = source_figure(state->cursor.source, FIGURE_COMPACTED_TO) >= 0;

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/kinds/records/size_doubt.h"
 #include "fs/sources/lost_log.h"
 #include "fs/tree/held_inode.h"
 
@@ -65,12 +66,13 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
 }
 
 /* A file is counted only for a stat(2) that asks again. A selection may begin elsewhere once it is
- * open, and a holder is shown the size of another inode. */
+ * open, and a holder is shown the size of another inode. A size in doubt depends on the caller. */
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
     const struct inode_class *class = inode->class;
-    if (class->follows || (class->format == NULL && !class->is_selection && inode->holder == 0 &&
-                           entry->stat.st_size != VIEW_SIZE_UNKNOWN))
+    if (class->follows ||
+        (class->format == NULL && !class->is_selection && inode->holder == 0 &&
+         entry->stat.st_size != VIEW_SIZE_UNKNOWN && !records_of(inode)->is_size_in_doubt))
         entry->stat_seconds = STAT_ONCE_SECONDS;
 }
 
@@ -108,37 +110,27 @@ static void appenders_note_look_up(const struct node_op *op)
     }
 }
 
-static void size_look(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op))
+static void size_look(struct node_op *op, struct inode *inode, bool may_be_old,
+                      void (*looked)(struct node_op *op))
 {
-    int64_t wait_ms = sources_recovery_ms(op->op.tree);
+    struct tree *tree = op->op.tree;
     struct op_look *look = op_look_of(op);
     if (look == NULL)
         return;
-    look->allowed_lag = wait_ms > 0 ? LAG_SHORT : LAG_ANY;
+    look->allowed_lag = may_be_old ? LAG_ANY : LAG_NONE;
     /* After a compaction an outdated inode number would let a program resume inside another record.
      */
-    bool needs_layout = inode == op->found &&
-                        source_figure(source_of(op->op.tree, inode), FIGURE_COMPACTED_TO) >= 0;
-    node_op_look(op, inode, wait_ms > 0 || needs_layout ? 0 : PARTITION_STAT_AGE_MS,
-                 wait_ms > PARTITION_STAT_WAIT_MS ? wait_ms : PARTITION_STAT_WAIT_MS, looked);
+    bool needs_layout =
+        inode == op->found && source_figure(source_of(tree, inode), FIGURE_COMPACTED_TO) >= 0;
+    node_op_look(op, inode, needs_layout ? 0 : PARTITION_STAT_AGE_MS,
+                 may_be_old ? PARTITION_STAT_WAIT_MS : tree->options.answer_timeout_ms, looked);
 }
 
-/* Fails the op and returns true if size_look has waited for a leader in vain. A caller of the door
- * gets that error from its open instead. */
-static bool size_is_overdue(struct node_op *op)
+static void stat_fill(struct node_op *op)
 {
-    const struct source_find *find = &op_look_of(op)->find;
-    if (find->allowed_lag == LAG_ANY || find->error != ERROR_REQUEST_TIMED_OUT ||
-        find->miss.code != ERROR_NONE || op->op.tree->guard.visitors != NULL)
-        return false;
-    /* `tail -f` would end at the error, and the last size misleads no reader. */
-    if (op->found != NULL ? held_file_find(op, op->found) != NULL
-                          : partition_file_is_read(op->op.tree, op->op.inode))
-        return false;
-    op->op.verb = "stat"; /* So that .errors has the reason. */
-    node_op_fail(op, find->error,
-                 "no leader has told the partition's end since this node's crash: see .health");
-    return true;
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    if (size_has_doubting_reader(op->op.tree, op->op.inode))
+        size_reach_past_page(&op->found_stat);
 }
 
 static void stat_counted(struct file_count *count)
@@ -146,7 +138,7 @@ static void stat_counted(struct file_count *count)
     struct node_op *op = container_of(count, struct op_look, count)->op;
     if (count->error == ERROR_NONE)
         partition_file_counted(op->op.inode, count->size);
-    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    stat_fill(op);
     node_op_done(op, count->error);
 }
 
@@ -172,8 +164,10 @@ static void stat_looked(struct node_op *op)
     enum error error = look->find.error;
     if (records_of(inode)->looked_up_by == op->thread)
         records_of(inode)->looked_up_by = 0;
-    if (size_is_overdue(op))
+    if (size_is_overdue(op, &look->find))
         return;
+    if (error == ERROR_NONE && look->find.allowed_lag == LAG_NONE)
+        size_note_proved(op->op.tree, inode);
     if (inode->class->is_selection)
         view_looked(inode, &look->find);
     if (size_is_lost(op->op.tree, inode) && !is_by_appender(op)) {
@@ -185,7 +179,7 @@ static void stat_looked(struct node_op *op)
         file_count_start(op->op.tree, inode, &look->count);
         return;
     }
-    guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
+    stat_fill(op);
     if (look->find.miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
         node_op_fail(op, error, "%s", look->find.miss.where);
     else if (misses_place(inode, &look->find))
@@ -194,14 +188,16 @@ static void stat_looked(struct node_op *op)
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
 }
 
-/* A file elsewhere is as large as its leader said a moment ago, or when it last answered. */
+/* A file elsewhere is as large as its leader said a moment ago. See size_doubt.h for a silent one.
+ */
 static void partition_getattr(struct node_op *op)
 {
     records_of(op->op.inode)->size_is_wanted = true;
     if (tree_pins_files(op->op.tree))
         pinned_file_getattr(op);
     else
-        size_look(op, op->op.inode, stat_looked);
+        size_look(op, op->op.inode, op->op.inode->class->follows || size_may_be_old(op),
+                  stat_looked);
 }
 
 /* ---- look-ups ---- */
@@ -238,8 +234,6 @@ static void found_looked(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct op_look *look = op_look_of(op);
     const struct inode_class *class = op->found->class;
-    if (size_is_overdue(op))
-        return;
     if (class->is_selection)
         view_looked(op->found, &look->find);
     else
@@ -252,6 +246,11 @@ static void found_looked(struct node_op *op)
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);
+    records->is_size_in_doubt =
+        !class->follows && (look->find.error == ERROR_REQUEST_TIMED_OUT ||
+                            !source_end_is_proved(source_of(tree, op->found)));
+    if (records->is_size_in_doubt && op->op.fuse != NULL && tree->guard.visitors == NULL)
+        size_reach_past_page(&op->found_stat);
     if (is_counted && records->size_is_wanted)
         records->size_is_wanted = partition_file_is_read(tree, op->found);
     if (is_counted && op->opens == NULL && records->size_is_wanted)
@@ -288,7 +287,7 @@ static void found_look(struct node_op *op)
         return;
     }
     records_of(op->found)->looked_up_by = thread;
-    size_look(op, op->found, found_looked);
+    size_look(op, op->found, true, found_looked);
 }
 
 static void partition_found(struct node_op *op)

@@ -5,6 +5,7 @@
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/op_look.h"
+#include "fs/kinds/records/size_doubt.h"
 #include "fs/process/size_need.h"
 #include "fs/sources/appending.h"
 
@@ -277,7 +278,8 @@ static enum error unless_passing(enum error error)
 static void shown_end(struct node_op *op, enum error error)
 {
     bool is_promised = (op->op.tree->options.counts_sizes && records_of(op->op.inode)->pins == 0) ||
-                       size_need_of(op->program) == SIZE_TRUSTED;
+                       size_need_of(op->program) == SIZE_TRUSTED ||
+                       op_look_of(op)->allowed_lag == LAG_NONE;
     stat_end(op, is_promised ? error : unless_passing(error));
 }
 
@@ -300,6 +302,8 @@ static void shown_looked(struct node_op *op)
 {
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
+    if (size_is_overdue(op, &look->find))
+        return;
     look->count.done = shown_counted;
     look->count.error = look->find.error;
     if (records_of(inode)->pins > 0)
@@ -465,6 +469,18 @@ static void hidden_getattr(struct node_op *op, int64_t wait_ms)
         budget_getattr(op);
 }
 
+static void shown_getattr(struct node_op *op, int64_t wait_ms)
+{
+    struct op_look *look = op_look_of(op);
+    if (look == NULL)
+        return;
+    if (!size_may_be_old(op)) {
+        look->allowed_lag = LAG_NONE;
+        wait_ms = op->op.tree->options.answer_timeout_ms;
+    }
+    renewal_start(op, op->op.inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
+}
+
 void pinned_file_getattr(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
@@ -477,5 +493,5 @@ void pinned_file_getattr(struct node_op *op)
     else if (inode_hides_size(tree, inode))
         hidden_getattr(op, wait_ms);
     else
-        renewal_start(op, inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
+        shown_getattr(op, wait_ms);
 }

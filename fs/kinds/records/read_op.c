@@ -177,8 +177,9 @@ static void block_give(struct read_op *read)
 static void read_ask(struct read_op *read)
 {
     bool follows = open_file_follows(read->file);
-    if (follows && read->used > 0) {
-        read_end(read, ERROR_NONE); /* Records in hand do not wait for a round trip. */
+    bool is_in_doubt = source_cursor_is_in_doubt(read->source.cursor) && !read->feed.needs_all;
+    if ((follows || is_in_doubt) && read->used > 0) {
+        read_end(read, ERROR_NONE); /* Records in hand wait for no leader. */
         return;
     }
     block_give(read);

@@ -115,7 +115,6 @@ static bool subject_of(struct tree *tree, struct inode *inode, const struct prin
                        struct xattr_subject *ret_subject)
 {
     *ret_subject = (struct xattr_subject){.inode = inode, .caller = caller};
-    tree_block_for_log(tree, &inode->topic_id, inode->index);
     ret_subject->topic = inode_topic(tree, inode);
     if (ret_subject->topic == NULL)
         return false;
@@ -127,8 +126,8 @@ static bool subject_of(struct tree *tree, struct inode *inode, const struct prin
     return true;
 }
 
-void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,
-                    struct text *pairs)
+static void pairs_add(struct tree *tree, struct inode *inode, const struct principal *caller,
+                      struct text *pairs)
 {
     struct xattr_subject subject;
     char value[VALUE_BYTES_MAX];
@@ -142,11 +141,18 @@ void records_xattrs(struct tree *tree, struct inode *inode, const struct princip
     }
 }
 
+void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,
+                    struct text *pairs)
+{
+    tree_block_for_log(tree, &inode->topic_id, inode->index);
+    pairs_add(tree, inode, caller, pairs);
+}
+
 static void xattrs_looked(struct node_op *op)
 {
     enum error error = op_look_of(op)->find.error;
     if (error == ERROR_NONE)
-        records_xattrs(op->op.tree, op->op.inode, op->op.caller, &op->text);
+        pairs_add(op->op.tree, op->op.inode, op->op.caller, &op->text);
     node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
 }
 
@@ -156,9 +162,13 @@ void partition_getxattr(struct node_op *op)
     bool is_offset = false;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         is_offset = is_offset || (rows[i].is_offset && strcmp(rows[i].name, op->name) == 0);
+    struct op_look *look = op_look_of(op);
+    if (look == NULL)
+        return;
+    look->allowed_lag = sources_may_doubt(tree) ? LAG_NONE : LAG_ANY;
     if (is_offset)
         node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, tree->options.answer_timeout_ms,
                      xattrs_looked);
-    else if (op_look_of(op) != NULL)
+    else
         xattrs_looked(op);
 }

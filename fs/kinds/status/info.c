@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic/.info: one line a partition, tab-separated, under a line of column names. Offsets are the
- * leader's; where it does not answer, what this node's replica knows, or what was heard last. */
+ * leader's; where it does not answer, those of this node's replica if that has every record. */
 #include "catalog/mirroring.h"
 #include "fs/kinds/records/leader_stats.h"
+#include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/status/status.h"
 #include "fs/sources/source.h"
 #include "handle/broker.h"
@@ -24,17 +25,21 @@ struct info_columns {
     int64_t size_bytes;
     int64_t max_timestamp;
     int64_t local_start; /* -1: not known. */
+    bool is_unsettled;   /* A new leader does not know yet which records are committed. */
 };
 
 /* What this node can say without the leader. */
-static bool columns_here(struct tree *tree, const struct catalog_topic *topic, int32_t index,
+static bool columns_here(struct node_op *op, const struct catalog_topic *topic, int32_t index,
                          struct info_columns *ret_columns)
 {
     struct source source;
-    source_glance(&source, tree, &topic->id, index);
+    source_glance(&source, op->op.tree, &topic->id, index);
+    source.inode = op->op.inode;
     struct source_extent extent = source_extent(&source);
     *ret_columns = (struct info_columns){.max_timestamp = -1};
-    if (extent.state == EXTENT_UNKNOWN || extent.may_lag)
+    if (extent.state == EXTENT_UNKNOWN || extent.may_lag ||
+        !(reader_accepts_stale(op) ||
+          (source.ops->has_live_extent && source_end_is_proved(&source))))
         return false;
     if (extent.state != EXTENT_UNUSED)
         *ret_columns =
@@ -51,6 +56,7 @@ static struct info_columns columns_of(const struct text_stat_response_partition_
                                              .high_watermark = answer->high_watermark,
                                              .last_stable_offset = answer->last_stable_offset,
                                              .log_end_offset = answer->log_end_offset},
+                                 .is_unsettled = answer->unsettled,
                                  .size_bytes = answer->log_size_bytes,
                                  .max_timestamp = answer->max_timestamp,
                                  .local_start = answer->local_start_offset < 0
@@ -79,10 +85,13 @@ static void add_lags(struct text *text, const struct catalog_partition *partitio
 
 static void add_columns(struct text *text, const struct info_columns *columns)
 {
-    text_add(text, "\t%lld\t%lld\t%lld\t%lld", (long long)columns->offsets.log_start_offset,
-             (long long)columns->offsets.high_watermark,
-             (long long)columns->offsets.last_stable_offset,
-             (long long)columns->offsets.log_end_offset);
+    text_add(text, "\t%lld", (long long)columns->offsets.log_start_offset);
+    if (columns->is_unsettled)
+        text_add(text, "\t-\t-");
+    else
+        text_add(text, "\t%lld\t%lld", (long long)columns->offsets.high_watermark,
+                 (long long)columns->offsets.last_stable_offset);
+    text_add(text, "\t%lld", (long long)columns->offsets.log_end_offset);
     if (columns->size_bytes < 0) /* Kafka tells it only to those who may describe the cluster. */
         text_add(text, "\t-");
     else
@@ -92,7 +101,7 @@ static void add_columns(struct text *text, const struct info_columns *columns)
 
 static void add_reach(struct node_op *op, const struct text_stat_response_partition_answer *answer)
 {
-    if (answer == NULL)
+    if (answer == NULL || answer->unsettled)
         text_add(&op->text, "\t-\t-\n");
     else
         text_add(&op->text, "\t%lld\t%lld\n", (long long)answer->log_start_offset,
@@ -125,7 +134,7 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
         add_reach(op, stat->answer);
         return;
     }
-    bool known = stat->answer != NULL || columns_here(op->op.tree, topic, stat->index, &columns);
+    bool known = stat->answer != NULL || columns_here(op, topic, stat->index, &columns);
     if (stat->answer != NULL)
         columns = columns_of(stat->answer);
     if (known)

@@ -3,23 +3,35 @@
 #include "fs/formats/name.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/status/status.h"
+#include "fs/sources/lag.h"
+#include "handle/broker.h"
 #include "wire/api_delete_records.h"
 
 #include <string.h>
 
 enum { ORDER_BYTES = 400, DELETE_RECORDS_VERSION = 2, ANSWER_MS = 600000 };
+/* The order ends by itself, because a forgotten one would shorten reads in the next outage. */
+enum { STALE_MS = 3600000 };
 
 static const char loss_verb[] = "accept-loss", copy_verb[] = "copy-anew";
+static const char allow_verb[] = "allow-stale", refuse_verb[] = "refuse-stale";
 
 static bool begins_with(struct slice input, const char *verb)
 {
     return input.size >= strlen(verb) && memcmp(input.data, verb, strlen(verb)) == 0;
 }
 
+static bool is_only(struct slice input, const char *verb)
+{
+    size_t size = strlen(verb);
+    return begins_with(input, verb) &&
+           (input.size == size || (input.size == size + 1 && input.data[size] == '\n'));
+}
+
 bool node_order_is_meant(struct slice input)
 {
     return begins_with(input, loss_verb) || begins_with(input, copy_verb) ||
-           slice_equals_text(input, "scrub") || slice_equals_text(input, "scrub\n");
+           is_only(input, "scrub") || is_only(input, allow_verb) || is_only(input, refuse_verb);
 }
 
 /* Splits "VERB TOPIC/REST" in `text`, and returns the rest. NULL: the order has another form. */
@@ -103,8 +115,31 @@ static int32_t order_send_await(struct node_op *op, int32_t node_id)
     return -1;
 }
 
+/* It needs no other node, and changes only the mount that takes it. */
+static void stale_order(struct node_op *op, bool allows)
+{
+    struct tree *tree = op->op.tree;
+    if (tree->guard.visitors != NULL || !tree_can(tree)->has_replicas) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "only a node's own mount takes this order: use TOPICFS_STALE=true with "
+                     "topicfs files, or stale=true with HTTP");
+    } else if (op->op.inode->index != tree->broker->node_id) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "this is the mount of node %d: write the order to .brokers/%d/.ctl",
+                     tree->broker->node_id, tree->broker->node_id);
+    } else {
+        if (!op->only_checks)
+            sources_allow_stale(tree, allows ? STALE_MS : 0);
+        node_op_done(op, ERROR_NONE);
+    }
+}
+
 void node_order_await(struct node_op *op)
 {
+    if (is_only(op->input, allow_verb) || is_only(op->input, refuse_verb)) {
+        stale_order(op, is_only(op->input, allow_verb));
+        return;
+    }
     int32_t leader = order_send_await(op, op->op.inode->index);
     if (leader >= 0)
         (void)order_send_await(op, leader);

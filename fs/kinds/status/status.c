@@ -248,7 +248,8 @@ static void control_store_await(struct node_op *op)
     } else if (!slice_equals_text(op->input, "undrain")) {
         node_op_fail(
             op, ERROR_INVALID_REQUEST,
-            "unknown command: write drain, undrain, remove, scrub, copy-anew or accept-loss");
+            "unknown command: write drain, undrain, remove, scrub, copy-anew, accept-loss, "
+            "allow-stale or refuse-stale");
         return;
     }
     if (op->only_checks) {

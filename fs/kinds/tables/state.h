@@ -108,7 +108,6 @@ struct survey {
     struct stretch rest;
     struct source source;
     struct source_find find;
-    struct source_lag lag;
     struct scan scan;
     struct work work;
     struct task task;

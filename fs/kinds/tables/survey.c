@@ -247,7 +247,7 @@ static bool end_is_known(const struct source *source, const struct source_extent
            topic != NULL &&
            catalog_partition_find(source->tree->broker->catalog, topic, source->index,
                                   &partition) &&
-           partition.leader >= 0;
+           (partition.leader >= 0 || sources_are_stale_allowed(source->tree));
 }
 
 static void retry_due(struct timer *timer)
@@ -263,9 +263,12 @@ static void found(struct source_find *find)
     enum error error = find->error;
     if (error == ERROR_NONE && extent.error != ERROR_PENDING)
         error = extent.error;
-    const char *lag = error == ERROR_NONE ? source_lag_check(&survey->lag, &survey->source, &extent)
-                                          : find->lag_reason;
-    if (lag != NULL || (error == ERROR_NONE && !end_is_known(&survey->source, &extent))) {
+    const char *lag =
+        error == ERROR_NONE ? sources_topic_doubt(survey->source.tree) : find->lag_reason;
+    if (lag != NULL) {
+        error = ERROR_LEADER_NOT_AVAILABLE;
+        trouble_set(&survey->trouble, ERROR_REQUEST_TIMED_OUT, lag);
+    } else if (error == ERROR_NONE && !end_is_known(&survey->source, &extent)) {
         survey->since_ms = executor_monotonic_ms(executor_of(survey));
         if (survey->since_ms < survey->deadline_ms) {
             survey->delay_ms = backoff_next(survey->delay_ms, 1, RETRY_MS);
@@ -273,8 +276,6 @@ static void found(struct source_find *find)
             return;
         }
         error = ERROR_LEADER_NOT_AVAILABLE;
-        if (lag != NULL)
-            trouble_set(&survey->trouble, ERROR_REQUEST_TIMED_OUT, lag);
     }
     if (error != ERROR_NONE) {
         trouble_of_find(&survey->trouble, find, error);
@@ -311,7 +312,7 @@ static void find_start(struct survey *survey)
         .places = {{.kind = SOURCE_OFFSET, .value = ranges->head.text_offset}},
         .age_ms = executor_monotonic_ms(executor_of(survey)) - survey->since_ms,
         .timeout_ms = tree->options.answer_timeout_ms,
-        .allowed_lag = LAG_SHORT,
+        .allowed_lag = LAG_NONE,
         .done = found};
     source_find_start(&survey->find);
 }

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which callers of stat(2) may get a file's last known size while its end is not known. `wc -c`,
+ * `tail -n` and tar read no further than the size, so they must wait and then fail. Inside the
+ * monitor. */
+#ifndef FS_SIZE_DOUBT_H
+#define FS_SIZE_DOUBT_H
+
+#include "fs/tree/op.h"
+
+struct source_find;
+
+/* For the getattr of a partition file or of `all`, before inode_records.looked_up_by is cleared. */
+bool size_may_be_old(const struct node_op *op);
+
+/* Fails the op and returns true if its find needed the true end, and has waited in vain. */
+bool size_is_overdue(struct node_op *op, const struct source_find *find);
+
+/* Whether a reader of the inode was opened in doubt, and still is. */
+bool size_has_doubting_reader(struct tree *tree, const struct inode *inode);
+
+/* The source has proved the end of this partition file, and so that of its readers. */
+void size_note_proved(struct tree *tree, struct inode *inode);
+
+/* sendfile(2) stops at the size. It meets the failure at the end only in a page that is not full,
+ * so a size in doubt never ends with a page. */
+void size_reach_past_page(struct stat *stat);
+
+#endif
