@@ -4,6 +4,8 @@
 #include "handle/cluster/bad_links.h"
 #include "partition/step_back.h"
 
+_Static_assert((int)CORE_LOOK_MS <= (int)LINK_LOOK_MS, "a later look would count as overload");
+
 static int64_t explicit_lag_max_ms(const struct config_set *config)
 {
     static const char key[] = "replica.lag.time.max.ms";
@@ -23,7 +25,8 @@ void core_links_look(struct core *core)
                                   .lag_max_ms = explicit_lag_max_ms(core->options.config),
                                   .is_stalled = executor_write_stall_ms(core->options.executor) >=
                                                 session_ms / 4,
-                                  .is_cut_off = standing.lease_is_lost});
+                                  .is_cut_off = standing.lease_is_lost,
+                                  .is_unanswered = standing.is_unanswered});
     /* By now other nodes lead, and a client with a request here would wait for its own timeout. */
     bool is_replaced = standing.unleased_ms >= session_ms;
     if (is_replaced && !core->verdict.has_dismissed_appends)

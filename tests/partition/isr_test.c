@@ -304,6 +304,68 @@ static void a_sick_member_stays_when_the_other_one_leaves(void **state)
     fixture_expect_isr(f, NULL);
 }
 
+/* This node leads, and steps back because it does not reach those nodes. */
+static void cut(struct partition_fixture *f, const char *unreached)
+{
+    struct step_back state = {.nodes = {0}, .node_count = 1};
+    for (; *unreached != '\0'; unreached++)
+        state.unreached[state.unreached_count++] = *unreached - '0';
+    f->quorum.may_yield = true;
+    partition_table_step_back(f->table, &state);
+    simulated_executor_run_for(f->events, 100);
+}
+
+static void a_leader_that_reaches_nobody_yields_at_once(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    struct fixture_append waits;
+    fixture_progress(f, partition, 1, 0, 0);
+    fixture_progress(f, partition, 2, 0, 0);
+    fixture_append_start(f, partition, &waits, 1, -1, FIXTURE_WAIT_MS);
+
+    cut(f, "12");
+
+    assert_true(f->quorum.yielding);
+    partition_table_time_out_appends(f->table);
+    simulated_executor_run_for(f->events, 1);
+    assert_int_equal(waits.append.error, ERROR_REQUEST_TIMED_OUT);
+    fixture_append_done(&waits);
+}
+
+static void a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    fixture_progress(f, partition, 1, 0, 0);
+    fixture_progress(f, partition, 2, 0, 0);
+    append(f, partition, 10);
+
+    cut(f, "1");
+    assert_int_equal(f->quorum.proposals, 0);
+    fixture_progress(f, partition, 2, 10, 10);
+    simulated_executor_run_for(f->events, 100);
+
+    assert_false(f->quorum.yielding);
+    fixture_expect_isr(f, "2");
+}
+
+/* The third replica cannot come back under this leader. */
+static void a_cut_leader_yields_to_its_only_member_if_another_replica_is_up(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "01");
+    fixture_progress(f, partition, 1, 0, 0);
+    f->quorum.may_not_join[2] = true;
+    cut(f, "1");
+    assert_int_equal(f->quorum.proposals, 0);
+
+    f->quorum.may_not_join[2] = false;
+    cut(f, "12");
+
+    assert_true(f->quorum.yielding);
+}
+
 /* A refused change is tried again, less and less often; a newer partition epoch makes it moot. */
 static void a_refused_change_is_tried_again(void **state)
 {
@@ -410,6 +472,9 @@ int main(void)
         ISR_TEST(a_member_that_lost_committed_records_is_taken_out_at_once),
         ISR_TEST(a_sick_member_leaves_and_returns),
         ISR_TEST(a_sick_member_stays_when_the_other_one_leaves),
+        ISR_TEST(a_leader_that_reaches_nobody_yields_at_once),
+        ISR_TEST(a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records),
+        ISR_TEST(a_cut_leader_yields_to_its_only_member_if_another_replica_is_up),
         ISR_TEST(a_refused_change_is_tried_again),
         ISR_TEST(a_change_without_memory_is_tried_again),
         ISR_TEST(a_recovering_leader_ends_that),

@@ -67,6 +67,10 @@ static void complaint_weigh(struct finding *finding, const struct known_node *no
     if ((complaint->signs & ~LINK_FOLLOWER_SILENT) == 0) /* The follower's complaint matches it. */
         return;
     const struct known_node *other = view_node_find(finding->view, complaint->node_id);
+    /* If the whole cluster had lost its controller, nobody would have been fenced. */
+    if ((complaint->signs & LINK_CONTROLLER_UNSTEADY) != 0 && node->id != finding->controller_id &&
+        link_outages_recur(finding->view, &node->link.fences))
+        link_add(&finding->links, node->id, finding->controller_id, BAD_LINK_SLOW);
     if (other == NULL || other == node || other->seen.shutting_down)
         return;
     uint8_t reply = signs_about(finding, other, node->id);

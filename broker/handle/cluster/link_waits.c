@@ -12,6 +12,8 @@ enum {
      * session, and a whole session makes a complaint. So that takes two waits within 16 s. */
     DRAIN_SHARE = 40,
     WAIT_PERCENT_MAX = 60,
+    RELAPSE_MS = 16000,
+    DELAY_FACTOR = 16, /* A request and its answer pass about so many turns of threads. */
     SLOWER_FACTOR = 8,
     LOAD_FACTOR = 4
 };
@@ -39,9 +41,12 @@ static struct link_peer *peer_find(struct cluster_view *view, int32_t node_id)
 
 /* ---- measuring ---- */
 
+/* On an overloaded machine a message waits for threads, which looks like the network. */
 static int64_t overdue_ms(const struct cluster_view *view, const struct link_wait *wait)
 {
-    return wait->is_waiting ? larger(now_ms(view) - wait->due_ms, 0) : 0;
+    const struct link_watch *watch = &view->link_watch;
+    int64_t allowed_ms = smaller(DELAY_FACTOR * watch->delay_ms, 2 * watch->conditions.session_ms);
+    return wait->is_waiting ? larger(now_ms(view) - wait->due_ms - allowed_ms, 0) : 0;
 }
 
 static bool is_long(const struct cluster_view *view, int64_t waited_ms)
@@ -69,7 +74,8 @@ static void wait_end(const struct cluster_view *view, struct link_wait *wait)
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms)
 {
     struct link_peer *peer = peer_find(view, leader_id);
-    if (peer == NULL || peer->for_answer.is_waiting)
+    if (peer == NULL ||
+        (peer->for_answer.is_waiting && peer->for_answer.due_ms <= now_ms(view) + hold_ms))
         return;
     peer->for_answer.is_waiting = true;
     peer->for_answer.due_ms = now_ms(view) + hold_ms;
@@ -114,6 +120,22 @@ void link_note_heard(struct cluster_view *view, int32_t node_id)
         node->link.heard_ms = now_ms(view);
 }
 
+void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out)
+{
+    if (is_out && !outages->is_out)
+        outages->has_relapsed =
+            outages->ended_ms > 0 && now_ms(view) - outages->ended_ms < RELAPSE_MS;
+    if (!is_out && outages->is_out)
+        outages->ended_ms = now_ms(view);
+    outages->is_out = is_out;
+}
+
+bool link_outages_recur(const struct cluster_view *view, const struct link_outages *outages)
+{
+    return outages->has_relapsed &&
+           (outages->is_out || now_ms(view) - outages->ended_ms < RELAPSE_MS);
+}
+
 /* ---- forgetting ---- */
 
 static void wait_age(const struct cluster_view *view, struct link_wait *wait, bool fades)
@@ -133,7 +155,12 @@ void link_waits_look(struct cluster_view *view, const struct link_conditions *co
         return;
     struct link_watch *watch = &view->link_watch;
     bool fades = now_ms(view) - watch->faded_ms >= FADE_MS;
+    int64_t delay_ms = now_ms(view) - watch->looked_ms - LINK_LOOK_MS;
     watch->conditions = *conditions;
+    if (fades)
+        watch->delay_ms /= 2;
+    if (watch->looked_ms > 0)
+        watch->delay_ms = larger(watch->delay_ms, smaller(delay_ms, LINK_LOOK_MS));
     /* After an outage the connections come back one by one. The last one is no bad link. */
     if (conditions->is_cut_off)
         watch->excused_until_ms = now_ms(view) + 2 * conditions->session_ms;
@@ -141,6 +168,9 @@ void link_waits_look(struct cluster_view *view, const struct link_conditions *co
         wait_age(view, &node->link.for_answer, fades);
         wait_age(view, &node->link.for_request, fades);
     }
+    if (!stands_still(view))
+        link_outages_note(view, &watch->silences,
+                          conditions->is_cut_off && conditions->is_unanswered);
     watch->looked_ms = now_ms(view);
     if (fades)
         watch->faded_ms = now_ms(view);
@@ -188,6 +218,8 @@ static uint8_t signs_of(const struct cluster_view *view, const struct known_node
 {
     const struct link_peer *peer = &node->link;
     uint8_t signs = 0;
+    if (node->is_self)
+        return link_outages_recur(view, &view->link_watch.silences) ? LINK_CONTROLLER_UNSTEADY : 0;
     if (leader_is_silent(view, peer))
         signs |= LINK_LEADER_SILENT;
     if (is_late(view, &peer->for_answer))
@@ -210,7 +242,7 @@ void link_waits_complain(const struct cluster_view *view, struct link_complaints
         return;
     for (const struct known_node *node = view->nodes;
          node != NULL && ret_complaints->count < LINK_COMPLAINTS_MAX; node = node->hh.next) {
-        uint8_t signs = node->is_self ? 0 : signs_of(view, node);
+        uint8_t signs = signs_of(view, node);
         if (signs != 0)
             ret_complaints->each[ret_complaints->count++] =
                 (struct link_complaint){node->id, signs};

@@ -17,13 +17,16 @@ struct cluster_view;
 
 enum { LINK_COMPLAINTS_MAX = 64 /* Links to further nodes are left to replica.lag.time.max.ms. */ };
 
+enum { LINK_LOOK_MS = 500 };
+
 /* The numbers are sent between nodes. */
 enum link_sign {
     LINK_LEADER_SILENT = 1 << 0,   /* An answer is overdue, and no byte of it arrives. */
     LINK_LEADER_LATE = 1 << 1,     /* An answer is very late, or several were late. */
     LINK_FOLLOWER_SILENT = 1 << 2, /* No request comes, perhaps because it follows nothing here. */
     LINK_FOLLOWER_LATE = 1 << 3,   /* Requests are late, while a follower with as much is prompt. */
-    LINK_HEARD = 1 << 4            /* The node is fenced, and has sent a request since. */
+    LINK_HEARD = 1 << 4,           /* The node is fenced, and has sent a request since. */
+    LINK_CONTROLLER_UNSTEADY = 1 << 5 /* About this node itself: it keeps losing the controller. */
 };
 
 struct link_complaint {
@@ -45,11 +48,19 @@ struct link_wait {
     int64_t bytes;
 };
 
+/* Outages of one kind. A link to a controller may carry no records, so it is judged by these. */
+struct link_outages {
+    bool is_out;
+    bool has_relapsed; /* The last outage began soon after the one before. */
+    int64_t ended_ms;  /* 0: there was none. */
+};
+
 /* What the view keeps for each other node. */
 struct link_peer {
     struct link_wait for_answer, for_request;
-    int64_t flowed_ms; /* Bytes of an unfinished answer came by then. */
-    int64_t heard_ms;  /* Its last request since it was fenced; 0: none. */
+    struct link_outages fences; /* Of its present registration. */
+    int64_t flowed_ms;          /* Bytes of an unfinished answer came by then. */
+    int64_t heard_ms;           /* Its last request since it was fenced; 0: none. */
 };
 
 /* What the owner tells at each look. */
@@ -58,17 +69,20 @@ struct link_conditions {
     int64_t lag_max_ms; /* replica.lag.time.max.ms if an operator has set it, otherwise 0. */
     bool is_stalled;    /* A thread waits for the disk, and may leave a connection unread. */
     bool is_cut_off;    /* This node has lost its lease. */
+    bool is_unanswered; /* No controller has answered for a session. */
 };
 
 /* What the view keeps for this node. */
 struct link_watch {
     struct link_conditions conditions;
+    struct link_outages silences; /* Of the controller. */
     int64_t looked_ms, faded_ms;
     int64_t excused_until_ms;
+    int64_t delay_ms; /* The most by which a look came late. It fades. */
 };
 
-/* The follower's side. A leader may hold a request for `hold_ms`. link_wait_for_answer does nothing
- * during a wait, so a wait lasts through failed connections. */
+/* The follower's side. The answer is due within `hold_ms`, unless an earlier one is still awaited.
+ * So a wait lasts through failed connections. */
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms);
 void link_wait_note_flow(struct cluster_view *view, int32_t leader_id);
 void link_wait_end_answer(struct cluster_view *view, int32_t leader_id);
@@ -81,7 +95,11 @@ void link_wait_end_request(struct cluster_view *view, int32_t follower_id);
 /* Any request of that node has arrived. */
 void link_note_heard(struct cluster_view *view, int32_t node_id);
 
-/* Call it at least twice a second. A longer gap counts as a pause of this process. */
+void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out);
+bool link_outages_recur(const struct cluster_view *view, const struct link_outages *outages);
+
+/* Call it every LINK_LOOK_MS or sooner. A longer gap shows that this process is short of the
+ * processor. */
 void link_waits_look(struct cluster_view *view, const struct link_conditions *conditions);
 
 void link_waits_complain(const struct cluster_view *view, struct link_complaints *ret_complaints);

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Nodes that all follow each other over links of given qualities, and whom the controller blames.
+ */
+#include "handle/cluster/bad_links.h"
+
+#include "base/memory.h"
+#include "handle/cluster/cluster_view.h"
+#include "handle/cluster/verdict.h"
+#include "sim/simulated_executor.h"
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { NODES = 5, CONTROLLER = 0, STEP_MS = 50, BEAT_MS = 500, SESSION_MS = 2000 };
+
+/* From a leader to a follower. */
+struct link {
+    int64_t transfer_ms; /* How long an answer takes. */
+    int64_t bytes;       /* Of each answer. */
+    bool is_cut;
+    bool follower_is_busy; /* It has its answer, and asks for no more. */
+    int64_t left_ms;
+};
+
+struct fixture {
+    struct simulated_executor *events;
+    struct catalog *catalog;
+    struct cluster_view *views[NODES];
+    struct link links[NODES][NODES]; /* By follower and leader. */
+    struct link_conditions conditions[NODES];
+    bool is_paused[NODES];
+    int32_t count;
+    int64_t index, now_ms;
+    unsigned ever_blamed; /* A bit for each node. */
+};
+
+static void apply(struct fixture *f, const struct catalog_command *command)
+{
+    uint8_t *bytes;
+    size_t size;
+    assert_int_equal(catalog_command_encode(command, &bytes, &size), ERROR_NONE);
+    assert_int_equal(catalog_apply(f->catalog, ++f->index, 1, bytes, size).error, ERROR_NONE);
+    memory_free(bytes);
+}
+
+static void fence(struct fixture *f, int32_t id, bool fenced)
+{
+    apply(f, &(struct catalog_command){.kind = CATALOG_NODE_FENCE,
+                                       .node_id = id,
+                                       .node_epoch = catalog_node_find(f->catalog, id)->epoch,
+                                       .fenced = fenced});
+}
+
+static void link_step(struct fixture *f, int32_t follower, int32_t leader)
+{
+    struct link *link = &f->links[follower][leader];
+    if (link->is_cut || f->is_paused[follower] || f->is_paused[leader])
+        return;
+    if ((link->left_ms -= STEP_MS) > 0) {
+        link_wait_note_flow(f->views[follower], leader);
+        return;
+    }
+    link_wait_end_answer(f->views[follower], leader);
+    if (link->follower_is_busy)
+        return;
+    link->left_ms = link->transfer_ms;
+    link_wait_for_answer(f->views[follower], leader, BEAT_MS);
+    link_wait_end_request(f->views[leader], follower);
+    link_wait_for_request(f->views[leader], follower, 0, link->bytes);
+}
+
+static void beat(struct fixture *f, int32_t id)
+{
+    struct link_complaints complaints;
+    link_waits_look(f->views[id], &f->conditions[id]);
+    link_waits_complain(f->views[id], &complaints);
+    if (!f->conditions[id].is_unanswered)
+        bad_links_judge(f->views[CONTROLLER], CONTROLLER, BEAT_MS, id, &complaints);
+}
+
+/* A bit for each node. */
+static unsigned blamed(const struct fixture *f)
+{
+    unsigned bits = 0;
+    for (int32_t id = 0; id < f->count; id++)
+        bits |= (unsigned)(bad_links_blame(f->views[CONTROLLER], id) >= 0) << id;
+    return bits;
+}
+
+static void run(struct fixture *f, int64_t ms)
+{
+    for (int64_t end_ms = f->now_ms + ms; f->now_ms < end_ms; f->now_ms += STEP_MS) {
+        simulated_executor_run_for(f->events, STEP_MS);
+        for (int32_t id = 0; id < f->count; id++) {
+            for (int32_t leader = 0; leader < f->count; leader++) {
+                if (leader != id)
+                    link_step(f, id, leader);
+            }
+            if (!f->is_paused[id] && f->now_ms % BEAT_MS == (int64_t)id * 100)
+                beat(f, id);
+        }
+        f->ever_blamed |= blamed(f);
+    }
+}
+
+static struct fixture *begin(void **state, int32_t count)
+{
+    struct fixture *f = *state = calloc(1, sizeof *f);
+    f->events = simulated_executor_new(3, NULL);
+    f->count = count;
+    struct executor *executor = simulated_executor_seam(f->events);
+    assert_int_equal(catalog_new(executor, &f->catalog), ERROR_NONE);
+    apply(f, &(struct catalog_command){.kind = CATALOG_CLUSTER_INIT, .cluster_id = {{1}}});
+    for (int32_t id = 0; id < count; id++) {
+        struct catalog_command command = {.kind = CATALOG_NODE_REGISTER,
+                                          .node = {.id = id, .port = 9092}};
+        (void)snprintf(command.node.host, sizeof command.node.host, "10.0.0.%d", id);
+        apply(f, &command);
+        fence(f, id, false);
+    }
+    for (int32_t id = 0; id < count; id++) {
+        assert_int_equal(cluster_view_new(executor, f->catalog, &f->views[id]), ERROR_NONE);
+        verdict_set_own(f->views[id], id, (struct verdict){0}, 3 * (int64_t)SESSION_MS);
+        f->conditions[id].session_ms = SESSION_MS;
+    }
+    run(f, 5000);
+    return f;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+    for (int32_t id = 0; id < f->count; id++)
+        cluster_view_free(f->views[id]);
+    catalog_free(f->catalog);
+    simulated_executor_free(f->events);
+    free(f);
+    return 0;
+}
+
+static void cut(struct fixture *f, int32_t one, int32_t other, bool is_cut)
+{
+    f->links[one][other].is_cut = f->links[other][one].is_cut = is_cut;
+}
+
+static void one_end_of_a_cut_link_is_blamed_until_it_heals(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    cut(f, 1, 2, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << 2);
+    assert_true(bad_links_acquit(f->views[CONTROLLER], 1));
+    cut(f, 1, 2, false);
+    run(f, 1000);
+    assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 0);
+    assert_int_equal(f->ever_blamed, 1 << 2);
+}
+
+static void a_leader_that_no_follower_reaches_is_blamed_alone(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][CONTROLLER].is_cut = f->links[2][CONTROLLER].is_cut = true;
+    run(f, 3000);
+    assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
+}
+
+static void five_nodes_give_up_two_and_no_more(void **state)
+{
+    struct fixture *f = begin(state, 5);
+    cut(f, 1, 2, true);
+    cut(f, 1, 3, true);
+    cut(f, 0, 4, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << 1 | 1 << 4);
+    cut(f, 2, 3, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 0);
+    assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 8);
+}
+
+static void a_slow_link_is_blamed_beside_a_fast_one(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][2] = (struct link){.transfer_ms = 4000, .bytes = 1 << 20};
+    f->links[0][2].bytes = 1 << 16;
+    run(f, 4000);
+    assert_int_equal(blamed(f), 1 << 1);
+}
+
+static void equally_slow_links_are_no_fault(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][2] = (struct link){.transfer_ms = 9000, .bytes = 1 << 20};
+    f->links[0][2] = (struct link){.transfer_ms = 3000, .bytes = 1 << 20};
+    run(f, 60000);
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+static void a_follower_with_much_to_copy_is_no_fault(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][2] = (struct link){.transfer_ms = 4000, .bytes = 1 << 20};
+    f->links[0][2].bytes = 100;
+    run(f, 60000);
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+static void busy_and_paused_nodes_are_no_fault(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    for (int round = 0; round < 10; round++) {
+        f->links[1][2].follower_is_busy = round % 2 == 0;
+        f->is_paused[2] = round % 2 == 1;
+        run(f, 3000);
+        f->links[1][2].follower_is_busy = f->is_paused[2] = false;
+        run(f, 1000);
+    }
+    f->conditions[2].is_stalled = true;
+    cut(f, 1, 2, true);
+    run(f, 10000);
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+static void an_overloaded_node_is_more_patient(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    simulated_executor_run_for(f->events, 300);
+    cut(f, 1, 2, true);
+    run(f, 3500);
+    assert_int_equal(f->ever_blamed, 0);
+    run(f, 4000);
+    assert_int_equal(blamed(f), 1 << 2);
+}
+
+static void short_cuts_add_up(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    for (int round = 0; round < 4; round++) {
+        assert_true(round > 1 || f->ever_blamed == 0);
+        cut(f, 1, 2, true);
+        run(f, 1300);
+        cut(f, 1, 2, false);
+        run(f, 2000);
+    }
+    assert_int_equal(blamed(f), 1 << 2);
+    run(f, 30000);
+    assert_int_equal(blamed(f), 0);
+}
+
+static void an_explicit_lag_time_is_obeyed(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    for (int32_t id = 0; id < f->count; id++)
+        f->conditions[id].lag_max_ms = 20000;
+    cut(f, 1, 2, true);
+    run(f, 20000);
+    assert_int_equal(f->ever_blamed, 0);
+    run(f, 2500);
+    assert_int_equal(blamed(f), 1 << 2);
+}
+
+static void lose_controller(struct fixture *f, int32_t id, bool is_fenced)
+{
+    f->conditions[id].is_cut_off = f->conditions[id].is_unanswered = true;
+    fence(f, id, is_fenced);
+    run(f, 3000);
+    f->conditions[id].is_cut_off = f->conditions[id].is_unanswered = false;
+    fence(f, id, false);
+    run(f, 3000);
+}
+
+static void a_node_that_keeps_losing_the_controller_is_blamed(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    lose_controller(f, 2, false);
+    lose_controller(f, 2, false);
+    lose_controller(f, 1, true);
+    assert_int_equal(f->ever_blamed, 0);
+    lose_controller(f, 1, true);
+    assert_int_equal(blamed(f), 1 << 1);
+}
+
+static void a_fenced_node_runs_while_another_hears_it(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    const struct cluster_view *view = f->views[CONTROLLER];
+    link_note_heard(f->views[2], 1);
+    f->is_paused[1] = true;
+    fence(f, 1, true);
+    run(f, 2000);
+    assert_false(bad_links_node_runs(view, 1));
+    link_note_heard(f->views[2], 1);
+    run(f, 2000);
+    assert_true(bad_links_node_runs(view, 1));
+    assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
+    run(f, 5000);
+    assert_false(bad_links_node_runs(view, 1));
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(one_end_of_a_cut_link_is_blamed_until_it_heals, teardown),
+        cmocka_unit_test_teardown(a_leader_that_no_follower_reaches_is_blamed_alone, teardown),
+        cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
+        cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
+        cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),
+        cmocka_unit_test_teardown(a_follower_with_much_to_copy_is_no_fault, teardown),
+        cmocka_unit_test_teardown(busy_and_paused_nodes_are_no_fault, teardown),
+        cmocka_unit_test_teardown(an_overloaded_node_is_more_patient, teardown),
+        cmocka_unit_test_teardown(short_cuts_add_up, teardown),
+        cmocka_unit_test_teardown(an_explicit_lag_time_is_obeyed, teardown),
+        cmocka_unit_test_teardown(a_node_that_keeps_losing_the_controller_is_blamed, teardown),
+        cmocka_unit_test_teardown(a_fenced_node_runs_while_another_hears_it, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
