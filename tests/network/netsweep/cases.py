@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases, and what each may cost."""
 import dataclasses
+import math
 import re
 
 from wire import FAULTS, FLAP_SECONDS, name_of
@@ -56,6 +57,8 @@ class Case:
             return name_of(self.node) in line
         return line.startswith("bad link: ") and has(self.node) and any(map(has, self.others))
 
-    def is_wrong_advice(self, line: str) -> bool:
-        """A node that no other hears looks like one that is down."""
-        return self.fault not in ("node-cut", "node-connections-dropped") and bool(ADVICE_TO_START.search(line))
+    def unheard_seconds(self, to_reconnect: float) -> float:
+        """For so long no other node may hear the node, which then looks like one that is down."""
+        if self.fault == "node-cut":
+            return math.inf
+        return to_reconnect if self.fault == "node-connections-dropped" or FAULTS[self.fault].hits == "names" else 0

@@ -13,13 +13,13 @@ from typing import Callable
 
 from wire import Wire
 
-from .cases import MAY_PASS_UNNAMED, Case
+from .cases import ADVICE_TO_START, MAY_PASS_UNNAMED, Case
 from .hosts import NODES, PATIENCE, Failure, Nodes, cat, is_in_sync, require, wait_until
 from .load import PARTITIONS, PLAIN, TRANSACTIONAL, Load
 
 # It stays below the 30 s after which replica.lag.time.max.ms and the clients' time-outs end a stall anyway.
 STALL_SECONDS = min(12 + 3 * PATIENCE, 24)
-CALM_SECONDS = 2
+CALM_SECONDS = 1 + PATIENCE
 READ_SECONDS = 60 * PATIENCE
 RETURN_SECONDS = 120  # A node that has stepped back several times waits long.
 FILES = [(topic, partition) for topic in (PLAIN, TRANSACTIONAL) for partition in PARTITIONS]
@@ -44,7 +44,7 @@ class Trial:
         self.case = Case.named(name, self.controller)
         self.is_named = self.case.fault in MAY_PASS_UNNAMED
         self.health = dict.fromkeys(NODES, "ok\n")
-        self.last_whole_read = dict.fromkeys(NODES, 0.0)  # When it began.
+        self.good_reads: dict[tuple[int, str, int], float] = {}  # When the last read of each file began, if it has worked.
         self.recovered = threading.Event()
         self.begin = self.healed = time.monotonic()
 
@@ -61,15 +61,16 @@ class Trial:
             self.complain(f".health of node {node} is not readable", f"status {read.returncode} {read.stderr.strip()}")
         elif read.stdout != self.health[node]:
             self.health[node] = read.stdout
-            self.note(f".health of node {node}:\n    " + "\n    ".join(read.stdout.splitlines()))
+            lines = [line for line in read.stdout.splitlines() if not line.startswith("under-replicated: __")]
+            self.note("\n    ".join([f".health of node {node}:", *lines]))
         for line in read.stdout.splitlines():
             self.is_named |= self.case.is_named_by(line)
-            if self.case.is_wrong_advice(line):
+            if ADVICE_TO_START.search(line) and time.monotonic() > self.begin + self.case.unheard_seconds(STALL_SECONDS):
                 self.complain(f".health of node {node} advises starting a node", line)
 
     def read_records(self, node: int) -> None:
-        begin, is_whole = time.monotonic(), True
         for topic, partition in FILES:
+            begin = time.monotonic()
             owed = self.load.acknowledged(topic, partition)
             if topic == TRANSACTIONAL:
                 owed = owed[:-1]  # A commit is acknowledged before its markers are written.
@@ -81,9 +82,9 @@ class Trial:
             elif missing := set(owed).difference(labels_in(read.stdout)):
                 self.complain(f"cat on node {node} is short, with status 0",
                               f"{topic}/{partition} lacks {len(missing)} of {len(owed)}, such as {min(missing)}")
-            is_whole &= read.returncode == 0
-        if is_whole:
-            self.last_whole_read[node] = begin
+            self.good_reads[node, topic, partition] = begin if read.returncode == 0 else 0
+            if (seconds := time.monotonic() - begin) > CALM_SECONDS:
+                self.note(f"node {node}: cat of {topic}/{partition} took {seconds:.1f} s")
 
     def watch(self, look: Callable[[int], None], node: int, pause: float) -> threading.Thread:
         def repeat() -> None:
@@ -100,14 +101,14 @@ class Trial:
         now = time.monotonic()
         return ([f"{writer.name} does not write" for writer in self.case.sound_writers(self.load, self.begin, now)
                  if not writer.is_done_since(now - CALM_SECONDS)] +
-                [f"cat fails on node {node}" for node in self.case.sound_nodes(self.load, self.begin, now)
-                 if self.last_whole_read[node] < (self.begin + now) / 2] +
+                [f"cat does not work on node {node}" for node in self.case.sound_nodes(self.load, self.begin, now)
+                 if any(self.good_reads.get((node, *file), 0) < self.begin for file in FILES)] +
                 ([] if self.is_named else ["no .health names the cause"]))
 
     def suffer(self, seconds: float) -> None:
         self.note(f"{self.case}; the controller is node {self.controller}")
-        self.wire.apply(self.case.fault, self.case.node, self.case.others)
         self.begin = time.monotonic()
+        self.wire.apply(self.case.fault, self.case.node, self.case.others)
         least = seconds or self.case.least_seconds()
         if not wait_until(least + STALL_SECONDS, lambda: not self.unsettled() and time.monotonic() > self.begin + least):
             for what in self.unsettled():
@@ -172,7 +173,10 @@ class Trial:
 
 
 def main() -> int:
-    trial = Trial(sys.argv[1], Path(sys.argv[2]))
+    try:
+        trial = Trial(sys.argv[1], Path(sys.argv[2]))
+    except Failure as failure:
+        sys.exit(f"before the fault: {failure}")
     try:
         trial.run(float(sys.argv[3]))
     except Failure as failure:
