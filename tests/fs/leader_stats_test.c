@@ -26,8 +26,8 @@ static void leaders_are_asked_for_all_at_once(void **state)
     elsewhere_end(&e);
 }
 
-/* A leader that does not answer is waited for so long; then what was heard last is said. */
-static void without_a_leader_the_last_numbers_stand(void **state)
+/* A leader that does not answer is waited for so long; its last answer may be outdated. */
+static void without_a_leader_no_old_numbers_are_shown(void **state)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -41,7 +41,7 @@ static void without_a_leader_the_last_numbers_stand(void **state)
         int64_t begun_ms = executor_monotonic_ms(e.far->broker.executor);
         assert_int_equal(kernel_cat(&e.kernel, "orders/.info", text, sizeof text), 0);
         assert_in_range(executor_monotonic_ms(e.far->broker.executor) - begun_ms, 1500, 3000);
-        assert_non_null(strstr(text, "\n0\t1\t1\t1\t0\t3\t3\t3\t"));
+        assert_non_null(strstr(text, "\n0\t1\t1\t1\t-\t-\t-\t-\t"));
         assert_non_null(strstr(text, "\t-\n1\t"));
     }
     e.mode = CALLS_WORK;
@@ -53,7 +53,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(leaders_are_asked_for_all_at_once),
-        WITH_BROKER(without_a_leader_the_last_numbers_stand),
+        WITH_BROKER(without_a_leader_no_old_numbers_are_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

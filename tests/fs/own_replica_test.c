@@ -3,6 +3,7 @@
 #include "elsewhere_fixture.h"
 
 #include "base/memory.h"
+#include "fs/sources/lag.h"
 #include "log/log.h"
 #include "sim/settled.h"
 
@@ -158,9 +159,9 @@ static int write_end(struct following *f, struct writing *writing)
 static void assert_text(struct following *f, const char *expected)
 {
     /* The fixture's catalog lacks this replica, so an ordinary read would wait for it. */
-    f->e.near.broker.only_reads = true;
+    sources_allow_stale(&f->e.kernel.tree, 1000);
     assert_int_equal(kernel_cat(&f->e.kernel, "orders/0", f->text, sizeof f->text), 0);
-    f->e.near.broker.only_reads = false;
+    sources_allow_stale(&f->e.kernel.tree, 0);
     assert_string_equal(f->text, expected);
 }
 
