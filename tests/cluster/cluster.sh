@@ -192,10 +192,12 @@ member_resume() {
 }
 
 cut_in() {
+    causes stepping_back 'a link is bad'
     ip netns exec "$cluster_name-$1" nft add rule inet faults in iifname eth0 drop
 }
 
 cut_out() {
+    causes stepping_back 'a link is bad'
     ip netns exec "$cluster_name-$1" nft add rule inet faults out oifname eth0 drop
 }
 
@@ -206,11 +208,13 @@ cut_off() {
 }
 
 cut_between() {
+    causes stepping_back 'a link is bad'
     ip netns exec "$cluster_name-$1" nft add rule inet faults in ip saddr "$cluster_net.$2" drop
     ip netns exec "$cluster_name-$1" nft add rule inet faults out ip daddr "$cluster_net.$2" drop
 }
 
 lose() {
+    causes stepping_back 'a link is bad'
     ip netns exec "$cluster_name-$1" nft add rule inet faults in iifname eth0 numgen random mod 100 '<' "$2" drop
     ip netns exec "$cluster_name-$1" nft add rule inet faults out oifname eth0 numgen random mod 100 '<' "$2" drop
 }

@@ -32,13 +32,18 @@ check 'the fourth node is no voter' wait_for 20 has_observer
 check 'all is well' wait_for 20 all_say '^ok$' 1 2 3 4
 
 # Heartbeats and Raft go to the controller, so a cut between the other two voters stops replication only.
+# A partition with only those two replicas can spare neither.
 controller=$(settled controller)
 leader=$((controller % 3 + 1))
 follower=$((leader % 3 + 1))
+make_placed pair "$leader,$follower"
+check 'two replicas in sync' wait_for 20 isr_is_full pair 0 2
+echo 1 > "$(mount_of "$leader")/pair/.config/min.insync.replicas"
 cut_between "$leader" "$follower"
-append_line "$(mount_of "$leader")/orders/$((leader - 1))" waits &
+append_line "$(mount_of "$leader")/pair/0" waits &
 writer=$!
 check 'every node says that a leader cannot commit' wait_for 20 all_say "^writes refused: by partitions that node $leader .* not committed" 1 2 3 4
+check 'and names the link' all_say "^bad link: .* node ($leader .* node $follower|$follower .* node $leader) " 1 2 3 4
 check 'a write waits for the follower that is cut off from its leader' kill -0 "$writer"
 heal "$leader"
 check 'it ends when the follower is back' wait "$writer"

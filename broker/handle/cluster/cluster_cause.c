@@ -57,13 +57,17 @@ const char *cluster_bytes_text(uint64_t bytes, char out[16])
 
 /* ---- no controller ---- */
 
-static void add_silent_voters(struct sentence *sentence, const struct broker *broker,
-                              const struct quorum_voter *voters, uint32_t count)
+/* Those that are silent, or else all other voters: a node asks only the addresses of its list. */
+static void add_missing_voters(struct sentence *sentence, const struct broker *broker,
+                               const struct quorum_voter *voters, uint32_t count)
 {
     char name[CLUSTER_NODE_NAME_BYTES];
     const char *before = "";
+    bool any_is_silent = false;
+    for (uint32_t i = 0; i < count; i++)
+        any_is_silent = any_is_silent || voters[i].silent;
     for (uint32_t i = 0; i < count; i++) {
-        if (!voters[i].silent)
+        if (voters[i].silent != any_is_silent || voters[i].node_id == broker->node_id)
             continue;
         add(sentence, "%s%s", before, cluster_node_name(broker->catalog, voters[i].node_id, name));
         if (voters[i].refuses)
@@ -139,15 +143,17 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
         add(&sentence, "the voters are electing one, half of them or more are down, or this node "
                        "is cut off from them");
         add(&remedy, "If this lasts, check its network%s",
-            silent > 0 ? " and start the voters that it does not reach: " : "");
-        add_silent_voters(&remedy, broker, voters, count);
+            silent > 0  ? " and start the voters that it does not reach: "
+            : count > 0 ? " and the voters: "
+                        : "");
+        add_missing_voters(&remedy, broker, voters, count);
         return true;
     }
     add(&sentence, "this node reaches %u of %u voters of the metadata quorum%s; %u are needed. ",
         count - silent, count, votes ? ", itself included" : "", count / 2 + 1);
     add_old_voters(&sentence, broker, voters, count);
     add(&sentence, "Not reached: ");
-    add_silent_voters(&sentence, broker, voters, count);
+    add_missing_voters(&sentence, broker, voters, count);
     add(&remedy, "Start them, or check the network between");
     return true;
 }

@@ -109,8 +109,10 @@ void link_wait_for_request(struct cluster_view *view, int32_t follower_id, int64
 void link_wait_end_request(struct cluster_view *view, int32_t follower_id)
 {
     struct link_peer *peer = peer_find(view, follower_id);
-    if (peer != NULL)
-        wait_end(view, &peer->for_request);
+    if (peer == NULL)
+        return;
+    wait_end(view, &peer->for_request);
+    link_note_heard(view, follower_id);
 }
 
 void link_note_heard(struct cluster_view *view, int32_t node_id)
