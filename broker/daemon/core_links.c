@@ -49,11 +49,9 @@ void core_links_add_unreached(const struct core *core, struct step_back *state)
 {
     const struct bad_links *links = bad_links_of(core->broker.cluster_view);
     int32_t own_id = core->options.node_id;
-    if (bad_links_blame(core->broker.cluster_view, own_id) < 0)
-        return;
     for (uint32_t i = 0; i < links->count && state->unreached_count < STEP_BACK_NODES_MAX; i++) {
         const struct bad_link *link = &links->each[i];
-        if (bad_link_stops_replication(link) && (link->from == own_id || link->to == own_id))
+        if (link->blamed_id >= 0 && (link->from == own_id || link->to == own_id))
             state->unreached[state->unreached_count++] =
                 link->from == own_id ? link->to : link->from;
     }

@@ -57,17 +57,25 @@ static bool steps_back(const struct partition *partition, int32_t node_id)
     return followers_hold(state->nodes, state->node_count, node_id);
 }
 
+/* Where only some of the sick nodes can be spared, those that this leader reaches stay, and then
+ * those with the lower ids. */
+static bool stays_before(const struct partition *partition, int32_t node_id, int32_t other_id)
+{
+    bool is_unreached = step_back_is_unreached(partition, node_id);
+    return is_unreached == step_back_is_unreached(partition, other_id) ? node_id < other_id
+                                                                       : !is_unreached;
+}
+
 bool step_back_excludes(const struct partition *partition, int32_t node_id)
 {
     const struct followers *followers = partition->followers;
     if (followers == NULL || !steps_back(partition, node_id))
         return false;
-    /* Where only some of the sick nodes can be spared, those with the lower ids stay. */
     uint32_t staying = 0;
     for (uint32_t i = 0; i < followers->count; i++) {
         const struct follower *other = &followers->each[i];
-        staying +=
-            other->in_isr && (other->node_id < node_id || !steps_back(partition, other->node_id));
+        staying += other->in_isr && (stays_before(partition, other->node_id, node_id) ||
+                                     !steps_back(partition, other->node_id));
     }
     return staying >= COPIES_MIN && staying >= partition_min_insync(partition);
 }
@@ -81,10 +89,10 @@ bool step_back_is_unreached(const struct partition *partition, int32_t node_id)
 bool step_back_is_cut(const struct partition *partition)
 {
     const struct followers *followers = partition->followers;
-    bool lacks_members = partition_isr_size(partition) < partition_min_insync(partition);
+    if (!steps_back(partition, partition->table->options.node_id))
+        return false;
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
-        if ((followers->each[i].in_isr || lacks_members) &&
-            step_back_is_unreached(partition, followers->each[i].node_id))
+        if (step_back_is_unreached(partition, followers->each[i].node_id))
             return true;
     }
     return false;

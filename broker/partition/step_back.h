@@ -15,7 +15,7 @@ enum { STEP_BACK_NODES_MAX = 32 }; /* Further sick nodes keep their places. */
 struct step_back {
     int32_t nodes[STEP_BACK_NODES_MAX]; /* This node may be among them. */
     uint32_t node_count;
-    /* This node steps back because of its links to these nodes. */
+    /* The links to these nodes are bad, and one end of each steps back. */
     int32_t unreached[STEP_BACK_NODES_MAX];
     uint32_t unreached_count;
     bool disk_fails; /* This node can write nothing at all, so it is no time for repairs. */
@@ -31,9 +31,10 @@ void partition_table_time_out_appends(struct partition_table *table);
 
 /* Whether the node steps back, and this partition can do without it. */
 bool step_back_excludes(const struct partition *partition, int32_t node_id);
-/* Whether this node steps back because of its link to that one. */
+/* Whether this node's link to that one is bad, so that one of the two steps back. */
 bool step_back_is_unreached(const struct partition *partition, int32_t node_id);
-/* Whether such a link keeps the partition from committing. */
+/* Whether this node steps back, and has such a link to a replica. One outside the ISR counts too:
+ * it cannot join, and commits wait for it while it seems about to. */
 bool step_back_is_cut(const struct partition *partition);
 /* True: this node is giving the leadership up. */
 bool step_back_consider(struct partition *partition);

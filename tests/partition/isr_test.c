@@ -271,6 +271,35 @@ static void a_member_that_lost_committed_records_is_taken_out_at_once(void **sta
     fixture_expect_isr(f, "01");
 }
 
+static void of_two_sick_members_the_reached_one_stays(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    struct step_back sick = {
+        .nodes = {1, 2}, .node_count = 2, .unreached = {1}, .unreached_count = 1};
+    fixture_progress(f, partition, 1, 0, 0);
+    fixture_progress(f, partition, 2, 0, 0);
+
+    partition_table_step_back(f->table, &sick);
+    simulated_executor_run_for(f->events, 100);
+
+    fixture_expect_isr(f, "02");
+}
+
+static void a_leader_yields_for_an_unreached_replica_outside_the_isr(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "01");
+    struct step_back sick = {.nodes = {0}, .node_count = 1, .unreached = {2}, .unreached_count = 1};
+    fixture_progress(f, partition, 1, 0, 0);
+    f->quorum.may_yield = true;
+
+    partition_table_step_back(f->table, &sick);
+    simulated_executor_run_for(f->events, 100);
+
+    assert_true(f->quorum.yielding);
+}
+
 static void a_sick_member_leaves_and_returns(void **state)
 {
     struct partition_fixture *f = *state;
@@ -470,6 +499,8 @@ int main(void)
         ISR_TEST(a_follower_of_a_registration_not_applied_yet_is_not_forgotten),
         ISR_TEST(the_high_watermark_waits_for_one_about_to_join),
         ISR_TEST(a_member_that_lost_committed_records_is_taken_out_at_once),
+        ISR_TEST(of_two_sick_members_the_reached_one_stays),
+        ISR_TEST(a_leader_yields_for_an_unreached_replica_outside_the_isr),
         ISR_TEST(a_sick_member_leaves_and_returns),
         ISR_TEST(a_sick_member_stays_when_the_other_one_leaves),
         ISR_TEST(a_leader_that_reaches_nobody_yields_at_once),

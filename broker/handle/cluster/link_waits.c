@@ -67,8 +67,10 @@ static void wait_end(const struct cluster_view *view, struct link_wait *wait)
     int64_t most_ms = view->link_watch.conditions.session_ms * WAIT_PERCENT_MAX / 100;
     wait->is_waiting = false;
     wait->longest_ms = larger(wait->longest_ms, smaller(waited_ms, 2 * most_ms));
-    if (is_long(view, waited_ms))
-        wait->late_ms = smaller(wait->late_ms + smaller(waited_ms, most_ms), 2 * most_ms);
+    if (!is_long(view, waited_ms))
+        return;
+    wait->late_ms = smaller(wait->late_ms + smaller(waited_ms, most_ms), 2 * most_ms);
+    wait->slow_ms = now_ms(view);
 }
 
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms)
@@ -144,6 +146,8 @@ static void wait_age(const struct cluster_view *view, struct link_wait *wait, bo
 {
     if (stands_still(view))
         wait->due_ms = larger(wait->due_ms, now_ms(view));
+    if (!wait->is_waiting)
+        wait->idle_ms = now_ms(view);
     if (!fades || is_long(view, overdue_ms(view, wait)))
         return;
     wait->late_ms = larger(wait->late_ms - FADE_MS / DRAIN_SHARE, 0);
@@ -203,13 +207,16 @@ static bool leader_is_silent(const struct cluster_view *view, const struct link_
            now_ms(view) - peer->flowed_ms >= patience_ms;
 }
 
-/* Where all links are slow, or only one follower has much to copy, slowness is no fault. */
+/* Where all links are slow, or only one follower has much to copy, slowness is no fault. A
+ * follower that has begun to fetch since the last long wait says nothing about that time. */
 static bool another_is_prompt(const struct cluster_view *view, const struct link_wait *slow)
 {
     int64_t slow_ms = larger(slow->longest_ms, overdue_ms(view, slow));
+    bool is_slow_now = is_long(view, overdue_ms(view, slow));
     for (const struct known_node *node = view->nodes; node != NULL; node = node->hh.next) {
         const struct link_wait *other = &node->link.for_request;
-        if (other->is_waiting && other != slow && other->bytes >= slow->bytes / LOAD_FACTOR &&
+        if (other->is_waiting && other != slow && (is_slow_now || other->idle_ms < slow->slow_ms) &&
+            other->bytes >= slow->bytes / LOAD_FACTOR &&
             larger(other->longest_ms, overdue_ms(view, other)) <= slow_ms / SLOWER_FACTOR)
             return true;
     }

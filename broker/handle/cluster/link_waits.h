@@ -46,6 +46,7 @@ struct link_wait {
     int64_t late_ms;    /* The sum of the long waits. It drains slowly. */
     int64_t longest_ms; /* This and the next fade within some seconds. */
     int64_t bytes;
+    int64_t slow_ms, idle_ms; /* When it was last in a long wait, and when in none. */
 };
 
 /* Outages of one kind. A link to a controller may carry no records, so it is judged by these. */
