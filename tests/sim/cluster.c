@@ -14,6 +14,7 @@
 #include "sim/cluster_contents.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/cluster_unwritten.h"
+#include "sim/cuts.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
 #include "sim/repairs.h"
@@ -500,6 +501,8 @@ static void run_one(struct cluster *cluster, int64_t steps)
         cluster_combined_run(cluster->combined);
     else if (cluster->seed >= CLUSTER_FAILOVER_SEEDS && cluster->seed < CLUSTER_FIXED_ID_SEEDS)
         cluster_failovers_run(cluster);
+    else if (seed_has_cuts(cluster->seed))
+        cluster_cuts_run(cluster);
     else
         run_steps(cluster, steps);
     cluster_contents_compare(cluster, NULL, 0);
@@ -512,6 +515,8 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     (void)fflush(stdout);
     struct simulated_clock clock = {.now_ns = INT64_C(1000) * NS_PER_MS,
                                     .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
+    if (seed_has_cuts(seed))
+        nodes = cuts_node_count(seed);
     cluster_prepare(cluster, &clock, seed, seed_has_repairs(seed) ? REPAIR_NODES : nodes, verbose);
     if (seed >= CLUSTER_MIRROR_SEEDS)
         run_pair(cluster);

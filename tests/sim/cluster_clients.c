@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "record/build.h"
 #include "record/walk.h"
+#include "sim/cuts.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 #include "wire/api_create_topics.h"
@@ -381,7 +382,7 @@ static void admin_act(struct client_admin *admin)
     struct create_topics_request_creatable_topic_config *configs =
         client_call_take(&admin->call, 5 * sizeof *configs);
     configs[0].name = slice_of("min.insync.replicas");
-    configs[0].value = slice_of("2");
+    configs[0].value = slice_of(cuts_min_insync(cluster->seed));
     configs[1].name = slice_of("topicfs.durability");
     configs[1].value = slice_of(cluster->replicated ? "replicated" : "fsync");
     configs[2].name = slice_of("internal.segment.bytes");

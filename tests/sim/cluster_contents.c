@@ -306,6 +306,17 @@ static const char *holders_compare(struct comparing *comparing)
     return obstacle;
 }
 
+struct contents cluster_contents_read(struct cluster_node *node, int32_t index)
+{
+    struct comparing comparing = {.cluster = node->cluster, .topic = "t", .index = index};
+    const char *obstacle = holder_add(&comparing, node, &cluster_topic(node->catalog)->id);
+    uint32_t before = process_memory_select(cluster_node_process(node));
+    if (obstacle != NULL || !holder_read(&comparing, comparing.holders))
+        cluster_fail(node->cluster, "t-%d cannot be read on node %u", index, node->number);
+    (void)process_memory_select(before);
+    return comparing.holders[0].contents;
+}
+
 /* ---- all partitions ---- */
 
 struct tour {

@@ -33,6 +33,9 @@ struct contents_owed {
 uint64_t content_hash(struct slice bytes);
 void contents_add(struct contents *contents, const struct content *content);
 
+/* All records of the node's replica of the clients' topic. */
+struct contents cluster_contents_read(struct cluster_node *node, int32_t index);
+
 /* Lets the cluster run until the replicas of each partition are in sync and readable. Fails the run
  * if they differ from each other, or from `owed`. */
 void cluster_contents_compare(struct cluster *cluster, const struct contents_owed *owed,

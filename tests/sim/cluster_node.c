@@ -13,6 +13,7 @@
 #include "sim/access.h"
 #include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
+#include "sim/cuts.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
 #include "sim/repairs.h"
@@ -102,12 +103,17 @@ static const char *const mount_rows[][2] = {
     {"transaction.max.timeout.ms", "6000"},
 };
 
+static const char *const timing_rows[][2] = {
+    {"broker.heartbeat.interval.ms", "400"},
+    {"broker.session.timeout.ms", "3000"},
+    {"replica.lag.time.max.ms", "4000"},
+    {"replica.socket.timeout.ms", "2000"},
+};
+
 static void config_make(struct cluster_node *node)
 {
     const char *const rows[][2] = {
         {"auto.leader.rebalance.enable", "true"},
-        {"broker.heartbeat.interval.ms", "400"},
-        {"broker.session.timeout.ms", "3000"},
         {"group.initial.rebalance.delay.ms", "100"},
         {"group.min.session.timeout.ms", "1000"},
         {"leader.imbalance.check.interval.seconds", "20"},
@@ -117,8 +123,6 @@ static void config_make(struct cluster_node *node)
         {"log.retention.ms", "-1"},
         {"offsets.topic.num.partitions", "1"},
         {"offsets.topic.replication.factor", "3"},
-        {"replica.lag.time.max.ms", "4000"},
-        {"replica.socket.timeout.ms", "2000"},
         {"topicfs.audit", "false"},
         {"topicfs.durability", "fsync"},
         {"topicfs.journal.bytes", journal_bytes_of_seed(node->cluster->seed)},
@@ -127,6 +131,9 @@ static void config_make(struct cluster_node *node)
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
+    if (!seed_has_cuts(node->cluster->seed)) /* Those seeds judge the default times. */
+        cluster_node_configure(node, timing_rows, sizeof timing_rows / sizeof *timing_rows);
+    cluster_cuts_configure(node);
     cluster_clocks_configure(node);
     cluster_repairs_configure(node);
     cluster_access_configure(node);
@@ -425,12 +432,14 @@ static void caller_make(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     simulated_served_init(&node->served);
+    bool has_cuts = seed_has_cuts(cluster->seed);
     node->caller = (struct simulated_caller){.world = &cluster->world,
                                              .network = cluster->network,
                                              .executor = executor_of(node),
                                              .node = node->number,
                                              .keeps_alive = cluster_has_mounts(cluster) ||
-                                                            cluster->mirroring != NULL,
+                                                            cluster->mirroring != NULL || has_cuts,
+                                             .stalls_behind_loss = has_cuts,
                                              .next_connection = &cluster->connections};
     simulated_caller_init(&node->caller);
 }

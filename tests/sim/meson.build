@@ -142,6 +142,8 @@ simulate_cluster = executable('simulate_cluster', [
     'combined_groups.c',
     'combined_ledger.c',
     'combined_operator.c',
+    'cuts.c',
+    'cuts_mounts.c',
     'groups.c',
     'groups_admin.c',
     'groups_classic.c',
@@ -177,6 +179,7 @@ simulate_cluster = executable('simulate_cluster', [
 foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
+    'cut': [simulate_cluster, '20000', '4', '1'],
     'access': [simulate_cluster, '30000', '20', '2'],
     'repair': [simulate_cluster, '40000', '16', '2'],
     'clock': [simulate_cluster, '60000', '6', ''],

@@ -23,7 +23,6 @@ struct frame_parcel {
     enum call_channel channel;
     int32_t correlation;
     int32_t from_id, to_id; /* Node ids of a request; -1: none, or whoever is there. */
-    bool is_answer;
     bool from_client;
     bool closes; /* No answer or request: its sender has closed the connection. */
     size_t size;
@@ -198,7 +197,13 @@ static void answer_arrived(struct simulated_caller *caller, const struct frame_p
     list_for_each_safe(link, &caller->pending)
     {
         struct pending *pending = container_of(link, struct pending, link);
-        if (pending->connection != frame->connection || pending->correlation != frame->correlation)
+        if (pending->connection != frame->connection)
+            continue;
+        if (pending->is_lost && caller->stalls_behind_loss) {
+            connection_lose_frame(caller, frame->connection);
+            return;
+        }
+        if (pending->correlation != frame->correlation)
             continue;
         if (frame->closes)
             connection_break(caller, frame->connection);
@@ -218,7 +223,7 @@ static void served_answer(struct served *served)
     frame->connection = served->connection;
     frame->channel = served->channel;
     frame->correlation = served->correlation;
-    frame->is_answer = true;
+    frame->parcel.is_answer = true;
     frame->parcel.from = served->node;
     frame->parcel.to = served->client;
     frame->closes = request->response == NULL || request->close_connection;
@@ -278,7 +283,7 @@ static void refuse(const struct frame_parcel *frame)
     answer->connection = frame->connection;
     answer->channel = frame->channel;
     answer->correlation = frame->correlation;
-    answer->is_answer = true;
+    answer->parcel.is_answer = true;
     answer->closes = true;
     answer->parcel.from = frame->parcel.to;
     answer->parcel.to = frame->parcel.from;
@@ -380,9 +385,9 @@ static void frame_deliver(struct parcel *parcel)
 {
     struct frame_parcel *frame = frame_of(parcel);
     uint32_t before = process_memory_select(frame->world->process_of(frame->world, parcel->to));
-    if (!frame->is_answer && frame->closes) {
+    if (!frame->parcel.is_answer && frame->closes) {
         served_break(frame->world, parcel->to, frame->connection);
-    } else if (!frame->is_answer) {
+    } else if (!frame->parcel.is_answer) {
         request_arrived(frame);
     } else {
         struct simulated_caller *caller = frame->world->caller_of(frame->world, parcel->to);
@@ -397,10 +402,9 @@ static void frame_deliver(struct parcel *parcel)
 static void frame_drop(struct parcel *parcel)
 {
     struct frame_parcel *frame = frame_of(parcel);
-    uint32_t client = frame->is_answer ? parcel->to : parcel->from;
-    uint32_t server = frame->is_answer ? parcel->from : parcel->to;
-    bool cut = parcel->network != NULL &&
-               simulated_network_is_cut(parcel->network, parcel->from, parcel->to);
+    uint32_t client = frame->parcel.is_answer ? parcel->to : parcel->from;
+    uint32_t server = frame->parcel.is_answer ? parcel->from : parcel->to;
+    bool cut = parcel->network != NULL && simulated_network_swallows(parcel);
     struct simulated_caller *caller = frame->world->caller_of(frame->world, client);
     if (caller != NULL && cut)
         connection_lose_frame(caller, frame->connection);
@@ -419,6 +423,7 @@ static void frame_drop(struct parcel *parcel)
 
 static void frame_send(struct simulated_network *network, struct frame_parcel *frame)
 {
+    frame->parcel.size_bytes = frame->size;
     frame->parcel.deliver = frame_deliver;
     frame->parcel.drop = frame_drop;
     simulated_network_send(network, &frame->parcel);

@@ -60,6 +60,7 @@ struct simulated_caller {
     /* As broker/transport/dial.c: a call ends after some seconds if a cut has swallowed one of its
      * frames, or the other process is gone. Otherwise it waits for its timeout. */
     bool keeps_alive;
+    bool stalls_behind_loss; /* As TCP: no answer passes a frame that a cut has swallowed. */
     struct list pending;
     uint64_t connections[NETWORK_NODES_MAX][CALLER_CHANNELS];
     uint64_t *next_connection; /* The world's: no number is used twice. */

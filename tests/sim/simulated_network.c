@@ -10,7 +10,8 @@
 enum { US_PER_MS = 1000, LATE_FACTOR = 100, PAUSED_LOOK_MS = 20 };
 
 struct link_state {
-    bool cut;
+    bool cut, is_blocked;
+    size_t size_bytes_max;
     int64_t last_due_ms; /* Of what was sent last. */
 };
 
@@ -68,17 +69,24 @@ struct network_settings *simulated_network_settings(struct simulated_network *ne
     return &network->settings;
 }
 
+bool simulated_network_swallows(const struct parcel *parcel)
+{
+    const struct link_state *link = &parcel->network->links[parcel->from][parcel->to];
+    return link->cut || (link->is_blocked && !parcel->is_answer) ||
+           (link->size_bytes_max > 0 && parcel->size_bytes > link->size_bytes_max);
+}
+
 static void arrived(struct timer *timer)
 {
     struct parcel *parcel = container_of(timer, struct parcel, timer);
     struct simulated_network *network = parcel->network;
     bool is_up = network->incarnations[parcel->to] == parcel->incarnation;
-    if (is_up && !network->links[parcel->from][parcel->to].cut && network->paused[parcel->to]) {
+    if (is_up && !simulated_network_swallows(parcel) && network->paused[parcel->to]) {
         executor_timer_start(executor_of(network), timer, PAUSED_LOOK_MS);
         return;
     }
     parcel_take(parcel);
-    if (is_up && !network->links[parcel->from][parcel->to].cut)
+    if (is_up && !simulated_network_swallows(parcel))
         parcel->deliver(parcel);
     else
         parcel->drop(parcel);
@@ -154,11 +162,31 @@ bool simulated_network_is_cut(const struct simulated_network *network, uint32_t 
     return network->links[from][to].cut;
 }
 
+void simulated_network_limit(struct simulated_network *network, uint32_t from, uint32_t to,
+                             size_t size_bytes_max)
+{
+    network->links[from][to].size_bytes_max = size_bytes_max;
+}
+
+void simulated_network_block(struct simulated_network *network, uint32_t from, uint32_t to)
+{
+    network->links[from][to].is_blocked = true;
+}
+
+void simulated_network_stall(struct simulated_network *network, uint32_t from, uint32_t to,
+                             int64_t ms)
+{
+    ASSERT(!network->settings.reorders);
+    network->links[from][to].last_due_ms = executor_monotonic_ms(executor_of(network)) + ms;
+}
+
 void simulated_network_heal(struct simulated_network *network)
 {
     for (uint32_t from = 0; from < NETWORK_NODES_MAX; from++) {
         network->paused[from] = false;
-        for (uint32_t to = 0; to < NETWORK_NODES_MAX; to++)
-            network->links[from][to].cut = false;
+        for (uint32_t to = 0; to < NETWORK_NODES_MAX; to++) {
+            network->links[from][to].cut = network->links[from][to].is_blocked = false;
+            network->links[from][to].size_bytes_max = 0;
+        }
     }
 }

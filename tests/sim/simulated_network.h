@@ -21,6 +21,8 @@ struct parcel {
     struct simulated_network *network;
     uint64_t incarnation; /* Of the receiver when it was sent. */
     uint32_t from, to;    /* Node numbers, below NETWORK_NODES_MAX. */
+    size_t size_bytes;
+    bool is_answer; /* It travels on a connection that its receiver has made. */
     /* It arrived; frees it. */
     void (*deliver)(struct parcel *parcel);
     /* It never will; frees it. */
@@ -61,6 +63,16 @@ bool simulated_network_is_paused(const struct simulated_network *network, uint32
 /* Nothing sent from one to the other arrives, also of what is in flight. */
 void simulated_network_cut(struct simulated_network *network, uint32_t from, uint32_t to, bool cut);
 bool simulated_network_is_cut(const struct simulated_network *network, uint32_t from, uint32_t to);
+/* Larger parcels vanish on this way as they do behind a cut. 0: there is no limit. */
+void simulated_network_limit(struct simulated_network *network, uint32_t from, uint32_t to,
+                             size_t size_bytes_max);
+/* `from` can make no connection to `to`, so only its answers arrive. */
+void simulated_network_block(struct simulated_network *network, uint32_t from, uint32_t to);
+/* Whether a cut, a limit or a block takes the parcel, which must have been sent. */
+bool simulated_network_swallows(const struct parcel *parcel);
+/* What is sent this way from now on arrives after `ms`. TCP turns a short outage into that. */
+void simulated_network_stall(struct simulated_network *network, uint32_t from, uint32_t to,
+                             int64_t ms);
 
 /* All links whole, all nodes unpaused; the settings are the caller's to calm. */
 void simulated_network_heal(struct simulated_network *network);

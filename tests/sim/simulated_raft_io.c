@@ -89,6 +89,7 @@ static void carrier_send(struct carrier *carrier, struct letter *letter)
         struct raft_parcel *parcel = raft_parcel_new(letter->bytes, letter->size);
         parcel->parcel.from = options->node;
         parcel->parcel.to = (uint32_t)to;
+        parcel->parcel.size_bytes = letter->size;
         parcel->sender_id = raft->id;
         parcel->receiver_id = letter->to;
         (void)snprintf(parcel->sender_address, sizeof parcel->sender_address, "%s", raft->address);
