@@ -101,7 +101,7 @@ class Scene:
         end = time.monotonic()
         figures = {producer.name: measure(producer, begin, end) for producer in load.producers}
         if load.echoes:
-            figures["mounts"] = max(measure(load.echoes[node], begin, end) for node in case.sound_nodes(load, begin, end))
+            figures["mounts"] = max(measure(echo, begin, end) for echo in case.sound_mounts(load, begin, end))
         return figures
 
     def stall(self, name: str) -> str:

@@ -3,6 +3,7 @@
 import dataclasses
 import math
 import re
+from typing import Callable
 
 from wire import FAULTS, FLAP_SECONDS, name_of
 
@@ -34,16 +35,19 @@ class Case:
         """Long enough for a node that has stepped back to try a return."""
         return 3 * sum(FLAP_SECONDS) if self.fault == "link-flapping" else 20
 
-    def sound_nodes(self, load: Load, begin: float, end: float) -> list[int]:
-        """The cluster may give up either end of a link, so the end whose mount fares worse does not count."""
+    def sound_nodes(self, harm: Callable[[int], tuple[float, ...]]) -> list[int]:
+        """The cluster may give up either end of a link, so the end with more harm does not count."""
         if self.fault.startswith("name-server"):
             return NODES
-        suspects = [self.node, *self.others] if FAULTS[self.fault].hits == "link" else [self.node]
-        worst = max(suspects, key=lambda node: (len(load.echoes[node].refused), load.echoes[node].stall(begin, end)))
+        worst = max([self.node, *self.others] if FAULTS[self.fault].hits == "link" else [self.node], key=harm)
         return [node for node in NODES if node != worst]
 
+    def sound_mounts(self, load: Load, begin: float, end: float) -> list[Client]:
+        echoes = load.echoes
+        return [echoes[node] for node in self.sound_nodes(lambda node: (len(echoes[node].refused), echoes[node].stall(begin, end)))]
+
     def sound_writers(self, load: Load, begin: float, end: float) -> list[Client]:
-        return load.producers + [load.echoes[node] for node in self.sound_nodes(load, begin, end)]
+        return load.producers + self.sound_mounts(load, begin, end)
 
     def is_named_by(self, line: str) -> bool:
         def has(node: int) -> bool:

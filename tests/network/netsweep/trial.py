@@ -99,10 +99,10 @@ class Trial:
 
     def unsettled(self) -> list[str]:
         now = time.monotonic()
+        unread = {node: sum(self.good_reads.get((node, *file), 0) < self.begin for file in FILES) for node in NODES}
         return ([f"{writer.name} does not write" for writer in self.case.sound_writers(self.load, self.begin, now)
                  if not writer.is_done_since(now - CALM_SECONDS)] +
-                [f"cat does not work on node {node}" for node in self.case.sound_nodes(self.load, self.begin, now)
-                 if any(self.good_reads.get((node, *file), 0) < self.begin for file in FILES)] +
+                [f"cat does not work on node {node}" for node in self.case.sound_nodes(lambda node: (unread[node],)) if unread[node]] +
                 ([] if self.is_named else ["no .health names the cause"]))
 
     def suffer(self, seconds: float) -> None:
