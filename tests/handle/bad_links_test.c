@@ -165,6 +165,18 @@ static void a_leader_that_no_follower_reaches_is_blamed_alone(void **state)
     assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
 }
 
+static void the_blame_stays_when_the_direction_changes(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][2].is_cut = true;
+    run(f, 3000);
+    f->links[1][2].is_cut = false;
+    f->links[2][1].is_cut = true;
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << 1);
+    assert_int_equal(f->ever_blamed, 1 << 1);
+}
+
 static void five_nodes_give_up_two_and_no_more(void **state)
 {
     struct fixture *f = begin(state, 5);
@@ -304,6 +316,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(one_end_of_a_cut_link_is_blamed_until_it_heals, teardown),
         cmocka_unit_test_teardown(a_leader_that_no_follower_reaches_is_blamed_alone, teardown),
+        cmocka_unit_test_teardown(the_blame_stays_when_the_direction_changes, teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

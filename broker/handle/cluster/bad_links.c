@@ -5,7 +5,10 @@
 #include "catalog/roles.h"
 #include "handle/cluster/cluster_view_state.h"
 
-enum { WITNESS_MS = 5000 /* Nodes ask for each other's clocks more often than that. */ };
+enum {
+    WITNESS_MS = 5000, /* Nodes ask for each other's clocks more often than that. */
+    BLAME_MS = 5000 /* So long the blame stays with one end, although the complaints come and go. */
+};
 
 static int64_t now_ms(const struct cluster_view *view)
 {
@@ -88,6 +91,13 @@ static void complaint_weigh(struct finding *finding, const struct known_node *no
              is_heard ? BAD_LINK_FENCED_RUNS : BAD_LINK_TO_CONTROLLER);
 }
 
+/* A poor link is silent and slow by turns, and in either direction. */
+static bool is_same_fault(const struct bad_link *one, const struct bad_link *other)
+{
+    return touches(one, other->from) && touches(one, other->to) &&
+           bad_link_stops_replication(one) == bad_link_stops_replication(other);
+}
+
 /* Notes since when each link is bad. Returns false while the oldest link that stops replication is
  * so young that complaints about the same fault may still come. */
 static bool found_update(struct finding *finding)
@@ -97,9 +107,12 @@ static bool found_update(struct finding *finding)
     bool continues = now - judgement->told_ms <= 2 * finding->interval_ms, is_settled = false;
     for (uint32_t i = 0; i < finding->links.count; i++) {
         const struct bad_link *link = &finding->links.each[i];
-        int at = continues ? link_index(&judgement->found, link->from, link->to) : -1;
-        since_ms[i] =
-            at >= 0 && judgement->found.each[at].kind == link->kind ? judgement->found_ms[at] : now;
+        since_ms[i] = now;
+        for (uint32_t k = 0; continues && k < judgement->found.count; k++) {
+            if (is_same_fault(link, &judgement->found.each[k]) &&
+                judgement->found_ms[k] < since_ms[i])
+                since_ms[i] = judgement->found_ms[k];
+        }
         is_settled |= bad_link_stops_replication(link) && now - since_ms[i] >= finding->interval_ms;
     }
     judgement->found = finding->links;
@@ -129,8 +142,9 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
         peers += link->from == node_id || back < 0 || !is_open(&links->each[back]);
         follows |= link->from == node_id;
     }
+    int64_t blamed_ms = view_node_find(finding->view, node_id)->blamed_ms;
     bool is_out = verdict_of(finding->view, node_id).steps_back ||
-                  bad_links_blame(finding->view, node_id) >= 0;
+                  (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
     return peers == 0
                ? 0
                : 8 * peers + 4U * is_out + 2U * (node_id != finding->controller_id) + follows;
@@ -175,7 +189,7 @@ void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t i
     struct known_node *sender = view == NULL ? NULL : view_node_find(view, node_id);
     struct finding finding = {view, controller_id, interval_ms, {0}};
     struct bad_links links = {0};
-    if (sender == NULL)
+    if (sender == NULL || view_node_find(view, controller_id) == NULL)
         return;
     sender->complaints = *complaints;
     sender->complained_ms = now_ms(view);
@@ -193,6 +207,10 @@ void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t i
     }
     if (is_settled)
         blame(&finding, &links);
+    for (uint32_t i = 0; i < links.count; i++) {
+        if (links.each[i].blamed_id >= 0)
+            view_node_find(view, links.each[i].blamed_id)->blamed_ms = now_ms(view);
+    }
     bad_links_set(view, &links);
 }
 
