@@ -6,6 +6,7 @@
 #include "catalog/ids.h"
 #include "fs/sources/leader_end.h"
 #include "fs/sources/rows.h"
+#include "handle/cluster/link_waits.h"
 #include "handle/cluster/node_address.h"
 
 /* A follower hears of a commit within HEARING_MS, unless something is wrong. */
@@ -81,6 +82,8 @@ const char *source_lag_check(struct source_lag *lag, const struct source *source
         return "the partition has no leader, so its end is not known: see .health";
     if (!ids_contain(partition.isr, partition.isr_count, broker->node_id))
         return OUT_OF_SYNC_REASON;
+    if (link_leader_is_late(broker->cluster_view, partition.leader))
+        return "the leader's records do not reach this node: use another node, or see .health";
     if (extent->state != EXTENT_KNOWN)
         return NULL;
     if (lag->target == TARGET_NONE)

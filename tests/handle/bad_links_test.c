@@ -148,7 +148,10 @@ static void one_end_of_a_cut_link_is_blamed_until_it_heals(void **state)
 {
     struct fixture *f = begin(state, 3);
     cut(f, 1, 2, true);
-    run(f, 3000);
+    assert_false(link_leader_is_late(f->views[2], 1));
+    run(f, 1100);
+    assert_true(link_leader_is_late(f->views[2], 1) && f->ever_blamed == 0);
+    run(f, 1900);
     assert_int_equal(blamed(f), 1 << 2);
     assert_true(bad_links_acquit(f->views[CONTROLLER], 1));
     cut(f, 1, 2, false);
@@ -308,6 +311,10 @@ static void a_fenced_node_runs_while_another_hears_it(void **state)
     assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
     run(f, 5000);
     assert_false(bad_links_node_runs(view, 1));
+    link_note_cut_off(f->views[CONTROLLER], 1);
+    run(f, 2000);
+    assert_true(bad_links_node_runs(view, 1));
+    assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
     assert_int_equal(f->ever_blamed, 0);
 }
 

@@ -82,7 +82,7 @@ static void complaint_weigh(struct finding *finding, const struct known_node *no
         link_add(&finding->links, node->id, other->id, BAD_LINK_SILENT);
     if ((complaint->signs & LINK_LEADER_LATE) != 0 && (reply & LINK_FOLLOWER_LATE) != 0)
         link_add(&finding->links, node->id, other->id, BAD_LINK_SLOW);
-    if ((complaint->signs & LINK_HEARD) == 0 || !other->seen.fenced ||
+    if ((complaint->signs & (LINK_HEARD | LINK_CUT_OFF)) == 0 || !other->seen.fenced ||
         other->id == finding->controller_id)
         return;
     const struct known_node *controller = view_node_find(finding->view, finding->controller_id);

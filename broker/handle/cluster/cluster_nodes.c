@@ -137,7 +137,7 @@ static void see_node(void *context, const struct catalog_node *now)
     node->seen = *now;
     if (now->fenced != was.fenced) {
         node->obstacle = OBSTACLE_NONE;
-        node->link.heard_ms = 0;
+        node->link.heard_ms = node->link.cut_off_ms = 0;
         link_outages_note(view, &node->link.fences, now->fenced);
     }
     if (now->epoch != was.epoch) /* The waits for a node that restarts are no fault of the link. */

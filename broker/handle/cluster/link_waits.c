@@ -124,6 +124,22 @@ void link_note_heard(struct cluster_view *view, int32_t node_id)
         node->link.heard_ms = now_ms(view);
 }
 
+void link_note_cut_off(struct cluster_view *view, int32_t node_id)
+{
+    struct known_node *node = view == NULL ? NULL : view_node_find(view, node_id);
+    if (node != NULL && node->seen.fenced)
+        node->link.cut_off_ms = now_ms(view);
+}
+
+bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id)
+{
+    const struct known_node *node = view == NULL ? NULL : view_node_find(view, leader_id);
+    const struct link_wait *wait = node == NULL ? NULL : &node->link.for_answer;
+    return wait != NULL && wait->is_waiting &&
+           (is_long(view, now_ms(view) - wait->due_ms) ||
+            wait->late_ms >= view->link_watch.conditions.session_ms);
+}
+
 void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out)
 {
     if (is_out && !outages->is_out)
@@ -241,6 +257,8 @@ static uint8_t signs_of(const struct cluster_view *view, const struct known_node
         signs |= LINK_FOLLOWER_LATE;
     if (node->seen.fenced && peer->heard_ms > 0 && now_ms(view) - peer->heard_ms < HEARD_MS)
         signs |= LINK_HEARD;
+    if (node->seen.fenced && peer->cut_off_ms > 0 && now_ms(view) - peer->cut_off_ms < HEARD_MS)
+        signs |= LINK_CUT_OFF;
     return signs;
 }
 

@@ -26,7 +26,8 @@ enum link_sign {
     LINK_FOLLOWER_SILENT = 1 << 2, /* No request comes, perhaps because it follows nothing here. */
     LINK_FOLLOWER_LATE = 1 << 3,   /* Requests are late, while a follower with as much is prompt. */
     LINK_HEARD = 1 << 4,           /* The node is fenced, and has sent a request since. */
-    LINK_CONTROLLER_UNSTEADY = 1 << 5 /* About this node itself: it keeps losing the controller. */
+    LINK_CONTROLLER_UNSTEADY = 1 << 5, /* About this node itself: it keeps losing the controller. */
+    LINK_CUT_OFF = 1 << 6 /* The node is fenced, and has answered that it reaches no controller. */
 };
 
 struct link_complaint {
@@ -62,6 +63,7 @@ struct link_peer {
     struct link_outages fences; /* Of its present registration. */
     int64_t flowed_ms;          /* Bytes of an unfinished answer came by then. */
     int64_t heard_ms;           /* Its last request since it was fenced; 0: none. */
+    int64_t cut_off_ms;         /* The same of its last answer for LINK_CUT_OFF. */
 };
 
 /* What the owner tells at each look. */
@@ -95,6 +97,12 @@ void link_wait_end_request(struct cluster_view *view, int32_t follower_id);
 
 /* Any request of that node has arrived. */
 void link_note_heard(struct cluster_view *view, int32_t node_id);
+/* That node has answered that it reaches no controller. */
+void link_note_cut_off(struct cluster_view *view, int32_t node_id);
+
+/* Whether the answers of that leader are late. This node may then be out of its ISRs before its
+ * own catalog says so. */
+bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id);
 
 void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out);
 bool link_outages_recur(const struct cluster_view *view, const struct link_outages *outages);

@@ -149,6 +149,8 @@ void handle_node_heartbeat(struct request *request)
         if (membership != NULL && broker->partitions != NULL &&
             partition_table_is_leased(broker->partitions))
             response->leased_from = membership->ops->leader_id(membership);
+        response->is_unanswered = cluster_standing_of(broker).is_unanswered;
+        bad_links_note_witness(broker->cluster_view, body->leased_from);
         request_complete(request);
         return;
     }
