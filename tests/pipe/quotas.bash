@@ -15,7 +15,7 @@ declare -A client_pid=()
 topics() { "$TOPICFS-tools" kafka-topics --bootstrap-server "$BOOTSTRAP" "$@"; }
 read_all() { kcat -C -eq -b "${2:-$BOOTSTRAP}" -t "$1" | sort; }
 quota_pipe() { "$TOPICFS" pipe -b "$BOOTSTRAP" -X "client.id=$1" --view values --until-end "$2" "$1" -- cat; }
-make_topics() { for name in 1 2 3 4 5 6 7; do mkdir "maker/made$name" || return; done; rmdir maker/made1; }
+make_topics() { mkdir maker/first && echo 10 > maker/first/.config/partitions && mkdir maker/second && rmdir maker/first; }
 read_partitions() { cat reader/in/{0,1,2,3} | sort > read; }
 write_partitions() { cat lines >> writer/written/.all; }
 
@@ -36,6 +36,7 @@ client_check() {
     check "$1 names the quota" grep -q "a quota slows this client down.*$2" "${3:-$1.out}"
 }
 
+# quota_checks PERCENT: a request_percentage that a pipe exceeds as it starts.
 quota_checks() {
     local partition name
     seq -f %01000g 3200 > lines
@@ -45,12 +46,13 @@ quota_checks() {
     for name in producing writer; do limit $name producer_byte_rate=100000; done
     for name in consuming reader mirror; do limit $name consumer_byte_rate=100000; done
     for name in maker tool; do limit $name controller_mutation_rate=0.4; done
-    limit busy request_percentage=0.001
+    limit busy "request_percentage=$1"
 
     # Tests timeo: the throttles of one operation add up to more.
     mount_remote writer "$BOOTSTRAP" -X client.id=writer -o write,timeo=15
     mount_remote reader "$BOOTSTRAP" -X client.id=reader -o timeo=5
-    mount_remote maker "$BOOTSTRAP" -X client.id=maker -o write
+    # Tests timeo: a change of topics waits out one shorter throttle.
+    mount_remote maker "$BOOTSTRAP" -X client.id=maker -o write,timeo=60
     printf '%s\n' "bootstrap.servers=$BOOTSTRAP" client.id=mirror > "$MIRRORS/source.properties"
     site_start standby
     client_start producing quota_pipe producing in

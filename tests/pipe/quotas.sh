@@ -9,6 +9,6 @@ start_node "${quota_settings[@]}"
 cd "$TEST_DIR" || finish
 mkdir -p "$MOUNT/.users/ANONYMOUS"
 limit() { echo "$2" > "$MOUNT/.users/ANONYMOUS/client-quotas/$1"; }
-quota_checks
+quota_checks 0.001
 stop_node
 finish

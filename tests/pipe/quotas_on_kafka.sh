@@ -19,5 +19,6 @@ limit() {
     java -XX:TieredStopAtLevel=1 -cp "$jars/*" org.apache.kafka.tools.ConfigCommand --bootstrap-server "$BOOTSTRAP" \
         --alter --client "$1" --add-config "$2" >> limits.log 2>&1 || fail "Kafka takes $2"
 }
-quota_checks
+# Kafka sends no record to a client that is beyond this quota, so the heartbeats alone must stay within it.
+quota_checks 0.5
 finish
