@@ -5,7 +5,7 @@
 run_stories() {
     local tools directory
     [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for networks of its own"
-    needs python3 cc ip setpriv busybox /usr/sbin/logtail /usr/sbin/rsyslogd
+    needs python3 cc ip ss tc nft nsenter setpriv busybox /usr/sbin/logtail /usr/sbin/rsyslogd
     for tools in gnu busybox rust; do
         directory=$("$source_root/tests/coreutils.sh" $tools)
         case $? in
@@ -19,6 +19,6 @@ run_stories() {
     check 'the nodes have a disk' mount -t tmpfs memory "$TEST_DIR/memory"
     check 'the library builds' cc -O1 -D_GNU_SOURCE -Wall -Wextra -Werror -shared -fPIC -o "$TEST_DIR/later.so" "$source_root/tests/life/later.c"
     export TOPICFS TOPICFS_OLD TEST_DIR
-    export PYTHONPATH=$source_root/tests/life:$source_root/tests/sick:$source_root/tests/clients/beside:$source_root/tests/hostile
+    export PYTHONPATH=$source_root/tests/life:$source_root/tests/sick:$source_root/tests/clients/beside:$source_root/tests/hostile:$source_root/tests/network
     check 'each user gets what it is owed' python3 -B -u -m life "$@"
 }

@@ -18,7 +18,7 @@ from sweep.client import Failed, Wrong
 from sweep.nodes import TEST_DIR, enter_own_network
 
 from .draw import draw, meetings, next_seed, possible_meetings
-from .events import EVENTS, back, correct
+from .events import EVENTS, back, correct, heal
 from .known import explain
 from .stage import USERS, Stage
 from .story import Story, parse, text_of
@@ -39,7 +39,8 @@ def play(stage: Stage, story: Story) -> None:
                 user.met.append(line.verb)
             EVENTS[line.verb].happen(stage, **line.options)
             stage.turn()
-    back(stage)  # A shortened story may end while a node is away.
+    heal(stage)  # A shortened story may end during a fault, or while a node is away.
+    back(stage)
     correct(stage)
     stage.finish()
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Draws a story from a seed, and counts which kinds of user have met which ordered pairs of events."""
 import itertools
+import re
 from collections import Counter
 from random import Random
 
@@ -12,8 +13,9 @@ from .stage import USERS
 from .story import Line, Options, Story
 from .writers import WRITERS
 
-DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct")]
+DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct", "heal")]
 MISTAKES = {"omit", "differ"}
+ENDS = {"away": "back", "network": "heal"}
 CANDIDATES = 10
 
 
@@ -26,20 +28,20 @@ def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
                      if name == "upgrade" or EVENTS[name].is_new or (name == "days" and "away" in names[:at]))
         names.insert(first, names.pop(names.index("upgrade")))
     lines: Story = []
-    is_away = is_wrong = False
+    is_wrong, lasting = False, None  # `lasting` is away or network.
     keys = [key for key in agreed_keys(cluster) for _ in range(3 if key in ("authorizer.class.name", POLICY) else 1)]  # These do most harm.
     for name in names:
-        if is_away and (EVENTS[name].needs_all_nodes or (lines[-1].verb != "away" and random.random() < 0.5)):
-            lines.append(Line("back", {}))
-            is_away = False
-        if is_wrong and not is_away and random.random() < 0.3:
+        if lasting and (EVENTS[name].needs_all_nodes or (lines[-1].verb != lasting and random.random() < 0.5)):
+            lines.append(Line(ENDS[lasting], {}))
+            lasting = None
+        if is_wrong and not lasting and random.random() < 0.3:
             lines.append(Line("correct", {}))
             is_wrong = False
         choices = (EVENTS[name].choices | ({"key": keys} if name == "omit" else {})).items()
         lines.append(Line(name, {key: random.choice(values) for key, values in choices if key != "node" or cluster["nodes"] != "1"}))
-        is_away |= name == "away"
+        lasting = name if name in ENDS else lasting
         is_wrong |= name in MISTAKES
-    return lines + [Line("back", {})] * is_away
+    return lines + ([Line(ENDS[lasting], {})] if lasting else [])
 
 
 def draw_files(random: Random, events: list[str]) -> Options:
@@ -59,6 +61,11 @@ def draw(seed: int) -> Story:
     cluster = {"nodes": random.choice("113")} | draw_files(random, events)
     for needs in [EVENTS[name].needs for name in events] + [READERS[name].needs for name in readers]:
         cluster |= needs
+    if cluster["nodes"] == "3" and "network" not in events and random.random() < 0.4:
+        events.append("network")
+        cluster |= EVENTS["network"].needs
+    if "wire" in cluster and "rules" in cluster:
+        cluster["rules"] = "key"
     policies = [policy for name in events if (policy := EVENTS[name].policy)] or ["delete", "compact"]
     inherited = policy_in(agreed_keys(cluster))
     if inherited not in policies and not MISTAKES.isdisjoint(events):
@@ -68,8 +75,10 @@ def draw(seed: int) -> Story:
     if "tidy" in events or "rmdir" in events:
         extras["e"] = "bookmark"
     opening, rest = [Line("cluster", cluster)], draw_events(random, events, cluster)
+    # A partition keeps two copies, so one with only two replicas waits for a bad link unless a node is fenced.
+    has_bad_link = any(re.match("link-|node-(?!cut)", line.options.get("fault", "")) for line in rest)
     for number, name in enumerate("abcdef"):
-        replicas = random.sample("123", random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
+        replicas = random.sample("123", 3 if has_bad_link else random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
         topic = {"topic": name, "replicas": ",".join(replicas), "policy": policies[number % len(policies)],
                  "partitions": random.choice("1112"), "size": random.choice(["100"] * 7 + ["1000"])}
         if topic["policy"] == inherited and (number < len(policies) or random.random() < 0.7):

@@ -11,6 +11,7 @@ from sweep.batches import stored_records
 from sweep.client import REQUEST_MS, Failed, Place, Wrong
 from sweep.nodes import DAY_MS, Node
 from sweep.topics import EARLIEST, LATEST
+from wire import FAULTS
 
 from .contents import directory_of
 from .damage import Damage
@@ -381,6 +382,32 @@ def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
             topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - kept)
 
 
+def network(stage: Stage, fault: str, at: str = "other") -> None:
+    """The fault lasts until the line `heal`. Of a link's ends either may step back, but not the controller."""
+    wire, hits = stage.cluster.wire, FAULTS[fault].hits
+    assert wire and not stage.has_fault, "the story's first line needs wire=yes, and an earlier fault the line heal"
+    controller = int(stage.run("cat", stage.nodes[0].mount / ".cluster/controller"))
+    lower, higher = (node.number for node in stage.nodes if node.number != controller)
+    if hits == "link":
+        hit, others = higher, [controller if at == "controller" else lower]
+    else:
+        hit, others = (controller, [lower, higher]) if at == "controller" else (higher, [controller, lower])
+    with (stage.home / "programs.log").open("a") as log:
+        print(f"node {controller} is the controller; {fault} hits node {hit} and {others}", file=log)
+    if not fault.startswith("name-server"):  # These hit all nodes alike.
+        stage.give_up_on([stage.nodes[number - 1] for number in ([lower, higher] if (hits, at) == ("link", "other") else [hit])])
+    stage.has_fault = stage.had_fault = True
+    with stage.writing():
+        wire.apply(fault, hit, others)
+
+
+def heal(stage: Stage) -> None:
+    if stage.cluster.wire and stage.has_fault:
+        with stage.writing():
+            stage.cluster.wire.heal()
+        stage.count_on_all()
+
+
 class Event(NamedTuple):
     happen: Callable[..., None]
     choices: dict[str, list[str]] = {}  # The values of its options.
@@ -420,6 +447,9 @@ EVENTS = {
     "rmdir": Event(rmdir, is_new=True),
     "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True, is_new=True),  # Its key is drawn from the nodes' files.
     "differ": Event(differ, ONE_NODE | {"key": HARMFUL_KEYS} | ANY_END, THREE, needs_all_nodes=True, is_new=True),
+    "network": Event(network, {"fault": list(FAULTS), "at": ["controller", "other"]}, THREE | {"wire": "yes"},
+                     needs_all_nodes=True, is_new=True),
+    "heal": Event(heal),
     "correct": Event(correct, needs_all_nodes=True),
     "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, policy="delete", needs_all_nodes=True, is_new=True),
 }

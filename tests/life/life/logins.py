@@ -6,10 +6,11 @@ import hmac
 import secrets
 
 import protocol
-from sweep.client import Client, Failed, Fields, Place, Wrong
+from sweep.client import Failed, Fields, Place, Wrong
 from sweep.nodes import Node
 
-from .world import ACCOUNTS, TOPICFS, Command, Topic, World, login_address_of
+from .hosts import HostsClient
+from .world import ACCOUNTS, TOPICFS, Command, Topic, World
 
 MECHANISM = "SCRAM-SHA-256"
 LOGIN_REFUSED, DELETION_DISABLED = 58, 73
@@ -25,7 +26,7 @@ def codes_in(part: object) -> set[int]:
     return set()
 
 
-class Account(Client):
+class Account(HostsClient):
     """As a Kafka client it logs in on each connection."""
 
     def __init__(self, world: World, topic: Topic, *operations: str) -> None:
@@ -41,7 +42,7 @@ class Account(Client):
         return self.world.client.state_of(place)
 
     def connect(self, number: int) -> protocol.Connection:
-        connection = protocol.Connection(login_address_of(number))
+        connection = protocol.Connection(self.hosts.login_address_of(number))
 
         def exchange(message: str) -> str:
             answer = connection.ask("sasl_authenticate", 1, {"AuthBytes": message.encode()})
@@ -69,4 +70,5 @@ class Account(Client):
 
     def files_command(self, node: Node) -> Command:
         login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": MECHANISM, "sasl.username": self.name, "sasl.password": self.password}
-        return [TOPICFS, "files", "-b", login_address_of(node.number), *(word for pair in login.items() for word in ("-X", "=".join(pair)))]
+        return [TOPICFS, "files", "-b", self.hosts.login_address_of(node.number),
+                *(word for pair in login.items() for word in ("-X", "=".join(pair)))]

@@ -9,7 +9,7 @@ from pathlib import Path
 from random import Random
 
 from sweep.client import Failed, Wrong
-from sweep.nodes import TEST_DIR, wait_until
+from sweep.nodes import PATIENCE, TEST_DIR, Node, wait_until
 from sweep.topics import fetch
 
 from .judge import Reading
@@ -17,12 +17,13 @@ from .settings import KEEP_ALL
 from .story import Options
 from .user import User, draw_place
 from .views import VIEWS, File, paths_in
-from .world import SECONDS, TOPICFS, Command, Topic, World, require
+from .world import BAD_NODE_SECONDS, SECONDS, TOPICFS, Command, Topic, World, require
 from .writers import CALLS
 
 TOOLS = {name: TEST_DIR / name for name in ("gnu", "busybox", "rust")}  # The sets of coreutils.
 # After these events a group or a queue may deliver a record again, because a member or a coordinator has changed.
-REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition", "omit", "differ", "correct", "roll"}
+REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition", "omit", "differ", "correct", "roll",
+              "network", "heal"}
 
 
 class Reader(User):
@@ -66,20 +67,33 @@ class Cat(Reader):
     def read(self) -> None:
         self.select(self.file.selector).take_whole(self.file.view.parse_whole(self.world.run(TOOLS[self.tools] / "cat", self.path)))
 
+    def read_on_bad_node(self) -> None:
+        text = self.world.run(TOOLS[self.tools] / "cat", self.path, seconds=BAD_NODE_SECONDS)
+        self.select(self.file.selector).take_whole(self.file.view.parse_whole(text))
+
 
 class Logtail(Reader):
     """Saves the inode number and a position, and closes the file. It may repeat once records were removed."""
     files = ["0", "0", ".kv/0", ".json/0"]
     reading: Reading | None = None
 
-    def read(self) -> None:
+    def prepare(self) -> Reading:
         self.reading = self.reading or self.select("start")
         self.reading.may_repeat = any(record.may_be_gone for record in self.reading.selected())
+        return self.reading
+
+    def read(self) -> None:
+        reading = self.prepare()
         self.ship()
         # The manual lets a seek fail if the layout changes under it. logtail hides that, and goes on at its next run.
-        if self.reading.missing() and self.topic.is_compacted and self.has_met_moved_text():
+        if reading.missing() and self.topic.is_compacted and self.has_met_moved_text():
             self.ship()
-        self.reading.require_all()
+        reading.require_all()
+
+    def read_on_bad_node(self) -> None:
+        """logtail hides a read that fails, so it only must not lose its place."""
+        self.prepare()
+        self.ship()
 
     def ship(self) -> None:
         assert self.reading is not None
@@ -149,6 +163,18 @@ class Follower(Reader):
         except (Failed, Wrong) as error:
             said = (self.scratch / "said").read_bytes()[-300:]
             raise type(error)(f"{error}; it says {said!r}") if said else error
+
+    def read_on_bad_node(self) -> None:
+        if self.pace != "idle":
+            self.drain(4096 if self.pace == "slow" else 1 << 20)
+
+    def recover(self) -> None:
+        """A program that has ended with an error is started again. Status 0 fails the next read."""
+        if self.program.poll():
+            with suppress(Failed):
+                self.drain(1 << 20)
+            self.stop()
+            self.start()
 
     def stop(self) -> None:
         self.program.kill()
@@ -228,9 +254,9 @@ class Group(Follower):
     def command(self) -> Command:
         return [TOOLS[self.tools] / "cat", self.path]
 
-    def read(self) -> None:
+    def drain(self, size: int) -> None:
         self.reading.may_repeat = self.path.stem == "next" and not REBALANCES.isdisjoint(self.met)
-        super().read()
+        super().drain(size)
 
 
 class Queue(Group):
@@ -322,15 +348,24 @@ class Pipe(User):
 
 
 class Replicas(User):
-    """At the end each node's mount must show the whole topic. Every topic has this user."""
+    """At the end, and during a fault of the network, each node's mount must show the whole topic. Every topic has this user."""
 
-    def compare(self, name: str) -> None:
-        for node in self.world.nodes:
+    def compare(self, name: str, nodes: list[Node] | None = None, seconds: float = SECONDS * PATIENCE) -> None:
+        for node in nodes or self.world.nodes:
             files = (node.mount / name / ".kv" / str(index) for _, index in self.topic.places)
             try:
-                Reading(self.topic.ledger).take_whole(VIEWS[".kv"].parse_whole(self.world.run("cat", *files)))
+                Reading(self.topic.ledger).take_whole(VIEWS[".kv"].parse_whole(self.world.run("cat", *files, seconds=seconds)))
             except Wrong as error:
                 raise Wrong(f"{error}, on node {node.number}") from error
+
+    def read(self) -> None:
+        if self.world.has_fault:
+            self.compare(self.topic.name, self.world.running())
+
+    def read_on_bad_node(self) -> None:
+        for node in self.world.bad_nodes:
+            with suppress(Failed):
+                self.compare(self.topic.name, [node], BAD_NODE_SECONDS)
 
     def finish(self) -> None:
         self.compare(self.topic.name)

@@ -3,21 +3,23 @@
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Callable, Iterator, NamedTuple
 
 from sweep.client import Failed, Wrong
+from sweep.nodes import Node
 
 from .contents import compare_replicas
 from .judge import Ledger
+from .probe import Probe
 from .readers import READERS, Replicas
 from .rights import LIMITED, Stranger
 from .settings import KEEP_ALL, policy_in
 from .story import Line, Story, about
 from .user import User
 from .world import NEVER_MS, Topic, World, require
-from .writers import WRITERS, ByTx, Writer
+from .writers import WRITERS, ByFile, ByTx, Writer
 
 USERS = WRITERS | READERS | LIMITED
 
@@ -38,6 +40,7 @@ class Stage(World):
         self.faults: list[Fault] = []
         self.background = ThreadPoolExecutor(1)  # It stays, because a program dies with the thread that started it.
         self.strangers_try = False
+        self.probes: list[Probe] = []
 
     def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100",
                inherits: str = "no") -> None:
@@ -80,7 +83,7 @@ class Stage(World):
             self.ask(user, user.write)
 
     def let_read(self, user: User) -> None:
-        if any(node.mount == user.mount and node.process is None for node in self.nodes):
+        if any(node.mount == user.mount and node not in self.running() for node in self.nodes):
             return
         if user not in self.started:
             self.started.add(user)
@@ -92,6 +95,48 @@ class Stage(World):
         self.let_write(list(self.users))
         for user in self.writers_first():
             self.let_read(user)
+        self.let_read_on_bad_node()
+
+    def users_on_bad_node(self) -> list[User]:
+        return [user for user in self.users if user in self.started and any(user.mount == node.mount for node in self.bad_nodes)]
+
+    def let_read_on_bad_node(self) -> None:
+        """They may wait or get an error, so they read side by side. A result must be right all the same."""
+        def read(user: User) -> None:
+            with suppress(Failed):
+                user.read_on_bad_node()
+
+        if self.bad_nodes and (users := self.users_on_bad_node() + [user for user in self.users if type(user) is Replicas]):
+            with ThreadPoolExecutor(len(users)) as threads:
+                for user, result in {user: threads.submit(read, user) for user in users}.items():
+                    self.ask(user, result.result)
+
+    def give_up_on(self, nodes: list[Node]) -> None:
+        """One of them is about to be badly connected. Their writers go on at another mount, and probes take their place."""
+        self.probes = [Probe(self, node) for node in nodes]
+        self.settle()
+        self.bad_nodes = nodes
+        self.client.informant = self.running()[-1]
+        for user in self.users_on_bad_node():
+            if isinstance(user, ByFile):
+                self.ask(user, user.stop)
+
+    def count_on_all(self) -> None:
+        """The fault of the network is over."""
+        users, probes = self.users_on_bad_node(), self.probes
+        self.has_fault, self.bad_nodes, self.probes = False, [], []
+        for probe in probes:
+            probe.stop()
+        self.settle()
+        for probe in probes:
+            probe.judge()
+        if len(probes) > 1 and all(probe.has_failed for probe in probes):
+            self.note(self.told[-1], "appends fail on both ends of the link", [])
+        for user in self.writers_first():  # They tell the ledgers the new offsets.
+            if isinstance(user, Writer):
+                self.let_read(user)
+        for user in users:
+            self.ask(user, user.recover)
 
     @contextmanager
     def writing(self) -> Iterator[None]:
@@ -131,6 +176,8 @@ class Stage(World):
             require(f"node {node.number} is healthy", lambda: self.is_healthy(node.mount))
             for alarm in node.alarms() + [line for line in node.lines() if "event=replicas_differ " in line]:
                 damaged = re.search(r"_damaged .*?topic=(\S+)", alarm)
+                if self.had_fault and re.search(r"event=node_steps_back .*cause=network", alarm):
+                    continue
                 if not damaged or (node.number, damaged[1]) not in self.harmed:
                     raise Wrong(f"a false alarm: {alarm}")
         compare_replicas(self)

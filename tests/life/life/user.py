@@ -37,6 +37,12 @@ class User:
     def read(self) -> None:
         """Called after the writes, while the user's mount is there."""
 
+    def read_on_bad_node(self) -> None:
+        """Called in place of `read` while the user's node is badly connected, beside the calls of others. It may raise Failed."""
+
+    def recover(self) -> None:
+        """The user's node is well connected again."""
+
     def stop(self) -> None:
         """The user's mount is about to end."""
 

@@ -8,9 +8,10 @@ from pathlib import Path
 from typing import Any, Callable
 
 import kafka
-from sweep.client import Client, Failed, Fields, Place
-from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Cluster, Node, address_of, port_of, wait_until
+from sweep.client import Failed, Fields, Place
+from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Node, port_of, wait_until
 
+from .hosts import Hosts, HostsClient
 from .judge import Ledger
 from .settings import agreed_keys
 
@@ -18,6 +19,7 @@ TOPICFS = os.environ["TOPICFS"]
 MNT_FORCE = 1
 SET_FOR_TOPIC = 1  # A source of a setting in DescribeConfigs.
 SECONDS = 60  # The deadline of a step that may need an election, or the end of a session.
+BAD_NODE_SECONDS = 15  # How long a program on a badly connected node gets to end. It may take longer.
 NEVER_MS = 10_000 * DAY_MS
 SETTINGS = {
     "topicfs.journal.bytes": str(8 << 20),
@@ -33,10 +35,6 @@ BACKUP = {"topicfs.backup.url": "{stored}/bucket", "topicfs.backup.interval.ms":
 ACCOUNTS = {60_000 + number: f"user{number}" for number in range(100)}  # The names of Unix users in access rules.
 EVERYTHING = ["TOPIC LITERAL *", "GROUP LITERAL *", "TRANSACTIONAL_ID LITERAL *", "CLUSTER LITERAL kafka-cluster"]
 Command = list[str | Path]
-
-
-def login_address_of(number: int) -> str:
-    return f"127.0.0.1:{port_of(number) + 1}"
 
 
 def require(words: str, condition: Callable[[], object]) -> None:
@@ -72,35 +70,39 @@ class Topic:
 
 
 class World:
-    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", **keys: str) -> None:
+    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", wire: str = "no", **keys: str) -> None:
         self.home, self.day = home, 0
         assert keys.keys() <= {"rules", "defaults"}, keys
+        assert wire != "yes" or keys.get("rules") != "default", "a wire needs topicfs.insecure, which turns that default off"
         self.agreed, self.has_rules = agreed_keys(keys), keys.get("rules", "no") != "no"
         self.accounts = itertools.count()
-        self.cluster = Cluster(home, int(nodes), SETTINGS | self.agreed | (BACKUP if backup == "yes" else {}))
+        self.cluster = Hosts(home, int(nodes), SETTINGS | self.agreed | (BACKUP if backup == "yes" else {}), wire == "yes")
         self.nodes = self.cluster.nodes
-        self.client = Client(self.cluster)
-        self.brokers = ",".join(address_of(node.number) for node in self.nodes)
+        self.client = HostsClient(self.cluster)
+        self.brokers = ",".join(self.cluster.address_of(node.number) for node in self.nodes)
         self.topics: dict[str, Topic] = {}
         self.harmed: set[tuple[int, str]] = set()  # A node may report damage in such a topic.
+        self.has_fault = self.had_fault = False  # Of the network.
+        self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
         self.programs: list[subprocess.Popen[bytes]] = []
         self.client_mount = home / "client"
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
         (home / "later").write_bytes(bytes(8))
         for node in self.nodes:
-            node.settings["topicfs.registry.listener"] = f"127.0.0.1:{8080 + node.number}"
+            node.settings["topicfs.registry.listener"] = self.cluster.registry_of(node.number)
             node.environment = self.clock | {"LATER_BOOT": "yes"}
             node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
         if self.has_rules:
             self.offer_logins()
 
     def offer_logins(self) -> None:
-        """The listener is one for other machines, though the story's network has none."""
+        """The listener is one for other machines, even if the story's network has none."""
         (principals := self.home / "principals").write_text("".join(f"uid {uid} User:{name}\n" for uid, name in ACCOUNTS.items()))
         for node in self.nodes:
             plain = node.settings["listeners"]
+            advertised = node.settings.get("advertised.listeners", plain)
             node.settings |= {"listeners": f"{plain},SASL_PLAINTEXT://:{port_of(node.number) + 1}",
-                              "advertised.listeners": f"{plain},SASL_PLAINTEXT://{login_address_of(node.number)}",
+                              "advertised.listeners": f"{advertised},SASL_PLAINTEXT://{self.cluster.login_address_of(node.number)}",
                               "topicfs.mount.principals.file": str(principals)}
 
     def open(self) -> None:
@@ -121,7 +123,8 @@ class World:
         return int(kafka.now_ms()) + self.day * DAY_MS
 
     def running(self) -> list[Node]:
-        return [node for node in self.nodes if node.process is not None]
+        """The nodes that owe a service."""
+        return [node for node in self.nodes if node.process is not None and node not in self.bad_nodes]
 
     def spawn(self, command: Command, **arguments: Any) -> subprocess.Popen[bytes]:
         """Only such programs open the files of a mount, so that a call that hangs cannot stop the story."""
@@ -131,11 +134,12 @@ class World:
             self.programs.append(program := subprocess.Popen(["setpriv", "--pdeathsig=KILL", *command], **defaults | arguments))
         return program
 
-    def run(self, *command: str | Path) -> bytes:
+    def run(self, *command: str | Path, seconds: float = SECONDS * PATIENCE) -> bytes:
         program = self.spawn(list(command), stderr=subprocess.PIPE)
         try:
-            output, said = program.communicate(timeout=SECONDS * PATIENCE)
+            output, said = program.communicate(timeout=seconds)
         except subprocess.TimeoutExpired as error:
+            program.kill()
             raise Failed(f"{command[0]} does not end") from error
         if program.returncode != 0:
             raise Failed(f"ends with status {program.returncode}: {said[-400:]!r}")
@@ -163,7 +167,7 @@ class World:
             return max(self.running(), key=lambda node: (f" {node.mount} " in mounts, node.number in roles[at])).mount
         if self.client_mount.name not in os.listdir(self.home):
             self.client_mount.mkdir()
-            self.spawn([TOPICFS, "mount", "-f", "-o", "write,registry=http://127.0.0.1:8081", self.brokers, self.client_mount])
+            self.spawn([TOPICFS, "mount", "-f", "-o", f"write,registry=http://{self.cluster.registry_of(1)}", self.brokers, self.client_mount])
             require("topicfs mount has started", self.client_mount.is_mount)
         return self.client_mount
 
@@ -205,17 +209,16 @@ class World:
         return [node for node in self.running() if node.number in self.replicas_of(place)]
 
     def settle(self) -> None:
-        """Waits as an operator does between two steps."""
+        """Waits as an operator does between two steps. During a fault of the network no user waits for the cluster."""
         numbers = {node.number for node in self.running()}
 
         def is_settled(node: Node) -> bool:
             assert node.runs(), f"node {node.number} has ended: {node.lines()[-3:]}"
             answer = self.client.ask_node(node.number, "metadata", 1, {"Topics": None})
             states = {(topic["Name"], part["PartitionIndex"]): part for topic in answer["Topics"] for part in topic["Partitions"]}
-            return (numbers <= {broker["NodeId"] for broker in answer["Brokers"]}
-                    and all(place in states for topic in self.topics.values() for place in topic.places)
-                    and all(state["LeaderId"] in numbers and set(state["IsrNodes"]) == numbers & set(state["ReplicaNodes"])
-                            for state in states.values()))
+            is_in_sync = numbers <= {broker["NodeId"] for broker in answer["Brokers"]} and all(
+                state["LeaderId"] in numbers and set(state["IsrNodes"]) == numbers & set(state["ReplicaNodes"]) for state in states.values())
+            return all(place in states for topic in self.topics.values() for place in topic.places) and (is_in_sync or self.has_fault)
 
         require("the running replicas are in sync", lambda: all(map(is_settled, self.running())))
         self.client.informant, self.client.refreshed = self.running()[-1], 0
