@@ -19,6 +19,7 @@ from .load import PARTITIONS, PLAIN, TRANSACTIONAL, Load
 
 # It stays below the 30 s after which replica.lag.time.max.ms and the clients' time-outs end a stall anyway.
 STALL_SECONDS = min(12 + 3 * PATIENCE, 24)
+HEARING_SECONDS = 5 + 2 * PATIENCE  # The cluster needs some seconds to learn that a fenced node runs.
 CALM_SECONDS = 1 + PATIENCE
 READ_SECONDS = 60 * PATIENCE
 RETURN_SECONDS = 120  # A node that has stepped back several times waits long.
@@ -42,6 +43,7 @@ class Trial:
         require("all is ok before the fault", self.nodes.are_ok)
         self.controller = self.nodes.controller()
         self.case = Case.named(name, self.controller)
+        self.advised_since: dict[int, float] = {}
         self.is_named = self.case.fault in MAY_PASS_UNNAMED
         self.health = dict.fromkeys(NODES, "ok\n")
         self.good_reads: dict[tuple[int, str, int], float] = {}  # When the last read of each file began, if it has worked.
@@ -63,10 +65,13 @@ class Trial:
             self.health[node] = read.stdout
             lines = [line for line in read.stdout.splitlines() if not line.startswith("under-replicated: __")]
             self.note("\n    ".join([f".health of node {node}:", *lines]))
-        for line in read.stdout.splitlines():
-            self.is_named |= self.case.is_named_by(line)
-            if ADVICE_TO_START.search(line) and time.monotonic() > self.begin + self.case.unheard_seconds(STALL_SECONDS):
-                self.complain(f".health of node {node} advises starting a node", line)
+        self.is_named |= any(map(self.case.is_named_by, read.stdout.splitlines()))
+        advice = next(filter(ADVICE_TO_START.search, read.stdout.splitlines()), None)
+        now = time.monotonic()
+        if advice is None or now < self.begin + self.case.unheard_seconds(STALL_SECONDS):
+            self.advised_since.pop(node, None)
+        elif now - self.advised_since.setdefault(node, now) > HEARING_SECONDS:
+            self.complain(f".health of node {node} advises starting a node", advice)
 
     def read_records(self, node: int) -> None:
         for topic, partition in FILES:
