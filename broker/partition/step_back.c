@@ -110,6 +110,23 @@ static bool others_can_go_on(const struct partition *partition)
     return others >= COPIES_MIN && others >= partition_min_insync(partition);
 }
 
+/* Coordinators and mounts at the other end of a bad link need a leader that they reach. So this
+ * node hands over even a partition that cannot spare it, and joins again as a follower. */
+static bool should_follow(const struct partition *partition)
+{
+    const struct partition_table *table = partition->table;
+    if (table->step_back.unreached_count == 0 || !steps_back(partition, table->options.node_id) ||
+        partition->followers == NULL || step_back_is_cut(partition))
+        return false;
+    for (uint32_t i = 0; i < partition->followers->count; i++) {
+        const struct follower *follower = &partition->followers->each[i];
+        if (follower->in_isr && follower->node_id != table->options.node_id &&
+            steps_back(partition, follower->node_id))
+            return false; /* It might lead next, and hand back. */
+    }
+    return partition_isr_size(partition) > 1;
+}
+
 /* A yield would let any member lead, also one that lacks records which were acknowledged with
  * acks=1. If only some members have them, this returns their number. Otherwise it returns 0. */
 static uint32_t heirs_find(const struct partition *partition, int32_t *ret_heirs)
@@ -139,7 +156,8 @@ bool step_back_consider(struct partition *partition)
     const struct partition_table *table = partition->table;
     struct partition_quorum *quorum = table->options.quorum;
     bool leaves = step_back_excludes(partition, table->options.node_id) ||
-                  (step_back_is_cut(partition) && others_can_go_on(partition));
+                  (step_back_is_cut(partition) && others_can_go_on(partition)) ||
+                  should_follow(partition);
     /* A node whose disk fails leaves all its partitions with one command. */
     if (!leaves || table->step_back.disk_fails || !quorum->may_yield(quorum, partition))
         return false;

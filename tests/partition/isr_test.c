@@ -395,6 +395,19 @@ static void a_cut_leader_yields_to_its_only_member_if_another_replica_is_up(void
     assert_true(f->quorum.yielding);
 }
 
+static void a_badly_linked_leader_of_two_replicas_hands_over(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "01");
+    fixture_progress(f, partition, 1, 0, 0);
+    cut(f, "");
+    assert_int_equal(f->quorum.proposals, 0);
+
+    cut(f, "4");
+
+    assert_true(f->quorum.yielding);
+}
+
 /* A refused change is tried again, less and less often; a newer partition epoch makes it moot. */
 static void a_refused_change_is_tried_again(void **state)
 {
@@ -504,6 +517,7 @@ int main(void)
         ISR_TEST(a_sick_member_leaves_and_returns),
         ISR_TEST(a_sick_member_stays_when_the_other_one_leaves),
         ISR_TEST(a_leader_that_reaches_nobody_yields_at_once),
+        ISR_TEST(a_badly_linked_leader_of_two_replicas_hands_over),
         ISR_TEST(a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records),
         ISR_TEST(a_cut_leader_yields_to_its_only_member_if_another_replica_is_up),
         ISR_TEST(a_refused_change_is_tried_again),
