@@ -33,7 +33,8 @@ catches() {
 
 unit_test_catches() {
     timeout 300 "$name/program" > "$name/output" 2>&1
-    grep -xF "[  FAILED  ] $(sed -n 's/^Fails: //p' "$patch")" "$name/output" | head -n 1 | grep . || return
+    # A long error is cut off without its newline, so the verdict may not begin its line.
+    grep -o "\\[  FAILED  ] $(sed -n 's/^Fails: //p' "$patch")\$" "$name/output" | head -n 1 | grep . || return
     "$unit_test" > "$name/without" 2>&1 || { echo "$unit_test fails without the bug too" && return 1; }
 }
 
