@@ -10,7 +10,6 @@ enum {
     NAMED_MAX = 2000, /* Partitions in one request. */
 
     REGISTRATION_WAIT_MS = 50, /* Between looks whether this node has registered. */
-    CONNECTING_MS = 3000,      /* The first request also waits for a name and a handshake. */
     ARENA_BYTES_MAX = 4 << 20
 };
 
@@ -196,12 +195,11 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
 
 /* ---- sending ---- */
 
-static void answer_expect(const struct fetcher *fetcher, bool is_first)
+static void answer_expect(const struct fetcher *fetcher)
 {
     const struct fetchers_options *options = &fetcher->fetchers->options;
-    int64_t hold_ms = options->config.wait_max_ms + (is_first ? CONNECTING_MS : 0);
     if (fetcher->unanswered > 0 && fetcher->by_key.count > 0)
-        link_wait_for_answer(options->view, fetcher->node_id, hold_ms);
+        link_wait_for_answer(options->view, fetcher->node_id, options->config.wait_max_ms);
 }
 
 static void flight_landed(struct call *call)
@@ -211,10 +209,11 @@ static void flight_landed(struct call *call)
     const struct replica_fetch_response *response = call->response;
     flight->sent = false;
     fetcher->unanswered--;
+    link_wait_note_call(fetcher->fetchers->options.view, fetcher->node_id,
+                        call->error == ERROR_NONE);
     if (call->error == ERROR_NONE) {
         atomic_store_explicit(&fetcher->flows, false, memory_order_relaxed);
-        link_wait_end_answer(fetcher->fetchers->options.view, fetcher->node_id);
-        answer_expect(fetcher, false);
+        answer_expect(fetcher);
     }
     bool current = flight->generation == fetcher->generation && !fetcher->fetchers->stopping;
     if (current && call->error != ERROR_NONE) {
@@ -262,7 +261,7 @@ static void send(struct fetch_lane *lane, struct flight *flight)
     flight->call.flows = &fetcher->flows;
     flight->sent = true;
     fetcher->unanswered++;
-    answer_expect(fetcher, flight->number == 1);
+    answer_expect(fetcher);
     lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
     fetchers->view.requests++;
     call_start(options->executor, &flight->call);

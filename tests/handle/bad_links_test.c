@@ -61,7 +61,7 @@ static void link_step(struct fixture *f, int32_t follower, int32_t leader)
         link_wait_note_flow(f->views[follower], leader);
         return;
     }
-    link_wait_end_answer(f->views[follower], leader);
+    link_wait_note_call(f->views[follower], leader, true);
     if (link->follower_is_busy)
         return;
     link->left_ms = link->transfer_ms;
@@ -248,6 +248,19 @@ static void an_overloaded_node_is_more_patient(void **state)
     assert_int_equal(blamed(f), 1 << 2);
 }
 
+static void a_new_connection_gets_time_for_its_handshake(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    f->links[1][2].is_cut = true;
+    for (int attempt = 0; attempt < 4; attempt++) {
+        assert_int_equal(f->ever_blamed, 0);
+        link_wait_note_call(f->views[1], 2, false);
+        run(f, 1300);
+    }
+    run(f, 500);
+    assert_int_equal(blamed(f), 1 << 1);
+}
+
 static void short_cuts_add_up(void **state)
 {
     struct fixture *f = begin(state, 3);
@@ -330,6 +343,7 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_with_much_to_copy_is_no_fault, teardown),
         cmocka_unit_test_teardown(busy_and_paused_nodes_are_no_fault, teardown),
         cmocka_unit_test_teardown(an_overloaded_node_is_more_patient, teardown),
+        cmocka_unit_test_teardown(a_new_connection_gets_time_for_its_handshake, teardown),
         cmocka_unit_test_teardown(short_cuts_add_up, teardown),
         cmocka_unit_test_teardown(an_explicit_lag_time_is_obeyed, teardown),
         cmocka_unit_test_teardown(a_node_that_keeps_losing_the_controller_is_blamed, teardown),

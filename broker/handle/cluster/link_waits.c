@@ -6,8 +6,9 @@
 
 enum {
     PAUSE_MS = 1000,
-    HEARD_MS = 5000, /* Nodes ask for each other's clocks more often than that. */
-    FADE_MS = 4000,  /* Then a quarter is forgotten. */
+    CONNECTING_MS = 3000, /* For a name and a handshake, which take long on a busy machine. */
+    HEARD_MS = 5000,      /* Nodes ask for each other's clocks more often than that. */
+    FADE_MS = 4000,       /* Then a quarter is forgotten. */
     /* The sum of late waits drains by this share of the time. One wait adds at most 60 % of a
      * session, and a whole session makes a complaint. So that takes two waits within 16 s. */
     DRAIN_SHARE = 40,
@@ -76,11 +77,22 @@ static void wait_end(const struct cluster_view *view, struct link_wait *wait)
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms)
 {
     struct link_peer *peer = peer_find(view, leader_id);
-    if (peer == NULL ||
-        (peer->for_answer.is_waiting && peer->for_answer.due_ms <= now_ms(view) + hold_ms))
+    if (peer == NULL || peer->for_answer.is_waiting)
         return;
     peer->for_answer.is_waiting = true;
-    peer->for_answer.due_ms = now_ms(view) + hold_ms;
+    peer->for_answer.due_ms = now_ms(view) + hold_ms + (peer->is_connected ? 0 : CONNECTING_MS);
+}
+
+void link_wait_note_call(struct cluster_view *view, int32_t leader_id, bool was_answered)
+{
+    struct link_peer *peer = peer_find(view, leader_id);
+    if (peer == NULL)
+        return;
+    if (was_answered)
+        wait_end(view, &peer->for_answer);
+    else if (peer->is_connected && !is_long(view, overdue_ms(view, &peer->for_answer)))
+        peer->for_answer.due_ms = now_ms(view) + CONNECTING_MS;
+    peer->is_connected = was_answered;
 }
 
 void link_wait_note_flow(struct cluster_view *view, int32_t leader_id)
@@ -136,7 +148,7 @@ bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id)
     const struct known_node *node = view == NULL ? NULL : view_node_find(view, leader_id);
     const struct link_wait *wait = node == NULL ? NULL : &node->link.for_answer;
     return wait != NULL && wait->is_waiting &&
-           (is_long(view, now_ms(view) - wait->due_ms) ||
+           (!node->link.is_connected || is_long(view, now_ms(view) - wait->due_ms) ||
             wait->late_ms >= view->link_watch.conditions.session_ms);
 }
 

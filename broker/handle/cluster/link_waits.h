@@ -61,6 +61,7 @@ struct link_outages {
 struct link_peer {
     struct link_wait for_answer, for_request;
     struct link_outages fences; /* Of its present registration. */
+    bool is_connected;          /* Its present registration has answered the last request. */
     int64_t flowed_ms;          /* Bytes of an unfinished answer came by then. */
     int64_t heard_ms;           /* Its last request since it was fenced; 0: none. */
     int64_t cut_off_ms;         /* The same of its last answer for LINK_CUT_OFF. */
@@ -87,7 +88,9 @@ struct link_watch {
 /* The follower's side. The answer is due within `hold_ms`, unless an earlier one is still awaited.
  * So a wait lasts through failed connections. */
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms);
+void link_wait_note_call(struct cluster_view *view, int32_t leader_id, bool was_answered);
 void link_wait_note_flow(struct cluster_view *view, int32_t leader_id);
+/* This node follows nothing there any more. */
 void link_wait_end_answer(struct cluster_view *view, int32_t leader_id);
 
 /* The leader's side. It has sent `bytes` of records, or will answer within `hold_ms`. */
