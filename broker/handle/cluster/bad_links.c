@@ -86,7 +86,8 @@ static void complaint_weigh(struct finding *finding, const struct known_node *no
         other->id == finding->controller_id)
         return;
     const struct known_node *controller = view_node_find(finding->view, finding->controller_id);
-    bool is_heard = (signs_about(finding, controller, other->id) & LINK_HEARD) != 0;
+    uint8_t signs = signs_about(finding, controller, other->id);
+    bool is_heard = (signs & (LINK_HEARD | LINK_CUT_OFF)) == LINK_HEARD;
     link_add(&finding->links, other->id, finding->controller_id,
              is_heard ? BAD_LINK_FENCED_RUNS : BAD_LINK_TO_CONTROLLER);
 }

@@ -16,7 +16,7 @@ enum { BAD_LINKS_MAX = 32 }; /* With more of them the network as a whole is at f
 enum bad_link_kind {
     BAD_LINK_SILENT = 1,
     BAD_LINK_SLOW = 2,          /* Or it fails again and again. */
-    BAD_LINK_TO_CONTROLLER = 3, /* `from` is fenced. Others hear it, and the controller does not. */
+    BAD_LINK_TO_CONTROLLER = 3, /* `from` is fenced. It runs, and does not reach the controller. */
     BAD_LINK_FENCED_RUNS = 4    /* `from` is fenced, although the controller hears it. */
 };
 
