@@ -18,6 +18,7 @@
 #include "base/report.h"
 #include "catalog/roles.h"
 #include "daemon/core.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
 #include "log/set_aside.h"
 
@@ -106,7 +107,12 @@ static bool others_can_elect(const struct core *core)
     uint32_t voters = 0, well = 0;
     for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
         voters += members[i].role == QUORUM_VOTER;
-        well += is_well_voter(core, &members[i]);
+        /* If this node's links are bad, it may have fenced a voter that the others reach. */
+        well += is_well_voter(core, &members[i]) ||
+                (members[i].role == QUORUM_VOTER &&
+                 core->verdict.diagnosis.verdict.cause == VERDICT_NETWORK &&
+                 members[i].node_id != core->options.node_id &&
+                 bad_links_node_runs(core->broker.cluster_view, members[i].node_id));
     }
     return 2 * well > voters;
 }

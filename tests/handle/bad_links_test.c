@@ -180,6 +180,16 @@ static void the_blame_stays_when_the_direction_changes(void **state)
     assert_int_equal(f->ever_blamed, 1 << 1);
 }
 
+static void a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    fence(f, 2, true);
+    link_note_heard(f->views[CONTROLLER], 2);
+    cut(f, 1, CONTROLLER, true);
+    run(f, 3000);
+    assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
+}
+
 static void five_nodes_give_up_two_and_no_more(void **state)
 {
     struct fixture *f = begin(state, 5);
@@ -337,6 +347,8 @@ int main(void)
         cmocka_unit_test_teardown(one_end_of_a_cut_link_is_blamed_until_it_heals, teardown),
         cmocka_unit_test_teardown(a_leader_that_no_follower_reaches_is_blamed_alone, teardown),
         cmocka_unit_test_teardown(the_blame_stays_when_the_direction_changes, teardown),
+        cmocka_unit_test_teardown(
+            a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed, teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

@@ -134,9 +134,12 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
                              int32_t node_id)
 {
     uint32_t peers = 0;
+    uint32_t fenced_peers = 0;
     bool follows = false;
     for (uint32_t i = 0; i < links->count; i++) {
         const struct bad_link *link = &links->each[i];
+        /* A controller with bad links has fenced some of its peers already. */
+        fenced_peers += !bad_link_stops_replication(link) && link->to == node_id;
         if (!is_open(link) || !touches(link, node_id))
             continue;
         int back = link_index(links, link->to, link->from);
@@ -146,9 +149,9 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
     int64_t blamed_ms = view_node_find(finding->view, node_id)->blamed_ms;
     bool is_out = verdict_of(finding->view, node_id).steps_back ||
                   (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
-    return peers == 0
-               ? 0
-               : 8 * peers + 4U * is_out + 2U * (node_id != finding->controller_id) + follows;
+    return peers == 0 ? 0
+                      : 8 * (peers + fenced_peers) + 4U * is_out +
+                            2U * (node_id != finding->controller_id) + follows;
 }
 
 /* -1: every link has an end that is blamed. */
