@@ -32,7 +32,7 @@ enum host_family {
     HOST_IPV6
 };
 
-/* Its port and its unused bytes are 0. All zero: no address. */
+/* An IP address with port 0 and zeroed padding. A value of all zeros means no address. */
 union host_address {
     struct sockaddr_in6 six;
     struct sockaddr_in four;

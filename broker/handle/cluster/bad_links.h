@@ -31,7 +31,7 @@ struct bad_links {
     struct bad_link each[BAD_LINKS_MAX];
 };
 
-/* What the view keeps. */
+/* The controller's last judgement, as the cluster view stores it. */
 struct link_judgement {
     struct bad_links links;
     int64_t told_ms;

@@ -57,7 +57,7 @@ struct link_outages {
     int64_t ended_ms;  /* 0: there was none. */
 };
 
-/* What the view keeps for each other node. */
+/* The state of the link to one other node. */
 struct link_peer {
     struct link_wait for_answer, for_request;
     struct link_outages fences; /* Of its present registration. */
@@ -76,10 +76,10 @@ struct link_conditions {
     bool is_unanswered; /* No controller has answered for a session. */
 };
 
-/* What the view keeps for this node. */
+/* This node's own state, which applies to all its links. */
 struct link_watch {
     struct link_conditions conditions;
-    struct link_outages silences; /* Of the controller. */
+    struct link_outages silences; /* Times in which no controller answered. */
     int64_t looked_ms, faded_ms;
     int64_t excused_until_ms;
     int64_t delay_ms; /* The most by which a look came late. It fades. */
