@@ -10,7 +10,8 @@
 #   run.sh PATH...           the tests of a file or folder (fs/kinds/acls.c, tests/mount/append.sh)
 #   run.sh --list ...        only names the tests, each behind its turn (tests/plan.py)
 # How often the crash tests do it: ROUNDS (kill -9, 25), CUTS (power cuts, 8), STOPS (8); a release does 100 of each.
-# The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS; a release does 300 CYCLES, 50 CUTS.
+# The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS.
+# `ci` does 20 CYCLES and 8 PARTITIONS, and a release does 300 CYCLES and 50 CUTS.
 # Each test is printed with its seconds on the clock and on the processors. Logs are in build-logs.
 # At the end each failed test is printed with its seed and the last lines of its log and of its nodes' logs.
 # `all` without options ends with the functions that no test has executed. UNTESTED=yes adds that list to any other run.
@@ -22,7 +23,7 @@ export CALLED_FROM=$PWD
 cd -P "$(dirname "$0")/.." || exit 1
 
 history=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests/history
-export TEST_HISTORY=$history
+export TEST_HISTORY=$history TEST_DEPTH=${1:-}
 [ "$*" != all ] || UNTESTED=yes
 case ${1:-} in
 -h | --help) exec sed -n '3,/^set /s/^# //p' tests/run.sh ;;

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # kill -9 of leaders, followers, the controller and two of three at once, CYCLES times under clients: nothing is lost.
 # Between two kills the clients work for WORK_MS: CYCLES=300 WORK_MS=3000 acknowledges some millions of records.
+[ "${TEST_DEPTH:-}" != ci ] || : "${CYCLES:=20}"
 : "${CYCLES:=60}" "${WORK_MS:=300}"
 limit_seconds=$((120 + CYCLES * (12 + WORK_MS / 1000)))
 . "$(dirname "$0")/../harness.sh"

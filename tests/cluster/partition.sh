@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Networks cut whole, one way, between two nodes and by loss, PARTITIONS times on five nodes under clients: nothing is lost.
+[ "${TEST_DEPTH:-}" != ci ] || : "${PARTITIONS:=8}" # Each kind once.
 : "${PARTITIONS:=30}"
 limit_seconds=$((150 + PARTITIONS * 15))
 . "$(dirname "$0")/../harness.sh"
