@@ -3,6 +3,7 @@
 #include "elsewhere_fixture.h"
 
 #include <cmocka.h>
+#include <errno.h>
 
 enum { TEXT_BYTES = 1 << 16 };
 
@@ -26,9 +27,7 @@ static void groups_elsewhere_are_listed(void **state)
     elsewhere_end(&e);
 }
 
-/* A node that does not answer is waited for so long; the rest is listed, and .errors says what is
- * missing. */
-static void what_is_missing_is_said(void **state)
+static void a_silent_coordinator_fails_the_list_after_timeo(void **state)
 {
     struct elsewhere e;
     static const enum calls_mode modes[] = {CALLS_REFUSED, CALLS_HANG};
@@ -36,13 +35,12 @@ static void what_is_missing_is_said(void **state)
     for (size_t i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         e.mode = modes[i];
         int64_t begun_ms = executor_monotonic_ms(e.far->broker.executor);
-        assert_int_equal(kernel_list(&e.kernel, ".groups", text, sizeof text), 0);
-        assert_string_equal(text, ". .. ");
-        assert_in_range(executor_monotonic_ms(e.far->broker.executor) - begun_ms, 1500, 3000);
+        assert_int_equal(kernel_list(&e.kernel, ".groups", text, sizeof text), ETIMEDOUT);
+        assert_in_range(executor_monotonic_ms(e.far->broker.executor) - begun_ms, 5000, 7500);
     }
     e.mode = CALLS_WORK;
     assert_int_equal(kernel_cat(&e.kernel, ".errors", text, sizeof text), 0);
-    assert_non_null(strstr(text, "the groups that node 1 coordinates are left out"));
+    assert_non_null(strstr(text, "node 1 does not list the groups that it coordinates"));
     elsewhere_end(&e);
 }
 
@@ -61,7 +59,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(groups_elsewhere_are_listed),
-        WITH_BROKER(what_is_missing_is_said),
+        WITH_BROKER(a_silent_coordinator_fails_the_list_after_timeo),
         WITH_BROKER(without_an_offsets_topic_there_are_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

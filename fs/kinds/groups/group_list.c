@@ -1,42 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ls .groups. The groups of a node that does not answer in time are left out, and .errors says so.
- */
+/* ls .groups. It fails if a coordinator is silent, because a glob would miss its groups. */
 #include "client/group_list.h"
 
 #include "client/await.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/sources/lag.h"
 
-enum { REASON_TEXT_BYTES = 512 };
+enum { RETRY_MS = 200 };
 
-/* False: a node is missing and this one has no controller, so the list is of no use. */
-static bool note_missing(struct tree *tree, const struct client_group_list *list)
+/* Says why groups may be missing. NONE: the list is whole. */
+static enum error gap_describe(struct tree *tree, const struct client_group_list *list,
+                               struct text *reason)
 {
-    char reason[REASON_TEXT_BYTES];
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
     list_for_each(link, &list->gather.requests)
     {
         const struct client_request *request = container_of(link, struct client_request, link);
         if (request->error == ERROR_NONE)
             continue;
-        if (tree_can(tree)->is_cut_off(tree->broker))
-            return false;
-        struct text why = {0};
-        group_trouble_add(request, &why);
-        (void)snprintf(
-            reason, sizeof reason, "the groups that node %d coordinates are left out: %s",
-            request->target.node_id, why.failed ? error_text(request->error) : why.bytes);
-        text_done(&why);
-        errors_add(&tree->errors, now_ms, "readdir", ".groups", request->error, reason);
+        if (tree_can(tree)->is_cut_off(tree->broker)) {
+            text_add(reason,
+                     "this node is cut off from the controller and from the group coordinators");
+        } else {
+            text_add(reason, "node %d does not list the groups that it coordinates: ",
+                     request->target.node_id);
+            group_trouble_add(request, reason);
+        }
+        return error_is_retriable(request->error) ? ERROR_REQUEST_TIMED_OUT : request->error;
     }
     if (list->leaderless == 0)
-        return true;
-    (void)snprintf(reason, sizeof reason,
-                   "groups are left out: %u partitions of __consumer_offsets have no leader",
-                   list->leaderless);
-    errors_add(&tree->errors, now_ms, "readdir", ".groups", ERROR_COORDINATOR_NOT_AVAILABLE,
-               reason);
-    return true;
+        return ERROR_NONE;
+    text_add(reason, "%u partitions of __consumer_offsets have no leader: see .health",
+             list->leaderless);
+    return ERROR_REQUEST_TIMED_OUT;
 }
 
 void groups_list_add(struct node_op *op, struct slice id)
@@ -46,30 +42,39 @@ void groups_list_add(struct node_op *op, struct slice id)
         listing_add(&op->listing, true, name);
 }
 
-static void listing_answer(struct node_op *op, const struct client_group_list *list)
+/* False: groups are missing, and a retry may find them. */
+static bool listing_answer(struct node_op *op, const struct client_group_list *list)
 {
-    if (list->error == ERROR_NONE && !note_missing(op->op.tree, list)) {
-        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
-                     "this node is cut off from the controller and from the group coordinators");
-        return;
+    struct tree *tree = op->op.tree;
+    struct text reason = {0};
+    enum error gap = list->error == ERROR_NONE ? gap_describe(tree, list, &reason) : ERROR_NONE;
+    if (gap == ERROR_NONE || sources_are_stale_allowed(tree)) {
+        for (uint32_t i = 0; i < list->count; i++)
+            groups_list_add(op, list->groups[i].id);
+        made_groups_list(op, list);
+        node_op_done(op, list->error);
+    } else if (gap != ERROR_REQUEST_TIMED_OUT || tree_can(tree)->is_cut_off(tree->broker) ||
+               group_time_left_ms(op) <= 0) {
+        node_op_fail(op, gap, "%s", reason.failed ? error_text(gap) : reason.bytes);
     }
-    for (uint32_t i = 0; i < list->count; i++)
-        groups_list_add(op, list->groups[i].id);
-    made_groups_list(op, list);
-    node_op_done(op, list->error);
+    text_done(&reason);
+    return op->op.complete;
 }
 
 static void groups_list_run(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    struct client_group_list list = {0};
-    if (!node_op_refresh_await(op, FOREIGN_BROKERS, SLICE_EMPTY, REFRESH_LISTING_MS))
-        return;
-    (void)client_group_list_await(&op->procedure, &list, tree->broker, node_op_user(op),
-                                  group_read_wait_ms(tree));
-    if (!op->op.complete)
-        listing_answer(op, &list);
-    client_group_list_done(&list);
+    bool has_ended;
+    (void)group_time_left_ms(op); /* The time counts from now. */
+    do {
+        struct client_group_list list = {0};
+        if (!node_op_refresh_await(op, FOREIGN_BROKERS, SLICE_EMPTY, REFRESH_LISTING_MS))
+            return;
+        (void)client_group_list_await(&op->procedure, &list, tree->broker, node_op_user(op),
+                                      group_read_wait_ms(tree));
+        has_ended = op->op.complete || listing_answer(op, &list);
+        client_group_list_done(&list);
+    } while (!has_ended && node_op_pause_await(op, RETRY_MS));
 }
 
 void groups_list(struct node_op *op)
