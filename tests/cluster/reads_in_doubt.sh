@@ -126,13 +126,30 @@ client=$!
 check 'a client has mounted the cluster' wait_for 20 test -s client/elsewhere/0
 for file in 6 7; do check_equal 'an open file reads on' "$(seq 101 200)" "$(cat <&$file)"; done
 
+# The leader tells of new records, but they do not arrive.
+make_placed wide "$far"
+records "$boss/mount/wide" 1 1
+tail -n +1 -f "$here/wide/.kv/0" > followed 2>&1 &
+follower=$!
+check 'tail -f of a view has begun' wait_for 10 grep -qx $'k\t1' followed
+ip netns exec "$cluster_name-$near" nft add rule inet faults in ip saddr "$cluster_net.$far" ip length '>' 1400 drop
+printf 'k\t%05000d\n' 2 >> "$boss/mount/wide/.kv/0"
+check 'the view cannot be counted' wait_for 30 eval "! stat $here/wide/.kv/0 > size 2>&1"
+check_error 'also after the next poll of tail' 'timed out' stat "$here/wide/.kv/0"
+heal $near
+check 'tail -f gets the record afterwards' wait_for 30 grep -qx $'k\t0*2' followed
+kill $follower
+check 'all replicas are back' wait_for 60 isr_is_full t 0 3
+
+exec 8< "$here/wide/.json/0"
 cut_between $near $far
 for file in 6 7; do { cat <&$file; echo "status $?"; } > "end.$file" 2>&1 & ends[file]=$!; done
 wait "${ends[@]}"
 check_equal 'a reader that has all records of its open ends without the leader' $'status 0\nstatus 0' "$(cat end.6 end.7)"
+check_error 'a view that was never counted has no old size' 'timed out' python3 -c 'import os; print(os.lseek(8, 0, os.SEEK_END))'
 readers_begin "$here/elsewhere"
 readers_end 'every reader fails on a node that has no replica, and does not reach the leader' fail
-exec 5<&- 6<&- 7<&-
+exec 5<&- 6<&- 7<&- 8<&-
 
 cut_off $far
 readers_begin client/elsewhere

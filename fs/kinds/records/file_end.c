@@ -55,6 +55,7 @@ uint64_t file_end_settle(struct tree *tree, const struct inode *inode, struct ma
         struct open_file *file = container_of(link, struct open_file, link);
         if (file->inode != inode || file->ops != &partition_file_ops)
             continue;
+        partition_file_of(file)->is_counted = true;
         uint64_t least = reader_meet(tree, file, &end);
         if (least > size)
             size = marks_reach(marks, base, least);

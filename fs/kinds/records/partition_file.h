@@ -24,6 +24,7 @@ struct partition_file {
     struct source_cursor cursor;
     struct holder holder;
     bool has_program;       /* It is open for a program, and not for a count. */
+    bool is_counted;        /* A count of its inode has ended since it was opened. */
     bool must_miss_nothing; /* See reader_must_miss_nothing. */
     bool has_met_end;       /* Noted only where followers wait through watches. */
     int64_t read_to_offset; /* With has_met_end: no record before it is left to read. */

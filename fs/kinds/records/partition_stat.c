@@ -133,13 +133,23 @@ static void stat_fill(struct node_op *op)
         size_reach_past_page(&op->found_stat);
 }
 
+/* Whether a leader is silent, and the caller has a file open whose end was proved or ignores sizes.
+ */
+static bool bears_silence(struct node_op *op, enum error error)
+{
+    return error == ERROR_REQUEST_TIMED_OUT && op_look_of(op)->find.allowed_lag == LAG_ANY &&
+           sources_may_doubt(op->op.tree) && op->op.tree->guard.visitors == NULL;
+}
+
+/* GNU `tail -f` would end at an error, and with status 0. */
 static void stat_counted(struct file_count *count)
 {
     struct node_op *op = container_of(count, struct op_look, count)->op;
     if (count->error == ERROR_NONE)
         partition_file_counted(op->op.inode, count->size);
     stat_fill(op);
-    node_op_done(op, count->error);
+    bool is_borne = bears_silence(op, count->error) && size_may_be_last_count(op);
+    node_op_done(op, is_borne ? ERROR_NONE : count->error);
 }
 
 /* Whether damage hides where a selection begins or ends. */
@@ -174,7 +184,13 @@ static void stat_looked(struct node_op *op)
         stat_fail(op, ERROR_CORRUPT_MESSAGE);
         return;
     }
-    if (inode->class->format != NULL && error == ERROR_NONE && !is_by_appender(op)) {
+    bool needs_count = inode->class->format != NULL && !is_by_appender(op);
+    if (needs_count && !inode->class->follows && bears_silence(op, error) &&
+        !size_may_be_last_count(op)) {
+        stat_fail(op, error);
+        return;
+    }
+    if (needs_count && error == ERROR_NONE) {
         look->count.done = stat_counted;
         file_count_start(op->op.tree, inode, &look->count);
         return;

@@ -49,6 +49,23 @@ bool size_may_be_old(const struct node_op *op)
            partition_file_is_read(tree, inode) && !size_has_doubting_reader(tree, inode);
 }
 
+bool size_may_be_last_count(const struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (op->file == NULL && size_is_ignored_by(op->program))
+        return true;
+    const struct open_file *own = op->file != NULL ? op->file : held_file_find(op, op->op.inode);
+    list_for_each(link, &tree->open_files)
+    {
+        const struct open_file *file = container_of(link, struct open_file, link);
+        bool may_be_own = own != NULL ? file == own : file->inode == op->op.inode;
+        if (may_be_own && file->ops == &partition_file_ops && file->keeps_positions &&
+            partition_file_of(file)->has_program && !partition_file_of(file)->is_counted)
+            return false;
+    }
+    return true;
+}
+
 bool size_is_overdue(struct node_op *op, const struct source_find *find)
 {
     if (find->allowed_lag == LAG_ANY || find->error != ERROR_REQUEST_TIMED_OUT ||

@@ -12,6 +12,10 @@ struct source_find;
 /* For the getattr of a partition file or of `all`, before inode_records.looked_up_by is cleared. */
 bool size_may_be_old(const struct node_op *op);
 
+/* The same for a view whose records do not arrive, so that it cannot be counted. A count from
+ * before the caller's open may lack any number of records. */
+bool size_may_be_last_count(const struct node_op *op);
+
 /* Fails the op and returns true if its find needed the true end, and has waited in vain. */
 bool size_is_overdue(struct node_op *op, const struct source_find *find);
 
