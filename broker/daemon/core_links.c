@@ -51,8 +51,7 @@ void core_links_add_unreached(const struct core *core, struct step_back *state)
     int32_t own_id = core->options.node_id;
     for (uint32_t i = 0; i < links->count && state->unreached_count < STEP_BACK_NODES_MAX; i++) {
         const struct bad_link *link = &links->each[i];
-        if (link->blamed_id >= 0 && (link->from == own_id || link->to == own_id))
-            state->unreached[state->unreached_count++] =
-                link->from == own_id ? link->to : link->from;
+        if (link->blamed_id >= 0 && bad_link_touches(link, own_id))
+            state->unreached[state->unreached_count++] = bad_link_other_end(link, own_id);
     }
 }

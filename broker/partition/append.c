@@ -336,3 +336,24 @@ void partition_table_refused(struct partition_table *table, int32_t partition_in
     if (batch_header_read(batch.data, batch.size, &header) == ERROR_NONE)
         refusals_note(&table->refusals, partition_index, &header, error);
 }
+
+static void appends_hasten(struct executor *executor, struct list *appends)
+{
+    list_for_each(link, appends)
+    {
+        struct partition_append *append = container_of(link, struct partition_append, link);
+        if (timer_running(&append->timer))
+            executor_timer_start(executor, &append->timer, 0);
+    }
+}
+
+static void appends_time_out(void *context, struct partition *partition)
+{
+    appends_hasten(context, &partition->appends);
+    appends_hasten(context, &partition->synced);
+}
+
+void partition_table_time_out_appends(struct partition_table *table)
+{
+    partition_table_each(table, appends_time_out, table->options.executor);
+}

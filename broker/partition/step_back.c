@@ -30,27 +30,6 @@ void partition_table_step_back(struct partition_table *table, const struct step_
     partition_table_each(table, reconsider, &disk_is_back);
 }
 
-static void appends_hasten(struct executor *executor, struct list *appends)
-{
-    list_for_each(link, appends)
-    {
-        struct partition_append *append = container_of(link, struct partition_append, link);
-        if (timer_running(&append->timer))
-            executor_timer_start(executor, &append->timer, 0);
-    }
-}
-
-static void time_out(void *context, struct partition *partition)
-{
-    appends_hasten(context, &partition->appends);
-    appends_hasten(context, &partition->synced);
-}
-
-void partition_table_time_out_appends(struct partition_table *table)
-{
-    partition_table_each(table, time_out, table->options.executor);
-}
-
 static bool steps_back(const struct partition *partition, int32_t node_id)
 {
     const struct step_back *state = &partition->table->step_back;
@@ -110,21 +89,31 @@ static bool others_can_go_on(const struct partition *partition)
     return others >= COPIES_MIN && others >= partition_min_insync(partition);
 }
 
-/* Coordinators and mounts at the other end of a bad link need a leader that they reach. So this
- * node hands over even a partition that cannot spare it, and joins again as a follower. */
-static bool should_follow(const struct partition *partition)
+static bool has_sick_follower(const struct partition *partition)
 {
-    const struct partition_table *table = partition->table;
-    if (table->step_back.unreached_count == 0 || !steps_back(partition, table->options.node_id) ||
-        partition->followers == NULL || step_back_is_cut(partition))
-        return false;
     for (uint32_t i = 0; i < partition->followers->count; i++) {
         const struct follower *follower = &partition->followers->each[i];
-        if (follower->in_isr && follower->node_id != table->options.node_id &&
+        if (follower->in_isr && follower->node_id != partition->table->options.node_id &&
             steps_back(partition, follower->node_id))
-            return false; /* It might lead next, and hand back. */
+            return true;
     }
-    return partition_isr_size(partition) > 1;
+    return false;
+}
+
+/* Whether another node would lead better than this one. */
+static bool should_leave(const struct partition *partition)
+{
+    const struct partition_table *table = partition->table;
+    if (partition->followers == NULL || !steps_back(partition, table->options.node_id))
+        return false;
+    if (step_back_excludes(partition, table->options.node_id))
+        return true;
+    if (step_back_is_cut(partition))
+        return others_can_go_on(partition);
+    /* Coordinators and mounts beyond a bad link need a leader that they reach. This node joins
+     * again as a follower. A sick follower might lead next, and would hand back. */
+    return table->step_back.unreached_count > 0 && partition_isr_size(partition) > 1 &&
+           !has_sick_follower(partition);
 }
 
 /* A yield would let any member lead, also one that lacks records which were acknowledged with
@@ -155,11 +144,9 @@ bool step_back_consider(struct partition *partition)
 {
     const struct partition_table *table = partition->table;
     struct partition_quorum *quorum = table->options.quorum;
-    bool leaves = step_back_excludes(partition, table->options.node_id) ||
-                  (step_back_is_cut(partition) && others_can_go_on(partition)) ||
-                  should_follow(partition);
     /* A node whose disk fails leaves all its partitions with one command. */
-    if (!leaves || table->step_back.disk_fails || !quorum->may_yield(quorum, partition))
+    if (!should_leave(partition) || table->step_back.disk_fails ||
+        !quorum->may_yield(quorum, partition))
         return false;
     if (!handover_prepare_yield(partition) || leadership_give_up(partition) != ERROR_NONE) {
         isr_retry_later(partition);

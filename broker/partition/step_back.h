@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Takes sick nodes out of the ISRs that can spare them. An ISR keeps at least two replicas and
- * min.insync.replicas, and takes a sick node back when it falls below that. Inside the monitor. */
+ * min.insync.replicas, and takes a sick node back when it falls below that.
+ *
+ * A node that is blamed for a bad link also gives up the leaderships that cannot spare it. The ISR
+ * then has one replica until the others have joined the new leader. Inside the monitor. */
 #ifndef BROKER_PARTITION_STEP_BACK_H
 #define BROKER_PARTITION_STEP_BACK_H
 
@@ -23,9 +26,6 @@ struct step_back {
 
 /* After a change every partition is considered again. */
 void partition_table_step_back(struct partition_table *table, const struct step_back *state);
-
-/* Every append that waits for its commit ends now, as it would at its timeout. */
-void partition_table_time_out_appends(struct partition_table *table);
 
 /* ---- for the files of this folder, on the leader ---- */
 

@@ -3,7 +3,10 @@
  * executor's wall clock and its clock for expiry by the rules of clock_vote.h. Inside the monitor.
  *
  * Each node asks for itself, so the controller's clock counts no more than another. The question is
- * a heartbeat without a registration, which earlier releases answer with their clock too. */
+ * a heartbeat without a registration, which earlier releases answer with their clock too.
+ *
+ * These are the only requests between all nodes. So the answers also tell the watch over the links
+ * which nodes have a controller, and the controller asks the fenced nodes for that alone. */
 #ifndef REPLICATE_CORE_TIMEKEEPER_H
 #define REPLICATE_CORE_TIMEKEEPER_H
 

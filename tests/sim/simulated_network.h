@@ -63,14 +63,14 @@ bool simulated_network_is_paused(const struct simulated_network *network, uint32
 /* Nothing sent from one to the other arrives, also of what is in flight. */
 void simulated_network_cut(struct simulated_network *network, uint32_t from, uint32_t to, bool cut);
 bool simulated_network_is_cut(const struct simulated_network *network, uint32_t from, uint32_t to);
-/* Larger parcels vanish on this way as they do behind a cut. 0: there is no limit. */
+/* Larger parcels vanish in this direction, as with a cut. 0: there is no limit. */
 void simulated_network_limit(struct simulated_network *network, uint32_t from, uint32_t to,
                              size_t size_bytes_max);
 /* `from` can make no connection to `to`, so only its answers arrive. */
 void simulated_network_block(struct simulated_network *network, uint32_t from, uint32_t to);
 /* Whether a cut, a limit or a block takes the parcel, which must have been sent. */
 bool simulated_network_swallows(const struct parcel *parcel);
-/* What is sent this way from now on arrives after `ms`. TCP turns a short outage into that. */
+/* Holds the parcels in this direction back for `ms`, as TCP does in a short outage. */
 void simulated_network_stall(struct simulated_network *network, uint32_t from, uint32_t to,
                              int64_t ms);
 

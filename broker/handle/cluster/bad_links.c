@@ -15,16 +15,6 @@ static int64_t now_ms(const struct cluster_view *view)
     return executor_monotonic_ms(view->executor);
 }
 
-static bool touches(const struct bad_link *link, int32_t node_id)
-{
-    return link->from == node_id || link->to == node_id;
-}
-
-static int32_t other_end(const struct bad_link *link, int32_t node_id)
-{
-    return link->from == node_id ? link->to : link->from;
-}
-
 /* ---- finding ---- */
 
 struct finding {
@@ -95,7 +85,7 @@ static void complaint_weigh(struct finding *finding, const struct known_node *no
 /* A poor link is silent and slow by turns, and in either direction. */
 static bool is_same_fault(const struct bad_link *one, const struct bad_link *other)
 {
-    return touches(one, other->from) && touches(one, other->to) &&
+    return bad_link_touches(one, other->from) && bad_link_touches(one, other->to) &&
            bad_link_stops_replication(one) == bad_link_stops_replication(other);
 }
 
@@ -140,7 +130,7 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
         const struct bad_link *link = &links->each[i];
         /* A controller with bad links has fenced some of its peers already. */
         fenced_peers += !bad_link_stops_replication(link) && link->to == node_id;
-        if (!is_open(link) || !touches(link, node_id))
+        if (!is_open(link) || !bad_link_touches(link, node_id))
             continue;
         int back = link_index(links, link->to, link->from);
         peers += link->from == node_id || back < 0 || !is_open(&links->each[back]);
@@ -177,7 +167,7 @@ static void blame(const struct finding *finding, struct bad_links *links)
     uint32_t brokers = 0, suspects = 0;
     for (int32_t id; (id = suspect_find(finding, &blamed)) >= 0; suspects++) {
         for (uint32_t i = 0; i < blamed.count; i++) {
-            if (is_open(&blamed.each[i]) && touches(&blamed.each[i], id))
+            if (is_open(&blamed.each[i]) && bad_link_touches(&blamed.each[i], id))
                 blamed.each[i].blamed_id = id;
         }
     }
@@ -241,7 +231,7 @@ int32_t bad_links_blame(const struct cluster_view *view, int32_t node_id)
     const struct bad_links *links = bad_links_of(view);
     for (uint32_t i = 0; i < links->count; i++) {
         if (links->each[i].blamed_id == node_id)
-            return other_end(&links->each[i], node_id);
+            return bad_link_other_end(&links->each[i], node_id);
     }
     return -1;
 }
@@ -250,7 +240,7 @@ bool bad_links_acquit(const struct cluster_view *view, int32_t node_id)
 {
     const struct bad_links *links = bad_links_of(view);
     for (uint32_t i = 0; i < links->count; i++) {
-        if (links->each[i].blamed_id >= 0 && touches(&links->each[i], node_id))
+        if (links->each[i].blamed_id >= 0 && bad_link_touches(&links->each[i], node_id))
             return bad_links_blame(view, node_id) < 0;
     }
     return false;

@@ -60,6 +60,16 @@ bool bad_links_acquit(const struct cluster_view *view, int32_t node_id);
 /* The node is fenced, but another node hears it. */
 bool bad_links_node_runs(const struct cluster_view *view, int32_t node_id);
 
+static inline bool bad_link_touches(const struct bad_link *link, int32_t node_id)
+{
+    return link->from == node_id || link->to == node_id;
+}
+
+static inline int32_t bad_link_other_end(const struct bad_link *link, int32_t node_id)
+{
+    return link->from == node_id ? link->to : link->from;
+}
+
 static inline bool bad_link_stops_replication(const struct bad_link *link)
 {
     return link->kind == BAD_LINK_SILENT || link->kind == BAD_LINK_SLOW;
