@@ -19,7 +19,8 @@ static void add_link(struct health_lines *lines, const struct broker *broker,
     else
         text_add(finding, "the link between %s and %s is slow, or keeps failing", from, to);
     text_add(health_remedy(lines, "; "),
-             "check the network between them: firewalls, routes, the MTU and lost packets");
+             "check the network between them: firewalls, routes, the MTU and lost packets. "
+             "Their own health tells of names that do not resolve");
 }
 
 static bool is_repeated(const struct bad_links *links, uint32_t at)

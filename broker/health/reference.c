@@ -80,7 +80,7 @@ static const struct reference_entry health_lines[] = {
      "DNS, or the name servers. The line follows ok, unless a node's name has failed for an hour."},
     {"no controller",
      "The voters are electing a controller, half of them or more are down, or this node is cut "
-     "off. If that lasts, check the network and start the voters that the line names."},
+     "off. If that lasts, check the network, and whether the voters in the line run."},
     {"no lease", "This node takes no writes, because no controller backed by most voters answers "
                  "it. Check the network and the voters in .cluster/quorum."},
     {"no majority", "Half of the voters or more are not reached, or have an old disk, so writes "

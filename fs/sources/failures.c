@@ -8,6 +8,7 @@
 #include "catalog/restoring.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_cause.h"
+#include "handle/cluster/verdict.h"
 
 #include <stdio.h>
 
@@ -69,6 +70,11 @@ static uint32_t name_away(const struct catalog *catalog, const struct catalog_pa
     return count;
 }
 
+static bool has_bad_link(const struct broker *broker)
+{
+    return verdict_of(broker->cluster_view, broker->node_id).cause == VERDICT_NETWORK;
+}
+
 /* The partition is not led, or not by enough. */
 static const char *reason_of_partition(struct tree *tree, const struct inode *inode, int32_t index,
                                        enum error error, char out[REASON_BYTES])
@@ -104,9 +110,12 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
     else
         (void)snprintf(out, REASON_BYTES,
                        "its leader, node %d at %s, did not answer within %lld s (mount option "
-                       "timeo): check that it runs; see .health",
+                       "timeo): %s; see .health",
                        partition.leader, leader == NULL ? "?" : leader->host,
-                       (long long)tree->options.write_timeout_ms / 1000);
+                       (long long)tree->options.write_timeout_ms / 1000,
+                       has_bad_link(tree->broker)
+                           ? "this node has a bad link, so use another node's mount"
+                           : "check that it runs, and that this node reaches it");
     return out;
 }
 

@@ -143,7 +143,7 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
         add(&sentence, "the voters are electing one, half of them or more are down, or this node "
                        "is cut off from them");
         add(&remedy, "If this lasts, check its network%s",
-            silent > 0  ? " and start the voters that it does not reach: "
+            silent > 0  ? ", and whether the voters that it does not reach are running: "
             : count > 0 ? " and the voters: "
                         : "");
         add_missing_voters(&remedy, broker, voters, count);

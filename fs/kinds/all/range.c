@@ -125,7 +125,9 @@ static enum error answer_error(struct node_op *op, const struct inode *inode,
         op->reason, sizeof op->reason,
         "the leader of partition %d did not say where it ends (%s): see .health, or read "
         "the other partitions one by one",
-        stat->index, error_text(stat->error));
+        stat->index,
+        error_is_retriable(stat->error) ? "it is not reached, or there is none"
+                                        : error_text(stat->error));
     return error;
 }
 
