@@ -18,7 +18,7 @@ void core_links_look(struct core *core)
     struct cluster_standing standing = cluster_standing_of(&core->broker);
     if (core->fetchers == NULL)
         return;
-    fetchers_note_flows(core->fetchers);
+    fetchers_watch(core->fetchers, link_patience_ms(core->broker.cluster_view));
     link_waits_look(
         core->broker.cluster_view,
         &(struct link_conditions){.session_ms = session_ms,

@@ -18,6 +18,7 @@ handle_library = build_target('handle', files(
     'cluster/cluster_nodes.c',
     'cluster/verdict.c',
     'cluster/bad_links.c',
+    'cluster/link_probe.c',
     'cluster/link_waits.c',
     'cluster/cluster_partition.c',
     'cluster/backup_round.c',

@@ -139,6 +139,7 @@ static void link_idle(struct link *link)
     peers_timer_stop(link->peers, &link->expiry);
     peers_timer_stop(link->peers, &link->watchdog);
     peers_timer_stop(link->peers, &link->trickle);
+    peers_timer_stop(link->peers, &link->resend_check);
 }
 
 static void waiting_end(struct link *link, enum error error)

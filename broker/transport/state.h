@@ -132,6 +132,7 @@ struct link {
     int64_t retry_at_ms;         /* No attempt before. */
     int64_t ready_ms;            /* READY since. */
     struct timer trickle;        /* READY: reads what is too little to wake the thread. */
+    struct timer resend_check;   /* READY: runs until a large request is acknowledged. */
     int64_t received_ms;         /* Last byte. */
     struct list waiting;         /* struct outbound.link: not encoded. */
     struct list sending;         /* struct outbound.link: encoded, not all of it with the system. */

@@ -342,14 +342,12 @@ void fetchers_configure(struct fetchers *fetchers, const struct fetchers_config 
     throttle_release(fetchers);
 }
 
-void fetchers_note_flows(struct fetchers *fetchers)
+void fetchers_watch(struct fetchers *fetchers, int64_t patience_ms)
 {
+    if (fetchers->stopping)
+        return;
     list_for_each(link, &fetchers->list)
-    {
-        struct fetcher *fetcher = container_of(link, struct fetcher, link);
-        if (atomic_exchange(&fetcher->flows, false))
-            link_wait_note_flow(fetchers->options.view, fetcher->node_id);
-    }
+        fetch_lanes_watch(container_of(link, struct fetcher, link), patience_ms);
 }
 
 void fetchers_stop(struct fetchers *fetchers)

@@ -72,8 +72,9 @@ enum error fetchers_new(const struct fetchers_options *options, struct fetchers 
 
 void fetchers_configure(struct fetchers *fetchers, const struct fetchers_config *config);
 
-/* Tells the view from which leaders parts of an answer have arrived since the last call. */
-void fetchers_note_flows(struct fetchers *fetchers);
+/* Call it a few times a second. It tells the view from which leaders parts of an answer have
+ * arrived, and gives up the lanes that are overdue by `patience_ms`, unless that is 0. */
+void fetchers_watch(struct fetchers *fetchers, int64_t patience_ms);
 
 /* Takes nothing new and ends what is under way; fetchers_idle tells when that is done. Before
  * partition_table_stop. */

@@ -9,7 +9,8 @@
  * While the disk's budget has a limit, copies get one more lane. Their large answers then delay no
  * partition that is in sync.
  *
- * A failure in any lane ends the session, and all partitions begin in lane 0 again. */
+ * A failure in any lane ends the session, and all partitions begin in lane 0 again. So does a
+ * stall, because the answers in lane 0 would hide a link that drops large packets. */
 #include "replicate/core/fetcher_state.h"
 
 #include "handle/nodes/replica_session.h"
@@ -203,6 +204,39 @@ void fetch_lanes_reset(struct fetcher *fetcher)
         while (lane->number != 0 && !list_empty(&lane->news))
             list_push(&fetcher->first->news, list_take(&lane->news));
     }
+}
+
+/* If lane 0 is overdue too, the leader is busy or the whole link is bad. A copy may be slow. */
+static bool has_stalled(const struct fetch_lane *lane, int64_t patience_ms, int64_t now_ms)
+{
+    const struct fetcher *fetcher = lane->fetcher;
+    int64_t due_ms = lane->waits_since_ms + fetcher->fetchers->options.config.wait_max_ms;
+    if (lane->number == 0 || lane->unanswered == 0 || lane->session_epoch == 0 ||
+        fetcher->first->answered_ms < due_ms + patience_ms / 2 || now_ms < due_ms + patience_ms)
+        return false;
+    return now_ms >= lane->flowed_ms + patience_ms ||
+           (lane->number <= lanes_allowed(fetcher) && now_ms >= due_ms + 2 * patience_ms);
+}
+
+void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms)
+{
+    const struct fetchers_options *options = &fetcher->fetchers->options;
+    int64_t now_ms = executor_monotonic_ms(options->executor);
+    bool has_stall = false;
+    list_for_each(link, &fetcher->lanes)
+    {
+        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+        if (atomic_exchange(&lane->flows, false)) {
+            lane->flowed_ms = now_ms;
+            link_wait_note_flow(options->view, fetcher->node_id);
+        }
+        has_stall |= patience_ms > 0 && has_stalled(lane, patience_ms, now_ms);
+    }
+    if (!has_stall)
+        return;
+    fetcher->spread.barred_until_ms = now_ms + BARRED_MS;
+    fetch_lanes_stop(fetcher);
+    fetcher_restart(fetcher, false);
 }
 
 void fetch_lanes_stop(struct fetcher *fetcher)

@@ -6,6 +6,8 @@
 #include "partition/stale_producers.h"
 #include "replicate/core/fetcher_state.h"
 
+#include "handle/cluster/link_probe.h"
+
 enum {
     NAMED_MAX = 2000, /* Partitions in one request. */
 
@@ -190,6 +192,9 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->checks_purges = fetcher->session_id == 0;
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
+    if (lane->number == 0)
+        body->padding =
+            link_probe_padding(options->view, fetcher->node_id, &body->asks_for_padding);
     return true;
 }
 
@@ -202,19 +207,31 @@ static void answer_expect(const struct fetcher *fetcher)
         link_wait_for_answer(options->view, fetcher->node_id, options->config.wait_max_ms);
 }
 
+static void landing_note(struct fetch_lane *lane, const struct call *call)
+{
+    struct fetcher *fetcher = lane->fetcher;
+    const struct fetchers_options *options = &fetcher->fetchers->options;
+    fetcher->unanswered--;
+    lane->unanswered--;
+    if (call->error == ERROR_INTERRUPTED) /* A cancelled call says nothing about the link. */
+        return;
+    link_wait_note_call(options->view, fetcher->node_id, call->error == ERROR_NONE);
+    if (call->error != ERROR_NONE)
+        return;
+    atomic_store_explicit(&lane->flows, false, memory_order_relaxed);
+    lane->answered_ms = lane->waits_since_ms = executor_monotonic_ms(options->executor);
+    answer_expect(fetcher);
+    if (((const struct replica_fetch_response *)call->response)->asks_for_padding)
+        link_probe_join(options->view);
+}
+
 static void flight_landed(struct call *call)
 {
     struct flight *flight = container_of(call, struct flight, call);
     struct fetcher *fetcher = flight->lane->fetcher;
     const struct replica_fetch_response *response = call->response;
     flight->sent = false;
-    fetcher->unanswered--;
-    link_wait_note_call(fetcher->fetchers->options.view, fetcher->node_id,
-                        call->error == ERROR_NONE);
-    if (call->error == ERROR_NONE) {
-        atomic_store_explicit(&fetcher->flows, false, memory_order_relaxed);
-        answer_expect(fetcher);
-    }
+    landing_note(flight->lane, call);
     bool current = flight->generation == fetcher->generation && !fetcher->fetchers->stopping;
     if (current && call->error != ERROR_NONE) {
         fetch_lane_failed(flight->lane, call->error);
@@ -258,9 +275,11 @@ static void send(struct fetch_lane *lane, struct flight *flight)
     flight->call.arrived = flight_check_early;
     flight->early_bytes_max = options->config.early_bytes_max;
     flight->generation = fetcher->generation;
-    flight->call.flows = &fetcher->flows;
+    flight->call.flows = &lane->flows;
     flight->sent = true;
     fetcher->unanswered++;
+    if (lane->unanswered++ == 0)
+        lane->waits_since_ms = executor_monotonic_ms(options->executor);
     answer_expect(fetcher);
     lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
     fetchers->view.requests++;

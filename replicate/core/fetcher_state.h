@@ -138,6 +138,9 @@ struct fetch_lane {
     struct flight flights[FLIGHTS];
     struct list landed; /* struct flight.link: parts to be appended, in the order they came. */
     struct task task;   /* Posted: consider the next request. */
+    uint32_t unanswered;
+    atomic_bool flows; /* See struct call. */
+    int64_t waits_since_ms, answered_ms, flowed_ms;
     /* The lane's thread checks one answer at a time, and so does the pool. */
     struct codec_context early_codec, pool_codec;
 };
@@ -149,7 +152,7 @@ struct fetch_spread {
     uint32_t layout;         /* Changes when the partitions are to be dealt out anew. */
     uint32_t dealt;          /* Partitions in this layout. */
     int64_t bytes, since_ms; /* The load. */
-    int64_t barred_until_ms; /* A lane could not be opened. */
+    int64_t barred_until_ms; /* A lane could not be opened, or has stalled. */
 };
 
 /* What comes from one leader node. */
@@ -168,7 +171,6 @@ struct fetcher {
     uint32_t generation; /* Of sessions: answers of an older one are not looked at. */
     uint64_t last_number;
     uint32_t unanswered; /* Requests of all lanes. */
-    atomic_bool flows;   /* See struct call. */
     struct timer timer;  /* Runs while nothing is to be sent after a failure. */
     int64_t backoff_ms;
 };
@@ -229,6 +231,8 @@ void fetch_lane_forget(struct fetch_lane *lane, const struct partition_key *key)
 /* Its call has failed. Before fetcher_restart. */
 void fetch_lane_failed(struct fetch_lane *lane, enum error error);
 
+/* See fetchers_watch. */
+void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms);
 /* The session has ended: all news go to lane 0. */
 void fetch_lanes_reset(struct fetcher *fetcher);
 /* Adds one partition's records in an answer to the load. */

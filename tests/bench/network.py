@@ -35,9 +35,9 @@ from three_nodes import wait_pause
 TESTS = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(TESTS / "network"))
 sys.dont_write_bytecode = True
-from netsweep.cases import NAMES, Case  # noqa: E402
+from netsweep.cases import NAMES, Case, load_for, settings_for  # noqa: E402
 from netsweep.hosts import CONTAINED, NODES, PORT, SERVERS, Nodes, is_in_sync, partitions, require  # noqa: E402
-from netsweep.load import PARTITIONS, PLAIN, Client, Load, librdkafka, make_topics  # noqa: E402
+from netsweep.load import PARTITIONS, PLAIN, Client, librdkafka, make_topics  # noqa: E402
 from wire import Wire, name_of  # noqa: E402
 
 Figure = TypeVar("Figure", float, tuple[float, bool])
@@ -85,14 +85,15 @@ class KafkaNodes:
 
 
 class Scene:
-    def __init__(self, program: str, home: Path, seconds: float) -> None:
+    def __init__(self, program: str, home: Path, seconds: float, name: str) -> None:
         self.home, self.seconds = home, seconds
         self.wire = Wire(len(NODES))
-        self.nodes: KafkaNodes | Nodes = KafkaNodes(self.wire, home) if program == KAFKA else Nodes(self.wire, program, home, home)
+        self.nodes: KafkaNodes | Nodes = (KafkaNodes(self.wire, home) if program == KAFKA
+                                          else Nodes(self.wire, program, home, home, settings_for(name)))
 
     def suffer(self, name: str, measure: Callable[[Client, float, float], Figure]) -> dict[str, Figure]:
         """The measure of each producer, and the worst of the sound nodes' mounts."""
-        load = Load(self.home, self.nodes.mounts)
+        load = load_for(name, self.home, self.nodes.mounts, self.nodes.controller())
         wait_pause(KAFKA_WARM_UP_SECONDS if isinstance(self.nodes, KafkaNodes) else 0)
         case = Case.named(name, self.nodes.controller())
         self.wire.apply(case.fault, case.node, case.others)
@@ -178,6 +179,6 @@ def main() -> None:
 
 
 if sys.argv[1:2] == ["--scene"]:
-    print(getattr(Scene(sys.argv[4], Path(sys.argv[5]), float(sys.argv[6])), sys.argv[2])(sys.argv[3]))
+    print(getattr(Scene(sys.argv[4], Path(sys.argv[5]), float(sys.argv[6]), sys.argv[3]), sys.argv[2])(sys.argv[3]))
 elif __name__ == "__main__":
     main()

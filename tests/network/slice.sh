@@ -5,5 +5,5 @@ limit_seconds=400
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/network/sweep.bash"
 
-run_sweep --jobs 2 --seconds 8 link-cut/other link-cut/controller node-large-packets/other name-server-dead/controller
+run_sweep --jobs 2 --seconds 8 link-cut/other link-cut/controller node-large-packets/other+quiet name-server-dead/controller
 finish

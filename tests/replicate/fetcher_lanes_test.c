@@ -135,6 +135,33 @@ static void lane_0_serves_while_no_other_can_be_opened(void **state)
     expect_spread(c, LARGE, "02222");
 }
 
+static void watch_for(struct replicas *c, int64_t duration_ms, int64_t patience_ms)
+{
+    for (int64_t ms = 0; ms < duration_ms; ms += 250) {
+        replicas_run_for(c, 250);
+        fetchers_watch(c->nodes[1].fetchers, patience_ms);
+    }
+}
+
+static void lane_0_takes_over_from_a_stalled_lane(void **state)
+{
+    struct replicas *c = *state;
+    struct replicas_append append;
+    c->fetching.lanes_min = c->fetching.lanes_max = 2;
+    fetchers_configure(c->nodes[1].fetchers, &c->fetching);
+    produce_lightly(c);
+    watch_for(c, 5000, 1000);
+    expect_spread(c, LARGE, "04400"); /* An idle lane has not stalled. */
+    c->nodes[1].lanes_hang = true;
+    replicas_append_start(c, 0, 0, &append, 1, LARGE, -1);
+    watch_for(c, 3000, 0);
+    assert_int_equal(append.done, 0);
+    watch_for(c, 1000, 1000);
+    assert_int_equal(append.done, 1);
+    buffer_unref(append.batch);
+    expect_spread(c, LARGE, "80000");
+}
+
 #define LANES_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
 
 int main(void)
@@ -146,6 +173,7 @@ int main(void)
         LANES_TEST(a_follower_spreads_while_it_catches_up),
         LANES_TEST(a_leader_of_an_older_release_is_asked_in_lane_0),
         LANES_TEST(lane_0_serves_while_no_other_can_be_opened),
+        LANES_TEST(lane_0_takes_over_from_a_stalled_lane),
     };
     return cmocka_run_group_tests_name("fetcher_lanes", tests, NULL, NULL);
 }

@@ -158,6 +158,10 @@ static void answered(struct request *request)
 static void request_arrived(struct timer *timer)
 {
     struct carried *carried = container_of(timer, struct carried, timer);
+    if (carried->from->lanes_hang && carried->call != NULL && carried->call->lane != 0) {
+        executor_timer_start(network(carried), timer, 100);
+        return;
+    }
     if (!passes(carried, false)) {
         end(carried, ERROR_NETWORK);
         carried_free(carried);

@@ -174,9 +174,6 @@ static void links_harm(struct cuts *cuts)
     cuts->is_second =
         cuts->resting != 0 || !cluster_is_whole(cluster) || cut_mounts_wait(cuts->mounts, 1000);
     cuts->harm = (enum harm)random_below(random, HARMS);
-    /* A lane that stands is not noticed while another one works. */
-    if (cuts->harm == HARM_LARGE && cluster->nodes[0].core.options.fetch_lanes_max > 0)
-        cuts->harm = HARM_CUT;
     for (int64_t i = 1; i <= peers; i++)
         link_harm(cuts, order[is_incoming ? i : 0], order[is_incoming ? 0 : i]);
     if (shape == 3)

@@ -43,11 +43,15 @@ static struct link_peer *peer_find(struct cluster_view *view, int32_t node_id)
 /* ---- measuring ---- */
 
 /* On an overloaded machine a message waits for threads, which looks like the network. */
-static int64_t overdue_ms(const struct cluster_view *view, const struct link_wait *wait)
+static int64_t allowed_ms(const struct cluster_view *view)
 {
     const struct link_watch *watch = &view->link_watch;
-    int64_t allowed_ms = smaller(DELAY_FACTOR * watch->delay_ms, 2 * watch->conditions.session_ms);
-    return wait->is_waiting ? larger(now_ms(view) - wait->due_ms - allowed_ms, 0) : 0;
+    return smaller(DELAY_FACTOR * watch->delay_ms, 2 * watch->conditions.session_ms);
+}
+
+static int64_t overdue_ms(const struct cluster_view *view, const struct link_wait *wait)
+{
+    return wait->is_waiting ? larger(now_ms(view) - wait->due_ms - allowed_ms(view), 0) : 0;
 }
 
 static bool is_long(const struct cluster_view *view, int64_t waited_ms)
@@ -150,6 +154,13 @@ bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id)
     return wait != NULL && wait->is_waiting &&
            (!node->link.is_connected || is_long(view, now_ms(view) - wait->due_ms) ||
             wait->late_ms >= view->link_watch.conditions.session_ms);
+}
+
+int64_t link_patience_ms(const struct cluster_view *view)
+{
+    return view == NULL || stands_still(view)
+               ? 0
+               : view->link_watch.conditions.session_ms / 2 + allowed_ms(view);
 }
 
 void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out)

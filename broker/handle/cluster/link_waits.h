@@ -65,6 +65,7 @@ struct link_peer {
     int64_t flowed_ms;          /* Bytes of an unfinished answer came by then. */
     int64_t heard_ms;           /* Its last request since it was fenced; 0: none. */
     int64_t cut_off_ms;         /* The same of its last answer for LINK_CUT_OFF. */
+    int64_t next_padding_ms;    /* See link_probe.h. */
 };
 
 /* What the owner tells at each look. */
@@ -82,7 +83,8 @@ struct link_watch {
     struct link_outages silences; /* Times in which no controller answered. */
     int64_t looked_ms, faded_ms;
     int64_t excused_until_ms;
-    int64_t delay_ms; /* The most by which a look came late. It fades. */
+    int64_t delay_ms;                     /* The most by which a look came late. It fades. */
+    int64_t pads_until_ms, asks_until_ms; /* See link_probe.h. */
 };
 
 /* The follower's side. The answer is due within `hold_ms`, unless an earlier one is still awaited.
@@ -106,6 +108,10 @@ void link_note_cut_off(struct cluster_view *view, int32_t node_id);
 /* Whether the answers of that leader are late. This node may then be out of its ISRs before its
  * own catalog says so. */
 bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id);
+
+/* For how long an answer may be overdue before the network is the likely cause. 0: this node has
+ * stood still, and cannot judge. */
+int64_t link_patience_ms(const struct cluster_view *view);
 
 void link_outages_note(const struct cluster_view *view, struct link_outages *outages, bool is_out);
 bool link_outages_recur(const struct cluster_view *view, const struct link_outages *outages);

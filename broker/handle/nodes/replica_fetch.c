@@ -8,6 +8,7 @@
  *
  * Records go out as ranges of the log's files. */
 #include "base/assertion.h"
+#include "handle/cluster/link_probe.h"
 #include "handle/cluster/link_waits.h"
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
@@ -299,6 +300,10 @@ static void attempt(struct replica_fetch *fetch, bool may_wait)
     session->soft_soon = !list_empty(&session->soft);
     request_expect(fetch, 0);
     if (responded) {
+        const struct replica_fetch_request *body = request->body;
+        if (body->lane == 0)
+            response->padding = link_probe_padding(request->broker->cluster_view, body->node_id,
+                                                   &response->asks_for_padding);
         request_complete(request);
         return;
     }
@@ -453,6 +458,8 @@ void handle_replica_fetch(struct request *request)
         return;
     }
     link_wait_end_request(broker->cluster_view, body->node_id);
+    if (body->asks_for_padding)
+        link_probe_join(broker->cluster_view);
     struct replica_session *session;
     enum error error = replica_session_enter(broker->replica_sessions, body, &session);
     if (error != ERROR_NONE) {

@@ -3,6 +3,7 @@
 import dataclasses
 import math
 import re
+from pathlib import Path
 from typing import Callable
 
 from wire import FAULTS, FLAP_SECONDS, name_of
@@ -10,10 +11,22 @@ from wire import FAULTS, FLAP_SECONDS, name_of
 from .hosts import NODES
 from .load import Client, Load
 
-NAMES = [f"{fault}/{place}" for fault in FAULTS for place in ("controller", "other")]
+PLACES = ("controller", "other")
+# These loads hide the loss of large packets from the first connection of the replication.
+NAMES = [*(f"{fault}/{place}" for fault in FAULTS for place in PLACES),
+         *(f"node-large-packets/{place}+{load}" for load in ("lanes", "quiet") for place in PLACES), "link-slow/other+lanes"]
 # The cluster can get over these by itself, so health may have nothing to say.
 MAY_PASS_UNNAMED = {"link-loss", "node-connections-dropped", "name-server-dead", "name-servers-slow"}
 ADVICE_TO_START = re.compile(r"\bstart (it|them|node|that node|the (missing )?(nodes?|voters?))\b", re.IGNORECASE)
+
+
+def settings_for(name: str) -> list[str]:
+    """A busy cluster opens lanes by itself, but that load would slow the sweep down."""
+    return ["num.replica.fetchers=2"] if name.endswith("+lanes") else []
+
+
+def load_for(name: str, home: Path, mounts: dict[int, Path], controller: int) -> Load:
+    return Load(home, mounts, Case.named(name, controller).node if name.endswith("+quiet") else None)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,7 +37,7 @@ class Case:
 
     @staticmethod
     def named(name: str, controller: int) -> "Case":
-        fault, place = name.split("/")
+        fault, place = name.partition("+")[0].split("/")
         first, second = (node for node in NODES if node != controller)
         if FAULTS[fault].hits == "link":
             return Case(fault, first, [controller if place == "controller" else second])

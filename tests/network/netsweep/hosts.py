@@ -55,7 +55,7 @@ def is_in_sync() -> bool:
 class Nodes:
     """The nodes' reports go to `home`, and their data to `data`."""
 
-    def __init__(self, wire: Wire, program: str, home: Path, data: Path) -> None:
+    def __init__(self, wire: Wire, program: str, home: Path, data: Path, more_settings: list[str]) -> None:
         self.home = home
         self.mounts = {node: data / f"mount{node}" for node in NODES}
         self.processes = {}
@@ -64,7 +64,8 @@ class Nodes:
         token.write_text("the token of the sweep's clusters\n")
         for node, mount in self.mounts.items():
             mount.mkdir()
-            settings = [f"log.dirs={data}/{node}", f"topicfs.nodes={SERVERS}", f"topicfs.token.file={token}", "topicfs.insecure=true"]
+            settings = [f"log.dirs={data}/{node}", f"topicfs.nodes={SERVERS}", f"topicfs.token.file={token}", "topicfs.insecure=true",
+                        *more_settings]
             with open(home / f"node{node}.log", "w") as log:
                 self.processes[node] = subprocess.Popen(
                     [*wire.inside(node), program, "-f", *(word for setting in settings for word in ("--override", setting)), mount],

@@ -87,9 +87,17 @@ class Client:
 
 
 class Load:
-    def __init__(self, home: Path, mounts: dict[int, Path]) -> None:
+    def __init__(self, home: Path, mounts: dict[int, Path], quiet_node: int | None) -> None:
+        """With a `quiet_node`, the only large records go from the other nodes' mounts to the partition that it leads."""
         make_topics(PLAIN, TRANSACTIONAL)
-        pace = [str(value) for value in (len(PARTITIONS), PAUSE_SECONDS, *SIZES)]
+        leaders = partitions(1)
+
+        def sizes(mount: int | None = None, partition: int = 0) -> list[str]:
+            if quiet_node is None:
+                return [str(size) for size in SIZES]
+            is_large = mount not in (None, quiet_node) and leaders[PLAIN, partition][0] == quiet_node
+            return [str(max(SIZES) if is_large else 1)]
+        pace = [str(len(PARTITIONS)), str(PAUSE_SECONDS), *sizes()]
         java = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", os.environ["CLIENT_CLASSES"]]
         self.producers = [
             Client("librdkafka", PLAIN, home, [librdkafka("write", "librdkafka", PLAIN, *pace)]),
@@ -97,7 +105,8 @@ class Load:
             Client("transactions", TRANSACTIONAL, home, [librdkafka("transact", "transactions", TRANSACTIONAL, *pace)]),
         ]
         self.echoes = {node: Client(f"mount{node}", PLAIN, home, [
-            ["bash", "-c", ECHO, "echo", f"{mount}/{PLAIN}/{partition}", f"mount{node}/{partition}", *pace[1:]] for partition in PARTITIONS])
+            ["bash", "-c", ECHO, "echo", f"{mount}/{PLAIN}/{partition}", f"mount{node}/{partition}", str(PAUSE_SECONDS), *sizes(node, partition)]
+            for partition in PARTITIONS])
             for node, mount in mounts.items()}
         self.writers = [*self.producers, *self.echoes.values()]
         self.group = Client("group", "", home, [librdkafka("consume", "group", PLAIN, TRANSACTIONAL)])

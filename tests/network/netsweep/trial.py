@@ -13,9 +13,9 @@ from typing import Callable
 
 from wire import Wire
 
-from .cases import ADVICE_TO_START, MAY_PASS_UNNAMED, Case
+from .cases import ADVICE_TO_START, MAY_PASS_UNNAMED, Case, load_for, settings_for
 from .hosts import NODES, PATIENCE, Failure, Nodes, cat, is_in_sync, require, wait_until
-from .load import PARTITIONS, PLAIN, TRANSACTIONAL, Load
+from .load import PARTITIONS, PLAIN, TRANSACTIONAL
 
 # It stays below the 30 s after which replica.lag.time.max.ms and the clients' time-outs end a stall anyway.
 STALL_SECONDS = min(12 + 3 * PATIENCE, 24)
@@ -38,8 +38,8 @@ class Trial:
         data = home / "memory"
         data.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "memory", data], check=True)
-        self.nodes = Nodes(self.wire, os.environ["TOPICFS"], home, data)
-        self.load = Load(home, self.nodes.mounts)
+        self.nodes = Nodes(self.wire, os.environ["TOPICFS"], home, data, settings_for(name))
+        self.load = load_for(name, home, self.nodes.mounts, self.nodes.controller())
         require("all is ok before the fault", self.nodes.are_ok)
         self.controller = self.nodes.controller()
         self.case = Case.named(name, self.controller)
