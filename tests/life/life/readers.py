@@ -195,6 +195,14 @@ class Follow(Follower):
     files = paths_in(".follow")
     choices = Follower.choices | Cat.choices
 
+    @classmethod
+    def draw(cls, random: Random, topic: Options) -> Options:
+        """Rust's cat holds back what follows the last newline, whatever stream it reads."""
+        options = super().draw(random, topic)
+        if options["tools"] == "rust" and not File(options["file"]).view.has_lines:
+            options["tools"] = "gnu"
+        return options
+
     def command(self) -> Command:
         return [TOOLS[self.tools] / "cat", self.path]
 
