@@ -113,6 +113,17 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
     return !partition_leads(partition) || leader_is_ready(partition, now_ms);
 }
 
+/* On a bad link a yield may take longer than the step lasts. */
+bool partition_may_be_succeeded(const struct partition *partition)
+{
+    const struct partition_table *table = partition->table;
+    return partition->role == PARTITION_LEADER &&
+           ((partition->handover.step == HANDOVER_SWITCH && !is_successor(partition)) ||
+            (partition->isr_changing &&
+             followers_hold(table->step_back.nodes, table->step_back.node_count,
+                            table->options.node_id)));
+}
+
 static bool members_have_all(const struct partition *partition)
 {
     int64_t end_offset = loan_position(partition).end_offset;

@@ -39,6 +39,10 @@ struct handover {
 bool partition_hand_over(struct partition *partition, enum handover_step step, int32_t leader_epoch,
                          int32_t successor);
 
+/* Whether this leader has let go of its epoch. Its successor may commit records before the catalog
+ * here tells of that, so this replica does not know the end. */
+bool partition_may_be_succeeded(const struct partition *partition);
+
 /* ---- for the files of this folder ---- */
 
 /* `error` is the verdict on an append without a handover. PENDING: hold the append. */

@@ -6,8 +6,10 @@
 #include "catalog/ids.h"
 #include "fs/sources/leader_end.h"
 #include "fs/sources/rows.h"
-#include "handle/cluster/link_waits.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/node_address.h"
+#include "handle/cluster/verdict.h"
+#include "partition/handover.h"
 
 /* A follower hears of a commit within HEARING_MS, unless something is wrong. */
 enum { HEARING_MS = 100, FAILOVER_MS = 5000 };
@@ -65,6 +67,13 @@ static bool has_told_end(const struct source_lag *lag, const struct source_exten
            extent->offsets.high_watermark >= lag->offset;
 }
 
+/* Leaders drop a node that steps back at once. It may hear of that only when its lease ends. */
+static bool may_be_dropped(const struct broker *broker)
+{
+    return verdict_of(broker->cluster_view, broker->node_id).steps_back ||
+           bad_links_blame(broker->cluster_view, broker->node_id) >= 0;
+}
+
 const char *source_lag_check(struct source_lag *lag, const struct source *source,
                              const struct source_extent *extent)
 {
@@ -80,8 +89,11 @@ const char *source_lag_check(struct source_lag *lag, const struct source *source
         return CUT_OFF_REASON;
     if (partition.leader < 0 || partition.comparing)
         return "the partition has no leader, so its end is not known: see .health";
-    if (!ids_contain(partition.isr, partition.isr_count, broker->node_id))
+    if (!ids_contain(partition.isr, partition.isr_count, broker->node_id) ||
+        (partition.leader != broker->node_id && may_be_dropped(broker)))
         return OUT_OF_SYNC_REASON;
+    if (partition_may_be_succeeded(source->replica))
+        return "this node is handing the partition over, so its end is not known: see .health";
     if (link_leader_is_late(broker->cluster_view, partition.leader))
         return "the leader's records do not reach this node: use another node, or see .health";
     if (extent->state != EXTENT_KNOWN)

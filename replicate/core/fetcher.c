@@ -96,6 +96,8 @@ void fetched_fail(struct fetched *fetched, enum error error)
     fetched->backoff_ms = backoff_next(before_ms, config->backoff_min_ms, config->backoff_max_ms);
     if (fetched->backoff_ms != before_ms && worth_reporting(fetched, error))
         report_failure(fetched, error);
+    if (error == ERROR_FENCED_LEADER_EPOCH)
+        link_note_outdated(fetchers->options.view, fetched->fetcher->node_id);
     fetched->state = FETCHED_FAILED;
     fetched->renewed = true;
     fetched->awaited = false;

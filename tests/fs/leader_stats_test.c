@@ -2,7 +2,10 @@
 /* .info of partitions led elsewhere: the leaders' numbers, and what is said without them. */
 #include "elsewhere_fixture.h"
 
+#include "partition/handover.h"
+
 #include <cmocka.h>
+#include <errno.h>
 
 enum { TEXT_BYTES = 1 << 16, PARTITIONS = 64 };
 
@@ -49,10 +52,29 @@ static void without_a_leader_no_old_numbers_are_shown(void **state)
     elsewhere_end(&e);
 }
 
+/* Its successor may have committed more by the time at which it hears of the new epoch. */
+static void a_leader_that_hands_over_tells_no_end(void **state)
+{
+    struct elsewhere e;
+    struct broker_fixture *far = *state;
+    fixture_topic(far, "orders", 1);
+    fixture_append(far, "orders", 0, 3, -1);
+    elsewhere_start(&e, far, "timeo=1");
+    struct partition *leader = partition_table_find(far->broker.partitions, slice_of("orders"), 0);
+    assert_true(partition_hand_over(leader, HANDOVER_CATCH_UP, 0, 7));
+    assert_int_equal(kernel_cat(&e.kernel, "orders/0", text, sizeof text), 0);
+    assert_true(partition_hand_over(leader, HANDOVER_SWITCH, 0, 7));
+    assert_int_equal(kernel_cat(&e.kernel, "orders/.all", text, sizeof text), ETIMEDOUT);
+    assert_true(partition_hand_over(leader, HANDOVER_NONE, 0, 7));
+    assert_int_equal(kernel_cat(&e.kernel, "orders/.all", text, sizeof text), 0);
+    elsewhere_end(&e);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(leaders_are_asked_for_all_at_once),
+        WITH_BROKER(a_leader_that_hands_over_tells_no_end),
         WITH_BROKER(without_a_leader_no_old_numbers_are_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

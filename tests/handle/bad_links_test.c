@@ -271,6 +271,16 @@ static void a_new_connection_gets_time_for_its_handshake(void **state)
     assert_int_equal(blamed(f), 1 << 1);
 }
 
+static void a_refusal_for_an_old_epoch_counts_as_late_for_a_session(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    run(f, SESSION_MS);
+    link_note_outdated(f->views[2], 1);
+    assert_true(link_leader_is_late(f->views[2], 1) && !link_leader_is_late(f->views[2], 0));
+    run(f, SESSION_MS);
+    assert_false(link_leader_is_late(f->views[2], 1));
+}
+
 static void short_cuts_add_up(void **state)
 {
     struct fixture *f = begin(state, 3);
@@ -356,6 +366,8 @@ int main(void)
         cmocka_unit_test_teardown(busy_and_paused_nodes_are_no_fault, teardown),
         cmocka_unit_test_teardown(an_overloaded_node_is_more_patient, teardown),
         cmocka_unit_test_teardown(a_new_connection_gets_time_for_its_handshake, teardown),
+        cmocka_unit_test_teardown(a_refusal_for_an_old_epoch_counts_as_late_for_a_session,
+                                  teardown),
         cmocka_unit_test_teardown(short_cuts_add_up, teardown),
         cmocka_unit_test_teardown(an_explicit_lag_time_is_obeyed, teardown),
         cmocka_unit_test_teardown(a_node_that_keeps_losing_the_controller_is_blamed, teardown),

@@ -106,6 +106,13 @@ void link_wait_note_flow(struct cluster_view *view, int32_t leader_id)
         peer->flowed_ms = now_ms(view);
 }
 
+void link_note_outdated(struct cluster_view *view, int32_t leader_id)
+{
+    struct link_peer *peer = peer_find(view, leader_id);
+    if (peer != NULL)
+        peer->outdated_ms = now_ms(view);
+}
+
 void link_wait_end_answer(struct cluster_view *view, int32_t leader_id)
 {
     struct link_peer *peer = peer_find(view, leader_id);
@@ -151,6 +158,9 @@ bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id)
 {
     const struct known_node *node = view == NULL ? NULL : view_node_find(view, leader_id);
     const struct link_wait *wait = node == NULL ? NULL : &node->link.for_answer;
+    if (node != NULL && node->link.outdated_ms > 0 &&
+        now_ms(view) - node->link.outdated_ms < view->link_watch.conditions.session_ms)
+        return true;
     return wait != NULL && wait->is_waiting &&
            (!node->link.is_connected || is_long(view, now_ms(view) - wait->due_ms) ||
             wait->late_ms >= view->link_watch.conditions.session_ms);

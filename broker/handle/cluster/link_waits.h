@@ -65,6 +65,7 @@ struct link_peer {
     int64_t flowed_ms;          /* Bytes of an unfinished answer came by then. */
     int64_t heard_ms;           /* Its last request since it was fenced; 0: none. */
     int64_t cut_off_ms;         /* The same of its last answer for LINK_CUT_OFF. */
+    int64_t outdated_ms;        /* It last refused a fetch for an old leader epoch; 0: never. */
     int64_t next_padding_ms;    /* See link_probe.h. */
 };
 
@@ -92,6 +93,8 @@ struct link_watch {
 void link_wait_for_answer(struct cluster_view *view, int32_t leader_id, int64_t hold_ms);
 void link_wait_note_call(struct cluster_view *view, int32_t leader_id, bool was_answered);
 void link_wait_note_flow(struct cluster_view *view, int32_t leader_id);
+/* That leader knows a newer leader epoch of a partition than this node. */
+void link_note_outdated(struct cluster_view *view, int32_t leader_id);
 /* This node follows nothing there any more. */
 void link_wait_end_answer(struct cluster_view *view, int32_t leader_id);
 
@@ -105,8 +108,8 @@ void link_note_heard(struct cluster_view *view, int32_t node_id);
 /* That node has answered that it reaches no controller. */
 void link_note_cut_off(struct cluster_view *view, int32_t node_id);
 
-/* Whether the answers of that leader are late. This node may then be out of its ISRs before its
- * own catalog says so. */
+/* Whether the answers of that leader are late, or refusals. This node may then be out of its ISRs
+ * before its own catalog says so. */
 bool link_leader_is_late(const struct cluster_view *view, int32_t leader_id);
 
 /* For how long an answer may be overdue before the network is the likely cause. 0: this node has

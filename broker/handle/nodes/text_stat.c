@@ -8,6 +8,7 @@
 #include "log/text_era.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
+#include "partition/handover.h"
 #include "partition/repair/repairing.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
@@ -163,11 +164,12 @@ static bool fill_replicas(struct request *request, struct partition *partition,
     return true;
 }
 
-/* After a start, or after an election (KIP-207), committed records lie above the high watermark. */
+/* After a start, or after an election (KIP-207), committed records lie above the high watermark.
+ * After a hand-over they may be on the successor. */
 static bool is_unsettled(const struct broker *broker, struct partition *partition,
                          const struct text_stat_response_partition_answer *answer)
 {
-    return !partition_is_settled(partition) ||
+    return !partition_is_settled(partition) || partition_may_be_succeeded(partition) ||
            (catalog_node_count(broker->catalog) > 1 &&
             partition_epoch_start(partition) > answer->high_watermark);
 }
