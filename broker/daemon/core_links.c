@@ -2,6 +2,7 @@
 /* Gives the watch over the links its conditions, and acts on the controller's judgement. */
 #include "daemon/core.h"
 #include "handle/cluster/bad_links.h"
+#include "partition/handover.h"
 #include "partition/step_back.h"
 
 _Static_assert((int)CORE_LOOK_MS <= (int)LINK_LOOK_MS, "a later look would count as overload");

@@ -8,6 +8,7 @@
 #include "base/executor.h"
 
 struct partition;
+struct partition_table;
 
 /* The numbers are sent between nodes. */
 enum handover_step {
@@ -42,6 +43,9 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
 /* Whether this leader has let go of its epoch. Its successor may commit records before the catalog
  * here tells of that, so this replica does not know the end. */
 bool partition_may_be_succeeded(const struct partition *partition);
+
+/* append.c: every append that waits for its commit ends now, as it would at its timeout. */
+void partition_table_time_out_appends(struct partition_table *table);
 
 /* ---- for the files of this folder ---- */
 

@@ -130,8 +130,6 @@ void partition_table_refused(struct partition_table *table, int32_t partition_in
 /* Gives up waiting (an interrupted queue); done comes with INTERRUPTED unless it already
  * completed. */
 void partition_append_cancel(struct partition_append *append);
-/* Every append that waits for its commit ends now, as it would at its timeout. */
-void partition_table_time_out_appends(struct partition_table *table);
 
 /* ---- transactions ---- */
 
