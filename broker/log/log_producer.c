@@ -53,6 +53,11 @@ bool log_producer_find(const struct log *log, int64_t producer_id,
     return producer != NULL;
 }
 
+const struct producer *log_producer_peek(const struct log *log, int64_t id)
+{
+    return producer_state_find(&log->producers, id);
+}
+
 void log_producer_each(struct log *log, void (*each)(void *context, const struct log_producer *),
                        void *context)
 {

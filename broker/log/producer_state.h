@@ -100,6 +100,8 @@ void producer_state_recall(struct producer_state *state, const struct batch_head
 
 /* What the log knows of a producer, if anything, goes into `state`. */
 enum error log_producer_copy(const struct log *log, int64_t id, struct producer_state *state);
+/* The same, borrowed until the log changes. NULL: it is not known. */
+const struct producer *log_producer_peek(const struct log *log, int64_t id);
 
 /* Puts a producer read from a snapshot into the state. */
 enum error producer_state_restore(struct producer_state *state, const struct producer *producer);

@@ -176,6 +176,12 @@ void append_stored(struct partition_append *append, int64_t base_offset, int64_t
     settle(partition, append);
 }
 
+static bool is_taking_over(const struct partition *partition)
+{
+    return partition->takeover_ends_ms > 0 &&
+           executor_monotonic_ms(partition->table->options.executor) < partition->takeover_ends_ms;
+}
+
 /* `error` is that of the producer's check. A new producer passes it with any sequence. */
 static bool overtakes_refused(struct partition *partition, const struct partition_append *append,
                               enum error error)
@@ -190,8 +196,7 @@ static bool overtakes_refused(struct partition *partition, const struct partitio
         return false;
     if (refusals_take(&table->refusals, partition->index, header))
         return true;
-    return append->is_of_client &&
-           executor_monotonic_ms(table->options.executor) < partition->takeover_ends_ms &&
+    return append->is_of_client && is_taking_over(partition) &&
            refusals_defer(&table->refusals, partition->index, header,
                           is_known ? DEFERRALS_KNOWN : DEFERRALS_UNKNOWN);
 }
@@ -213,6 +218,11 @@ static enum error take(struct partition *partition, struct partition_append *app
         return error;
     enum log_producer_verdict verdict =
         queue_check_producer(partition, &append->facts.header, &duplicate, &error);
+    if (error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER && append->is_of_client &&
+        inherited_find(partition, &append->facts.header, &duplicate)) {
+        append_stored(append, duplicate.base_offset, duplicate.timestamp);
+        return ERROR_NONE;
+    }
     if (overtakes_refused(partition, append, error))
         return ERROR_NOT_LEADER_OR_FOLLOWER; /* Clients send it again. */
     switch (verdict) {
@@ -224,6 +234,9 @@ static enum error take(struct partition *partition, struct partition_append *app
         if (append->keeps_offsets && (queue_end_offset(partition) != append->end_expected ||
                                       append->facts.header.base_offset < append->end_expected))
             return ERROR_DUPLICATE_RESOURCE;
+        if (append->is_of_client && batch_has_producer(&append->facts.header) &&
+            is_taking_over(partition))
+            inherited_note(partition, append->facts.header.producer_id);
         return queue_add(partition, append);
     case LOG_PRODUCER_DUPLICATE:
         break;

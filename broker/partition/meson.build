@@ -13,6 +13,7 @@ partition_sources = files(
     'check/inquest.c',
     'gain.c',
     'handover.c',
+    'inherited.c',
     'isr.c',
     'journal/journal.c',
     'journal/care.c',

@@ -9,6 +9,7 @@
 #include "partition/copy_pace.h"
 #include "partition/flush.h"
 #include "partition/handover.h"
+#include "partition/inherited.h"
 #include "partition/journal/journal.h"
 #include "partition/mirrored.h"
 #include "partition/pacer.h"
@@ -328,6 +329,7 @@ struct partition_table {
     int64_t files_told_ms;         /* The operator is not told of that again before. */
     bool closing;
     struct refusals refusals;
+    struct inherited inherited;
 };
 
 /* ---- marker.c ---- */

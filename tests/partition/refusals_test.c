@@ -59,6 +59,26 @@ static void a_settled_leader_defers_nothing(void **state)
     assert_int_equal(produce(f, partition, 50), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
+static void a_late_retry_of_the_last_leaders_batch_is_a_duplicate(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition_assignment first = fixture_assignment(0, 0, 0, "0");
+    struct partition_assignment away = fixture_assignment(1, 1, 1, "01");
+    struct partition_assignment back = fixture_assignment(0, 2, 2, "0");
+    struct partition *partition = fixture_take(f, &first);
+    for (int32_t sequence = 0; sequence < 6; sequence++)
+        assert_int_equal(produce(f, partition, sequence), ERROR_NONE);
+    (void)fixture_take(f, &away);
+    partition = fixture_take(f, &back);
+    for (int32_t sequence = 6; sequence < 20; sequence++)
+        assert_int_equal(produce(f, partition, sequence), ERROR_NONE);
+    for (int32_t sequence = 1; sequence < 6; sequence++)
+        assert_int_equal(produce(f, partition, sequence), ERROR_NONE);
+    assert_int_equal(fixture_end(partition), 20);
+    assert_int_equal(produce(f, partition, 0), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_int_not_equal(produce(f, partition, 6), ERROR_NONE);
+}
+
 static void the_oldest_refusal_is_forgotten(void **state)
 {
     static struct refusals refusals;
@@ -83,6 +103,7 @@ int main(void)
         TEST(a_batch_that_comes_early_is_stored_in_its_turn),
         TEST(a_lasting_gap_gets_kafkas_answer),
         TEST(a_settled_leader_defers_nothing),
+        TEST(a_late_retry_of_the_last_leaders_batch_is_a_duplicate),
         cmocka_unit_test(the_oldest_refusal_is_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
