@@ -128,6 +128,28 @@ static enum error topics_take(struct foreign_cluster *cluster,
     return ERROR_NONE;
 }
 
+static bool lists_node(const struct metadata_response *response, int32_t node_id)
+{
+    for (uint32_t i = 0; i < response->brokers_count; i++) {
+        if (response->brokers[i].node_id == node_id)
+            return true;
+    }
+    return false;
+}
+
+/* A fenced broker leaves itself out, and its metadata may be old. */
+static bool is_fenced(struct foreign_cluster *cluster, const struct foreign_node *node,
+                      const struct metadata_response *response)
+{
+    if (node->id < 0 || lists_node(response, node->id))
+        return false;
+    for (uint32_t i = 0; i < response->brokers_count; i++) {
+        if (catalog_node_find(cluster->broker.catalog, response->brokers[i].node_id) != NULL)
+            return true;
+    }
+    return false; /* All brokers are new, so only this answer leads to them. */
+}
+
 static enum error answer_take(struct foreign_cluster *cluster, struct foreign_node *node,
                               const struct metadata_response *response)
 {
@@ -145,6 +167,8 @@ static enum error answer_take(struct foreign_cluster *cluster, struct foreign_no
     else if ((node->id >= 0 || cluster->options.keeps_cluster) &&
              cluster_is_other(cluster, response->cluster_id))
         unfit = "a broker of another cluster answers there";
+    else if (is_fenced(cluster, node, response))
+        unfit = "the broker is fenced";
     if (unfit != NULL) {
         node_lose(node, unfit);
         return ERROR_LEADER_NOT_AVAILABLE;

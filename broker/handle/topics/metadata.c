@@ -4,6 +4,7 @@
  * twice. */
 #include "base/assertion.h"
 #include "catalog/roles.h"
+#include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/node_address.h"
 #include "handle/handlers.h"
@@ -223,12 +224,21 @@ struct node_fill {
     bool failed;
 };
 
+/* It cannot learn that it is fenced. While it lists itself, clients keep asking it for metadata,
+ * and miss new topics and partitions. */
+static bool is_left_behind(const struct broker *broker, int32_t node_id)
+{
+    int32_t controller_id;
+    return node_id == broker->node_id && cluster_goes_on_without(broker, &controller_id);
+}
+
 static void fill_node(void *context, const struct catalog_node *node)
 {
     struct node_fill *fill = context;
     struct request *request = fill->request;
     struct node_address address;
-    if (node->fenced || !roles_is_broker(request->broker->catalog, node->id) ||
+    if (node->fenced || is_left_behind(request->broker, node->id) ||
+        !roles_is_broker(request->broker->catalog, node->id) ||
         !node_address_find(request, node, &address))
         return;
     struct metadata_response_broker *answer =
