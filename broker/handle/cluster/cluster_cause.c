@@ -57,17 +57,13 @@ const char *cluster_bytes_text(uint64_t bytes, char out[16])
 
 /* ---- no controller ---- */
 
-/* Those that are silent, or else all other voters: a node asks only the addresses of its list. */
-static void add_missing_voters(struct sentence *sentence, const struct broker *broker,
-                               const struct quorum_voter *voters, uint32_t count)
+static void add_other_voters(struct sentence *sentence, const struct broker *broker,
+                             const struct quorum_voter *voters, uint32_t count, bool only_silent)
 {
     char name[CLUSTER_NODE_NAME_BYTES];
     const char *before = "";
-    bool any_is_silent = false;
-    for (uint32_t i = 0; i < count; i++)
-        any_is_silent = any_is_silent || voters[i].silent;
     for (uint32_t i = 0; i < count; i++) {
-        if (voters[i].silent != any_is_silent || voters[i].node_id == broker->node_id)
+        if ((only_silent && !voters[i].silent) || voters[i].node_id == broker->node_id)
             continue;
         add(sentence, "%s%s", before, cluster_node_name(broker->catalog, voters[i].node_id, name));
         if (voters[i].refuses)
@@ -142,18 +138,21 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
     if (!ret_absence->lacks_majority) {
         add(&sentence, "the voters are electing one, half of them or more are down, or this node "
                        "is cut off from them");
+        /* A node that is no voter asks only the addresses of its list, so others may be down too.
+         */
+        bool only_silent = votes && silent > 0;
         add(&remedy, "If this lasts, check its network%s",
-            silent > 0  ? ", and whether the voters that it does not reach are running: "
+            only_silent ? ", and whether the voters that it does not reach are running: "
             : count > 0 ? " and the voters: "
                         : "");
-        add_missing_voters(&remedy, broker, voters, count);
+        add_other_voters(&remedy, broker, voters, count, only_silent);
         return true;
     }
     add(&sentence, "this node reaches %u of %u voters of the metadata quorum%s; %u are needed. ",
         count - silent, count, votes ? ", itself included" : "", count / 2 + 1);
     add_old_voters(&sentence, broker, voters, count);
     add(&sentence, "Not reached: ");
-    add_missing_voters(&sentence, broker, voters, count);
+    add_other_voters(&sentence, broker, voters, count, true);
     add(&remedy, "Start them, or check the network between");
     return true;
 }
