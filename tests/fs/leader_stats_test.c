@@ -52,7 +52,7 @@ static void without_a_leader_no_old_numbers_are_shown(void **state)
     elsewhere_end(&e);
 }
 
-/* Its successor may have committed more by the time at which it hears of the new epoch. */
+/* The next leader may commit records before the old leader learns of the new epoch. */
 static void a_leader_that_hands_over_tells_no_end(void **state)
 {
     struct elsewhere e;
