@@ -380,6 +380,17 @@ static uint64_t sweep_of(const struct removal_guard *guard)
     return part_of(guard) != NULL ? part_of(guard)->sweep : guard->topic->keys_sweep;
 }
 
+/* Such work may have published removed records behind the sweep. */
+static bool has_met_sweep(const struct removal_guard *guard)
+{
+    const struct sweep *sweep = &guard->topic->sweep;
+    if (guard->sweep != sweep_of(guard))
+        return true;
+    return sweep->parts != NULL &&
+           (part_of(guard) != NULL ? sweep->parts[guard->partition].is_compacted
+                                   : sweep->takes_keys);
+}
+
 enum error removal_guard_begin(struct removal_guard *guard, struct derived_cache *cache,
                                const struct uuid *topic_id, int32_t partition)
 {
@@ -400,20 +411,10 @@ enum error removal_guard_begin(struct removal_guard *guard, struct derived_cache
     }
     if (partition == REMOVAL_KEY_INDEX)
         copies_take(guard->topic);
+    guard->is_in_sweep = has_met_sweep(guard);
     guard->copies = guard->topic->copies;
     guard->has_wrong_files = guard->copies != guard->topic->swept_copies;
     return ERROR_NONE;
-}
-
-/* Such work may have published removed records behind the sweep. */
-static bool has_met_sweep(const struct removal_guard *guard)
-{
-    const struct sweep *sweep = &guard->topic->sweep;
-    if (guard->sweep != sweep_of(guard))
-        return true;
-    return sweep->parts != NULL &&
-           (part_of(guard) != NULL ? sweep->parts[guard->partition].is_compacted
-                                   : sweep->takes_keys);
 }
 
 void removal_guard_end(struct removal_guard *guard, bool has_published)

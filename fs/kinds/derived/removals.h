@@ -33,6 +33,7 @@ struct removal_guard {
     int32_t partition;
     /* If it differs from that of earlier work, rows that this left in memory must be dropped. */
     uint64_t sweep;
+    bool is_in_sweep; /* A sweep is removing the files, and changes `sweep` when it ends. */
     /* For a key index. If it differs from that of earlier work, those rows may be wrong. */
     uint64_t copies;
     bool has_wrong_files; /* They may be of a replica that was replaced since. */

@@ -211,7 +211,8 @@ static enum error guard_begin(struct key_index *index)
     uint64_t last_sweep = index->guard.sweep, last_copies = index->guard.copies;
     enum error error = removal_guard_begin(&index->guard, index->store.cache,
                                            &index->store.topic_id, REMOVAL_KEY_INDEX);
-    index->is_swept |= index->is_loaded && index->guard.sweep != last_sweep;
+    index->is_swept |=
+        index->is_loaded && (index->guard.sweep != last_sweep || index->guard.is_in_sweep);
     index->must_clear |= index->is_swept && executor_monotonic_ms(tree_executor(index->tree)) >=
                                                 index->serves_until_ms;
     index->must_clear |=
