@@ -2,6 +2,7 @@
 /* Who is proposed for the ISR, and when. */
 #include "partition_fixture.h"
 
+#include "partition/handover.h"
 #include "partition/step_back.h"
 
 #include <cmocka.h>
