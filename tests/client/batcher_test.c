@@ -3,6 +3,7 @@
 #include "handle/ask/batcher.h"
 
 #include "client/peer_fixture.h"
+#include "handle/cluster/cluster_cause.h"
 
 #include <cmocka.h>
 
@@ -132,6 +133,35 @@ static void a_new_leader_or_the_deadline_ends_the_back_off(void **state)
     assert_int_equal(job.done, 1);
 }
 
+static struct cluster_standing cut_off(const struct broker *broker)
+{
+    (void)broker;
+    return (struct cluster_standing){.lease_is_lost = true};
+}
+
+static bool fill_for_leader(struct client_request *request, struct batcher_item **items,
+                            uint32_t count)
+{
+    (void)count;
+    return target_of(items[0], &request->target) == ERROR_NONE;
+}
+
+static void a_node_that_guesses_the_leader_backs_off(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct job job;
+    rig_begin(f, 0);
+    rig.kind.fill = fill_for_leader;
+    f->broker.standing = cut_off;
+    job_start(&job, "1", CLIENT_NO_DEADLINE);
+    peers_end(&rig.peers, ERROR_NETWORK);
+    run(999);
+    assert_int_equal(rig.peers.started, 1);
+    run(1);
+    answer_as(3);
+    assert_int_equal(job.done, 1);
+}
+
 static void a_cancel_leaves_a_shared_request_to_the_others(void **state)
 {
     struct job jobs[4];
@@ -185,6 +215,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(only_the_failed_items_are_sent_again),
         WITH_BROKER(a_new_leader_or_the_deadline_ends_the_back_off),
+        WITH_BROKER(a_node_that_guesses_the_leader_backs_off),
         WITH_BROKER(a_cancel_leaves_a_shared_request_to_the_others),
         WITH_BROKER(an_item_may_cancel_its_batcher),
         WITH_BROKER(the_stop_ends_shared_requests),

@@ -61,13 +61,14 @@ static void finish_if_complete(struct batcher *batcher)
 
 /* ---- retrying ---- */
 
+/* A guess changes with each failure, so retries would follow each other without a pause. */
 static bool has_moved(const struct batcher_item *item)
 {
     struct client_target target;
     struct client_route route;
     bool is_found = item->batcher->kind->target_of(item, &target) == ERROR_NONE &&
                     client_target_find(item->batcher->broker, &target, &route) == ERROR_NONE;
-    return item->node_id != (is_found ? route.node_id : -1);
+    return is_found ? item->node_id != route.node_id && !route.is_guess : item->node_id != -1;
 }
 
 /* Only the first item is checked, so that a change of the catalog stays cheap. */

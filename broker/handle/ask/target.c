@@ -23,8 +23,9 @@ static enum error leader_find(const struct broker *broker, const struct client_t
     if (topic == NULL ||
         !catalog_partition_find(broker->catalog, topic, target->partition, &partition))
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    ret_route->node_id = guesses_node(broker, target, node_likely_leader(broker, &partition));
+    ret_route->node_id = node_likely_leader(broker, &partition);
     ret_route->leader_epoch = partition.leader_epoch;
+    guesses_apply(broker, target, ret_route);
     return partition.leader < 0 ? ERROR_LEADER_NOT_AVAILABLE : ERROR_NONE;
 }
 
@@ -38,7 +39,7 @@ enum error client_target_find(struct broker *broker, const struct client_target 
     bool is_named = target->kind == CLIENT_TO_NODE;
     ret_route->node_id =
         is_named ? target->node_id : client_backend(broker)->node_find(broker, target, &refusal);
-    ret_route->node_id = guesses_node(broker, target, ret_route->node_id);
+    guesses_apply(broker, target, ret_route);
     if (ret_route->node_id >= 0 || refusal != ERROR_NONE)
         return refusal;
     return is_named || target->kind == CLIENT_TO_ANY_NODE ? ERROR_LEADER_NOT_AVAILABLE

@@ -61,6 +61,7 @@ static inline struct client_target client_to_share_state(struct slice group_id,
 struct client_route {
     int32_t node_id;      /* -1: none. */
     int32_t leader_epoch; /* -1 unless the target is a partition's leader. */
+    bool is_guess;        /* Each failure gives another node (cluster/guesses.h). */
 };
 
 /* For client_throttled_since of backend.h. Zero it before the first use. */

@@ -93,13 +93,16 @@ void guesses_note_failure(struct broker *broker, const struct client_target *tar
         guess->node_id = next.found_id;
 }
 
-int32_t guesses_node(const struct broker *broker, const struct client_target *target,
-                     int32_t known_id)
+void guesses_apply(const struct broker *broker, const struct client_target *target,
+                   struct client_route *route)
 {
-    if (known_id < 0 || !is_guessed(broker, target))
-        return known_id;
+    if (route->node_id < 0 || !is_guessed(broker, target))
+        return;
     const struct guess *guess = guess_find(broker->cluster_view, target);
-    return guess == NULL ? known_id : guess->node_id;
+    if (guess == NULL)
+        return;
+    route->node_id = guess->node_id;
+    route->is_guess = true;
 }
 
 void guesses_drop(struct cluster_view *view)

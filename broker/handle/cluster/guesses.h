@@ -14,9 +14,9 @@ struct cluster_view;
 void guesses_note_failure(struct broker *broker, const struct client_target *target,
                           int32_t node_id, enum error error);
 
-/* Returns the node to try, which is `known_id` unless that has failed. */
-int32_t guesses_node(const struct broker *broker, const struct client_target *target,
-                     int32_t known_id);
+/* Replaces the route's node with the next one to try, if it has failed. */
+void guesses_apply(const struct broker *broker, const struct client_target *target,
+                   struct client_route *route);
 
 void guesses_drop(struct cluster_view *view);
 
