@@ -69,6 +69,7 @@ struct history {
     /* A restore has left out the records below it. A log start may go back after an election. */
     int64_t restored_start;
     int64_t restored_end;
+    bool is_restored_alone; /* Into a running cluster, where it is saved like a new topic. */
 };
 
 enum { HISTORIES_MAX = 128 };
@@ -115,6 +116,7 @@ struct landed_checkpoint {
     int64_t ends[HISTORIES_MAX];
     int64_t starts[HISTORIES_MAX];
     bool has_topic[HISTORIES_MAX];
+    bool is_behind[HISTORIES_MAX];
     /* How many records of each partition of `t` the copiers' groups have copied. */
     int64_t copied[COPIES_GROUPS][CLUSTER_PARTITIONS];
 };

@@ -60,7 +60,8 @@ static void history_copy(struct backups *backups, const struct landed_checkpoint
                            .end_offset = landed->ends[source],
                            .start_max = landed->starts[source],
                            .restored_start = landed->starts[source],
-                           .restored_end = landed->ends[source]};
+                           .restored_end = landed->ends[source],
+                           .is_restored_alone = true};
     memcpy(to->name, new_name, sizeof new_name);
     for (int64_t offset = 0; offset < to->end_offset; offset++) {
         *saved_at(&to->log, offset) = from->log.records[offset];

@@ -192,6 +192,7 @@ static void rows_read(struct reading *reading, const struct checkpoint *checkpoi
         reading->log = NULL;
         landed->starts[history - backups->histories] = row->start_offset;
         landed->ends[history - backups->histories] = row->end_offset;
+        landed->is_behind[history - backups->histories] = row->is_behind;
     }
 }
 
@@ -212,7 +213,9 @@ static void topics_read(struct reading *reading, const struct checkpoint *checkp
         landed->has_topic[i] = topic != NULL && !restore_has_topic(catalog, topic);
         if (!landed->has_topic[i] && landed->ends[i] > 0)
             cluster_fail(backups->cluster, "%s: its image lacks %s", reading->where, history->name);
-        if (landed->has_topic[i] && landed->name.is_whole &&
+        /* A restore from this checkpoint reports a row that is behind. */
+        bool is_excused = history->is_restored_alone && landed->is_behind[i];
+        if (landed->has_topic[i] && landed->name.is_whole && !is_excused &&
             landed->ends[i] < history->restored_end)
             cluster_fail(backups->cluster, "%s lacks restored records of %s", reading->where,
                          history->name);

@@ -104,6 +104,7 @@ static void history_rewind(struct backups *backups, const struct landed_checkpoi
             *saved_at(&history->log, offset) = (struct saved_record){0};
         history->end_offset = history->restored_end = landed->ends[i];
         history->start_max = history->restored_start = landed->starts[i];
+        history->is_restored_alone = false;
     }
     backups->catalog_index = 0;
     backups->was_torn = !landed->name.is_whole;
