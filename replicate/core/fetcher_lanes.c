@@ -10,7 +10,7 @@
  * partition that is in sync.
  *
  * A failure in any lane ends the session, and all partitions begin in lane 0 again. So does a
- * stall, because the answers in lane 0 would hide a link that drops large packets. */
+ * stall, because the answers in another lane would hide a link that drops large packets. */
 #include "replicate/core/fetcher_state.h"
 
 #include "handle/nodes/replica_session.h"
@@ -206,16 +206,17 @@ void fetch_lanes_reset(struct fetcher *fetcher)
     }
 }
 
-/* If lane 0 is overdue too, the leader is busy or the whole link is bad. A copy may be slow. */
+/* If no lane answers, the leader is busy or the whole link is bad. A copy may be slow. */
 static bool has_stalled(const struct fetch_lane *lane, int64_t patience_ms, int64_t now_ms)
 {
     const struct fetcher *fetcher = lane->fetcher;
     int64_t due_ms = lane->waits_since_ms + fetcher->fetchers->options.config.wait_max_ms;
-    if (lane->number == 0 || lane->unanswered == 0 || lane->session_epoch == 0 ||
-        fetcher->first->answered_ms < due_ms + patience_ms / 2 || now_ms < due_ms + patience_ms)
+    bool is_dealt = lane->number > 0 && lane->number <= lanes_allowed(fetcher);
+    if (lane->unanswered == 0 || lane->session_epoch == 0 ||
+        fetcher->answered_ms < due_ms + patience_ms / 2 || now_ms < due_ms + patience_ms)
         return false;
     return now_ms >= lane->flowed_ms + patience_ms ||
-           (lane->number <= lanes_allowed(fetcher) && now_ms >= due_ms + 2 * patience_ms);
+           (is_dealt && now_ms >= due_ms + 2 * patience_ms);
 }
 
 void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms)

@@ -219,7 +219,7 @@ static void landing_note(struct fetch_lane *lane, const struct call *call)
     if (call->error != ERROR_NONE)
         return;
     atomic_store_explicit(&lane->flows, false, memory_order_relaxed);
-    lane->answered_ms = lane->waits_since_ms = executor_monotonic_ms(options->executor);
+    fetcher->answered_ms = lane->waits_since_ms = executor_monotonic_ms(options->executor);
     answer_expect(fetcher);
     if (((const struct replica_fetch_response *)call->response)->asks_for_padding)
         link_probe_join(options->view);

@@ -140,7 +140,7 @@ struct fetch_lane {
     struct task task;   /* Posted: consider the next request. */
     uint32_t unanswered;
     atomic_bool flows; /* See struct call. */
-    int64_t waits_since_ms, answered_ms, flowed_ms;
+    int64_t waits_since_ms, flowed_ms;
     /* The lane's thread checks one answer at a time, and so does the pool. */
     struct codec_context early_codec, pool_codec;
 };
@@ -171,6 +171,7 @@ struct fetcher {
     uint32_t generation; /* Of sessions: answers of an older one are not looked at. */
     uint64_t last_number;
     uint32_t unanswered; /* Requests of all lanes. */
+    int64_t answered_ms; /* The last answer in any lane. */
     struct timer timer;  /* Runs while nothing is to be sent after a failure. */
     int64_t backoff_ms;
 };

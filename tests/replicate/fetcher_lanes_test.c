@@ -152,13 +152,29 @@ static void lane_0_takes_over_from_a_stalled_lane(void **state)
     produce_lightly(c);
     watch_for(c, 5000, 1000);
     expect_spread(c, LARGE, "04400"); /* An idle lane has not stalled. */
-    c->nodes[1].lanes_hang = true;
+    c->nodes[1].hanging_lanes = ~UINT64_C(1);
     replicas_append_start(c, 0, 0, &append, 1, LARGE, -1);
     watch_for(c, 3000, 0);
     assert_int_equal(append.done, 0);
     watch_for(c, 1000, 1000);
     assert_int_equal(append.done, 1);
     buffer_unref(append.batch);
+    expect_spread(c, LARGE, "80000");
+}
+
+/* The padding of a probe stalls lane 0. Only a silent leader makes the follower complain. */
+static void an_idle_lane_does_not_hide_a_stall_of_lane_0(void **state)
+{
+    struct replicas *c = *state;
+    c->fetching.lanes_min = c->fetching.lanes_max = 2;
+    fetchers_configure(c->nodes[1].fetchers, &c->fetching);
+    produce_lightly(c);
+    watch_for(c, 5000, 1000);
+    expect_spread(c, LARGE, "04400");
+    c->nodes[1].hanging_lanes = 1;
+    watch_for(c, 3000, 1000);
+    c->nodes[1].hanging_lanes = 0;
+    watch_for(c, 1000, 1000);
     expect_spread(c, LARGE, "80000");
 }
 
@@ -174,6 +190,7 @@ int main(void)
         LANES_TEST(a_leader_of_an_older_release_is_asked_in_lane_0),
         LANES_TEST(lane_0_serves_while_no_other_can_be_opened),
         LANES_TEST(lane_0_takes_over_from_a_stalled_lane),
+        LANES_TEST(an_idle_lane_does_not_hide_a_stall_of_lane_0),
     };
     return cmocka_run_group_tests_name("fetcher_lanes", tests, NULL, NULL);
 }

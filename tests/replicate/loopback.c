@@ -158,7 +158,7 @@ static void answered(struct request *request)
 static void request_arrived(struct timer *timer)
 {
     struct carried *carried = container_of(timer, struct carried, timer);
-    if (carried->from->lanes_hang && carried->call != NULL && carried->call->lane != 0) {
+    if (carried->call != NULL && (carried->from->hanging_lanes >> carried->call->lane & 1) != 0) {
         executor_timer_start(network(carried), timer, 100);
         return;
     }

@@ -38,7 +38,7 @@ struct replica_node {
     bool lacks_lanes;                          /* As a leader of an older release. */
     bool ignores_purges;                       /* Its fetches and answers are those of 0.6.0. */
     bool fails_lanes;                          /* It cannot open any but lane 0. */
-    bool lanes_hang;                           /* Only its requests in lane 0 arrive. */
+    uint64_t hanging_lanes; /* A bit for each lane in which its requests do not arrive. */
 };
 
 struct replicas {

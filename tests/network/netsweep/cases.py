@@ -14,7 +14,8 @@ from .load import Client, Load
 PLACES = ("controller", "other")
 # These loads hide the loss of large packets from the first connection of the replication.
 NAMES = [*(f"{fault}/{place}" for fault in FAULTS for place in PLACES),
-         *(f"node-large-packets/{place}+{load}" for load in ("lanes", "quiet") for place in PLACES), "link-slow/other+lanes"]
+         *(f"node-large-packets/{place}+{load}" for load in ("lanes", "quiet", "lanes+quiet") for place in PLACES),
+         "link-slow/other+lanes"]
 # The cluster can get over these by itself, so health may have nothing to say.
 MAY_PASS_UNNAMED = {"link-loss", "node-connections-dropped", "name-server-dead", "name-servers-slow"}
 ADVICE_TO_START = re.compile(r"\bstart (it|them|node|that node|the (missing )?(nodes?|voters?))\b", re.IGNORECASE)
@@ -22,11 +23,11 @@ ADVICE_TO_START = re.compile(r"\bstart (it|them|node|that node|the (missing )?(n
 
 def settings_for(name: str) -> list[str]:
     """A busy cluster opens lanes by itself, but that load would slow the sweep down."""
-    return ["num.replica.fetchers=2"] if name.endswith("+lanes") else []
+    return ["num.replica.fetchers=2"] if "+lanes" in name else []
 
 
 def load_for(name: str, home: Path, mounts: dict[int, Path], controller: int) -> Load:
-    return Load(home, mounts, Case.named(name, controller).node if name.endswith("+quiet") else None)
+    return Load(home, mounts, Case.named(name, controller).node if "+quiet" in name else None)
 
 
 @dataclasses.dataclass(frozen=True)
