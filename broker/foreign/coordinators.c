@@ -118,6 +118,9 @@ static void answer_take(struct foreign_coordinator *entry, const struct client_r
     entry->refusal = error_is_retriable(error) ? ERROR_NONE : error;
     if (error_is_retriable(error))
         return;
+    /* The broker that was asked may be cut off. Repeated requests for metadata lead to another. */
+    if (error == ERROR_NONE && entry->is_doubted && entry->node_id == response->node_id)
+        metadata_want(entry->cluster, NULL);
     entry->node_id = error == ERROR_NONE ? response->node_id : -1;
     entry->is_doubted = false;
     catalog_mirror_commit(entry->cluster->broker.catalog);

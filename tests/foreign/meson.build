@@ -4,6 +4,7 @@ foreach name : [
     'admin_test',
     'brokers_test',
     'cluster_test',
+    'coordinators_test',
     'groups_test',
     'fetch_test',
     'watch_test',
