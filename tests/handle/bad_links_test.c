@@ -190,6 +190,18 @@ static void a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed
     assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
 }
 
+/* The complaints about one node's links may come seconds apart. */
+static void a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    const struct verdict resting = {
+        .cause = VERDICT_NETWORK, .steps_back = true, .detail = CONTROLLER};
+    verdict_set_heard(f->views[CONTROLLER], 2, resting);
+    cut(f, 1, CONTROLLER, true);
+    run(f, 3000);
+    assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
+}
+
 static void five_nodes_give_up_two_and_no_more(void **state)
 {
     struct fixture *f = begin(state, 5);
@@ -359,6 +371,8 @@ int main(void)
         cmocka_unit_test_teardown(the_blame_stays_when_the_direction_changes, teardown),
         cmocka_unit_test_teardown(
             a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed, teardown),
+        cmocka_unit_test_teardown(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next,
+                                  teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

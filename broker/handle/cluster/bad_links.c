@@ -118,18 +118,33 @@ static bool is_open(const struct bad_link *link)
     return bad_link_stops_replication(link) && link->blamed_id < 0;
 }
 
+/* A node that has stepped back may have no replication left that could stall. Its link still
+ * counts against the other end, or the peers of one bad node would step back one after another. */
+static uint32_t resting_peers_of(const struct finding *finding, const struct bad_links *links,
+                                 int32_t node_id)
+{
+    uint32_t count = 0;
+    for (const struct known_node *node = finding->view->nodes; node != NULL; node = node->hh.next) {
+        struct verdict verdict = verdict_of(finding->view, node->id);
+        count += verdict.steps_back && verdict.cause == VERDICT_NETWORK &&
+                 verdict.detail == node_id && link_index(links, node->id, node_id) < 0 &&
+                 link_index(links, node_id, node->id) < 0;
+    }
+    return count;
+}
+
 /* The node with the most badly linked peers is the likely cause. Among equals the cheapest steps
  * back: one that has done so already, one that is not the controller, and a follower. */
 static uint32_t suspicion_of(const struct finding *finding, const struct bad_links *links,
                              int32_t node_id)
 {
     uint32_t peers = 0;
-    uint32_t fenced_peers = 0;
+    uint32_t former_peers = resting_peers_of(finding, links, node_id);
     bool follows = false;
     for (uint32_t i = 0; i < links->count; i++) {
         const struct bad_link *link = &links->each[i];
         /* A controller with bad links has fenced some of its peers already. */
-        fenced_peers += !bad_link_stops_replication(link) && link->to == node_id;
+        former_peers += !bad_link_stops_replication(link) && link->to == node_id;
         if (!is_open(link) || !bad_link_touches(link, node_id))
             continue;
         int back = link_index(links, link->to, link->from);
@@ -140,7 +155,7 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
     bool is_out = verdict_of(finding->view, node_id).steps_back ||
                   (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
     return peers == 0 ? 0
-                      : 8 * (peers + fenced_peers) + 4U * is_out +
+                      : 8 * (peers + former_peers) + 4U * is_out +
                             2U * (node_id != finding->controller_id) + follows;
 }
 
