@@ -57,6 +57,7 @@ static int64_t larger(int64_t left, int64_t right)
 
 static void read_walk(struct read_op *read);
 static void read_wait(struct read_op *read);
+static void read_ask(struct read_op *read);
 
 /* ---- the end ---- */
 
@@ -112,6 +113,14 @@ static bool is_patient(const struct read_op *read, enum error error)
             !text_is_before(read->feed.wanted.text, extent.text_end));
 }
 
+/* Deadlines count the machine's sleep, in which the leader's answer could not be taken. */
+static bool has_overslept(const struct read_op *read, enum error error)
+{
+    enum { SLEEP_MS_MIN = 60000 };
+    int64_t now_ms = executor_monotonic_ms(tree_executor(read->op.tree));
+    return error == ERROR_REQUEST_TIMED_OUT && now_ms - read->source.deadline_ms >= SLEEP_MS_MIN;
+}
+
 static void source_failed(struct read_op *read, enum error error)
 {
     char reason[REASON_BYTES];
@@ -123,6 +132,8 @@ static void source_failed(struct read_op *read, enum error error)
         read_fail(read, ERROR_STALE,
                   "the partition now ends before the reader's offset: its log was cut or made "
                   "anew; open the file again");
+    } else if (has_overslept(read, error)) {
+        read_ask(read);
     } else if (read->source.lag_reason != NULL) {
         read_fail(read, error, read->source.lag_reason);
     } else if (is_patient(read, error)) {
