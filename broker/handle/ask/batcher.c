@@ -61,7 +61,8 @@ static void finish_if_complete(struct batcher *batcher)
 
 /* ---- retrying ---- */
 
-/* A guess changes with each failure, so retries would follow each other without a pause. */
+/* A guess does not count as a move. It changes with each failure, so retries would follow each
+ * other without a pause. */
 static bool has_moved(const struct batcher_item *item)
 {
     struct client_target target;

@@ -120,8 +120,8 @@ static bool is_open(const struct bad_link *link)
 
 /* A node that has stepped back may have no replication left that could stall. Its link still
  * counts against the other end, or the peers of one bad node would step back one after another. */
-static uint32_t resting_peers_of(const struct finding *finding, const struct bad_links *links,
-                                 int32_t node_id)
+static uint32_t former_peers_of(const struct finding *finding, const struct bad_links *links,
+                                int32_t node_id)
 {
     uint32_t count = 0;
     for (const struct known_node *node = finding->view->nodes; node != NULL; node = node->hh.next) {
@@ -130,6 +130,9 @@ static uint32_t resting_peers_of(const struct finding *finding, const struct bad
                  verdict.detail == node_id && link_index(links, node->id, node_id) < 0 &&
                  link_index(links, node_id, node->id) < 0;
     }
+    /* A controller with bad links has fenced some of its peers already. */
+    for (uint32_t i = 0; i < links->count; i++)
+        count += !bad_link_stops_replication(&links->each[i]) && links->each[i].to == node_id;
     return count;
 }
 
@@ -139,12 +142,9 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
                              int32_t node_id)
 {
     uint32_t peers = 0;
-    uint32_t former_peers = resting_peers_of(finding, links, node_id);
     bool follows = false;
     for (uint32_t i = 0; i < links->count; i++) {
         const struct bad_link *link = &links->each[i];
-        /* A controller with bad links has fenced some of its peers already. */
-        former_peers += !bad_link_stops_replication(link) && link->to == node_id;
         if (!is_open(link) || !bad_link_touches(link, node_id))
             continue;
         int back = link_index(links, link->to, link->from);
@@ -155,7 +155,7 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
     bool is_out = verdict_of(finding->view, node_id).steps_back ||
                   (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
     return peers == 0 ? 0
-                      : 8 * (peers + former_peers) + 4U * is_out +
+                      : 8 * (peers + former_peers_of(finding, links, node_id)) + 4U * is_out +
                             2U * (node_id != finding->controller_id) + follows;
 }
 
