@@ -501,9 +501,14 @@ static bool move_to_start(struct client_consumer *consumer)
         consumer->error = ERROR_STALE;
     else if (must_stay)
         consumer->error = ERROR_STORAGE;
-    else
-        consumer->next = consumer->fetch.log_start;
-    return consumer->error == ERROR_NONE;
+    if (consumer->error != ERROR_NONE)
+        return false;
+    int64_t start = consumer->fetch.log_start;
+    int64_t removed_to = start < consumer->end ? start : consumer->end;
+    if (consumer->next >= 0 && consumer->next < removed_to)
+        consumer->removed_count += (uint64_t)(removed_to - consumer->next);
+    consumer->next = start;
+    return true;
 }
 
 static void answered(struct client_request *request)

@@ -74,6 +74,26 @@ static void offsets_are_passed_over(void **state)
     merge_done(&merge);
 }
 
+static void removed_records_count_as_passed_over(void **state)
+{
+    (void)state;
+    for (int skips_offsets = 0; skips_offsets <= 1; skips_offsets++) {
+        struct merge merge;
+        struct list jobs;
+        list_init(&jobs);
+        assert_int_equal(merge_init(&merge, 2), ERROR_NONE);
+        merge.skip = 4;
+        merge.skips_offsets = skips_offsets;
+        add(&jobs, 'c', 2, 1);
+        add(&jobs, 'd', 3, 3);
+        merge_note_removed(&merge, 2);
+        merge_feed(&merge, 0, &jobs, true);
+        feed(&merge, 1, "x2y4", true);
+        assert_string_equal(take(&merge, 50), "d\ny\n");
+        merge_done(&merge);
+    }
+}
+
 static void as_they_come_nothing_is_waited_for(void **state)
 {
     (void)state;
@@ -128,6 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_earliest_of_the_next_records_comes_first),
         cmocka_unit_test(offsets_are_passed_over),
+        cmocka_unit_test(removed_records_count_as_passed_over),
         cmocka_unit_test(as_they_come_nothing_is_waited_for),
         cmocka_unit_test(dropped_records_come_again),
     };

@@ -187,6 +187,15 @@ def last_records_stay_the_same(topic: Topic) -> Story:
     assert sorted(read_rest(file).splitlines(True)) == topic.lines()
 
 
+def removal_overtakes_the_open(topic: Topic) -> Story:
+    """The first of so many last records is still being sought when the earlier ones go."""
+    topic.add(50000, 0)
+    file = topic.open()
+    topic.remove(25000)
+    yield
+    assert sorted(read_rest(file).splitlines(True)) == topic.lines()
+
+
 def read_backwards(topic: Topic) -> Story:
     topic.add(2000)
     whole = topic.path.read_bytes()
@@ -290,8 +299,8 @@ ON_EACH_MOUNT: Cast = [
 CASTS: dict[str, Cast] = {
     "removal": ON_EACH_MOUNT,
     "restart": [*ON_EACH_MOUNT, (large_record_is_finished, ".all .follow/all"), (compacted_meanwhile, ".all"),
-                (last_records_stay_the_same, ".all@-10"), (more_sizes_than_are_remembered, ".all"),
-                (half_read_job, "next take claim")],
+                (last_records_stay_the_same, ".all@-10"), (removal_overtakes_the_open, ".all@-50000"),
+                (more_sizes_than_are_remembered, ".all"), (half_read_job, "next take claim")],
     "upgrade": [(goes_on_in_the_middle, ".all .json/all@-9999 .follow/all@start"),
                 (goes_on_at_the_end, ".all .json/all .follow/all"), (goes_on_after_a_seek, ".all")],
 }

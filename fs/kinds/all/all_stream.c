@@ -44,6 +44,7 @@ struct all_stream {
     size_t wanted;
     size_t got;
     bool wants_borders;
+    bool seeks_first_record; /* The border behind the records of `skip` is still to be noted. */
     struct list borders;
     struct work work;
     struct timer timer; /* Ends it when nothing comes. */
@@ -136,6 +137,8 @@ static void consumers_feed(struct all_stream *stream)
                       (client_consumer_is_over(consumer) && !stream->merge.sources[i].is_last);
         if (client_consumer_is_busy(consumer) || !is_new)
             continue;
+        merge_note_removed(&stream->merge, consumer->removed_count);
+        consumer->removed_count = 0;
         merge_feed(&stream->merge, i, &consumer->records, client_consumer_is_over(consumer));
         if (stream->merge.bytes - before > stream->piece_bytes_max)
             stream->piece_bytes_max = stream->merge.bytes - before;
@@ -319,8 +322,9 @@ static void merge_run(struct work *work)
 {
     struct all_stream *stream = container_of(work, struct all_stream, work);
     struct merge *merge = &stream->merge;
-    if (stream->wants_borders && merge->skip > 0) {
+    if (stream->seeks_first_record) {
         merge_skip(merge);
+        stream->seeks_first_record = merge->skip > 0;
         if (merge->skip == 0)
             (void)border_note(stream);
     }
@@ -547,6 +551,7 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
         all_stream_close(stream, NULL);
         return NULL;
     }
+    stream->seeks_first_record = stream->wants_borders && range->skip > 0;
     stream->merge.skip = range->skip;
     stream->merge.skips_offsets = range->skips_offsets;
     stream->merge.as_they_come = as_they_come;

@@ -190,6 +190,12 @@ static void job_begin(struct merge *merge)
     merge->given = 0;
 }
 
+void merge_note_removed(struct merge *merge, uint64_t offset_count)
+{
+    if (!merge->skips_offsets) /* job_begin counts those. */
+        merge->skip -= offset_count < merge->skip ? offset_count : merge->skip;
+}
+
 void merge_skip(struct merge *merge)
 {
     while (merge->skip > 0 && merge_is_ready(merge))

@@ -63,6 +63,10 @@ bool merge_needs(struct merge *merge, uint32_t index);
 bool merge_is_ready(struct merge *merge);
 bool merge_is_over(const struct merge *merge);
 
+/* So many offsets were removed before they were fed. `skip` has counted their records, and would
+ * otherwise pass over later ones in their place. */
+void merge_note_removed(struct merge *merge, uint64_t offset_count);
+
 /* Passes over the records of `skip`, as far as they have come. */
 void merge_skip(struct merge *merge);
 
