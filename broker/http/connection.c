@@ -152,6 +152,9 @@ static void socket_written(struct bufferevent *socket, void *argument)
 {
     struct http_connection *connection = argument;
     (void)socket;
+    /* With TLS, libevent defers this callback, so more may have been added since the write. */
+    if (!is_flushed(connection))
+        return;
     if (connection->phase == HTTP_SENDING)
         response_sent(connection);
     else if (connection->phase == HTTP_ANSWERING && connection->call->stream.has_head)

@@ -40,6 +40,9 @@ check_status 'a stranger is refused' 401 http /user -u nobody:secret-of-ann
 check 'and reported' wait_for 20 grep -q 'files_login_refused.*from=127.0.0.1' "$NODE_LOG"
 check 'and audited' wait_for 20 grep -rqs 'FilesLogin.*nobody' "$MOUNT/__audit"
 check 'HTTP/1.0 ends well over TLS' get orders/.json/0 -u ann:secret-of-ann --http1.0 -o /dev/null
+# An answer's last piece may be added just after an earlier one has left.
+check_equal 'the close cuts none of many short streams' 2000 "$(events 'orders/.follow/.json/0@start?lines=1&try=[1-2000]' \
+    -u ann:secret-of-ann -H 'Connection: close' --parallel --parallel-immediate --parallel-max 8 --no-progress-meter | grep -c '^event: end')"
 
 half_closed() { python3 "$source_root/tests/web/half_closed_tls.py" "${URL##*:}" "$@"; }
 for ending in fin notify; do
