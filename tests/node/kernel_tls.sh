@@ -15,6 +15,8 @@ make_certificate() {
         -addext subjectAltName=IP:127.0.0.1 -keyout node.key -out node.crt 2> openssl.log && cat node.key node.crt > node.pem
 }
 check 'a certificate is made' make_certificate
+check 'the library builds' cc -D_GNU_SOURCE -O2 -Wall -Wextra -Werror -shared -fPIC -Wl,-z,now -o whole_registers.so \
+    "$here/kernel_tls/whole_registers.c"
 
 # Written here: there each call of the system takes many times as long.
 seq -f 'record %06g, one of many in a batch' 1 10000 > small
@@ -34,7 +36,8 @@ stop_node
 # Its memory is a file in TMPDIR or /dev/shm, of which it takes what it uses.
 boot() { # SCRIPT
     mkdir "$1.inside"
-    linux.uml mem=768M quiet root=/dev/root rootfstype=hostfs hostfs=/ rw con=null con0=null,fd:1 ssl=null \
+    LD_PRELOAD=$TEST_DIR/whole_registers.so \
+        linux.uml mem=768M quiet root=/dev/root rootfstype=hostfs hostfs=/ rw con=null con0=null,fd:1 ssl=null \
         init="$here/kernel_tls/init.sh" SCRIPT="$1" GIVEN="$TEST_DIR" INSIDE="$TEST_DIR/$1.inside" MODULES="$modules" \
         TOPICFS="$(realpath "$TOPICFS")" PATIENCE="${PATIENCE:-1}" < /dev/null > "$1.terminal" 2>&1 &
     kernels+=($!)
