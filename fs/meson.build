@@ -100,6 +100,7 @@ fs_sources = files(
     'kinds/quotas.c',
     'kinds/records/append.c',
     'kinds/records/append_build.c',
+    'kinds/records/append_parts.c',
     'kinds/records/append_route.c',
     'kinds/records/append_send.c',
     'kinds/records/append_tail.c',

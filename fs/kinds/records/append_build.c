@@ -2,10 +2,9 @@
 /* Lines into batches, outside the monitor. */
 #include "fs/kinds/records/append_op.h"
 
-#include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/formats/raw.h"
-#include "record/build.h"
+#include "fs/kinds/records/append_parts.h"
 #include "record/partitioner.h"
 #include "record/record_limit.h"
 
@@ -14,27 +13,12 @@
 /* An empty line takes ten times its size in a batch, so the size of a write is no good bound. */
 enum { WHOLE_LINES_MAX = 4000000 };
 
-/* The batch under way for one partition. */
-struct part {
-    struct batch_builder builder;
-    bool is_used;
-    int32_t index;
-    uint32_t batch_count;
-    uint64_t text_bytes;
-    int32_t newest; /* The first record with the highest timestamp. */
-    struct line_receipt *last_receipt;
-};
-
 /* Lives for one attempt. */
 struct append_build {
     struct append_op *op;
     struct appender *appender;
-    struct batch_options options;
-    struct part keyless;       /* For op->route.partition. */
-    struct part *others;       /* By partition; NULL until a key needs one. */
-    struct append_batch **end; /* Where the next batch is linked. */
-    size_t taken;              /* Bytes of the request, with the line under way. */
-    int64_t now_ms;
+    struct append_parts parts;
+    size_t taken;  /* Bytes of the request, with the line under way. */
     bool is_first; /* The next line is the first of the open file. */
 };
 
@@ -185,39 +169,6 @@ static enum error line_to_batch(struct open_file *file, struct slice bytes,
 
 /* ---- batches ---- */
 
-/* Takes the buffer over. */
-static enum error link_batch(struct append_build *build, struct part *part,
-                             const struct partition_append *like, size_t taken)
-{
-    struct append_batch *batch = append_batch_add(build->op, build->end, part->index, like);
-    if (batch == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    batch->taken = taken;
-    batch->last_receipt = part->last_receipt;
-    part->last_receipt = NULL;
-    batch->ordinal = part->batch_count++;
-    build->end = &batch->next;
-    if (build->op->op.inode->index < 0 && !appender_set_written(build->appender, part->index))
-        return ERROR_OUT_OF_MEMORY;
-    struct partition_append *append = &batch->sent.append;
-    return batch_header_read(append->batch, append->size, &append->facts.header);
-}
-
-/* Ends the batch under way; `taken` bytes of the request are stored with it. */
-static enum error build_batch(struct append_build *build, struct part *part, size_t taken)
-{
-    bool append_time = build->options.timestamp_type == TIMESTAMP_APPEND;
-    struct partition_append append = {
-        .facts = {.max_timestamp = append_time ? build->now_ms : part->builder.max_timestamp,
-                  .max_timestamp_delta = append_time ? 0 : part->newest,
-                  .offsets_in_order = true,
-                  .text_bytes = part->text_bytes}};
-    part->text_bytes = 0;
-    enum error error =
-        batch_builder_finish(&part->builder, &build->appender->encoders, &append.buffer);
-    return error == ERROR_NONE ? link_batch(build, part, &append, taken) : error;
-}
-
 /* One that is taken as it is. */
 static enum error build_stored(struct append_build *build, struct slice bytes)
 {
@@ -227,91 +178,37 @@ static enum error build_stored(struct append_build *build, struct slice bytes)
     if (error != ERROR_NONE || buffer == NULL)
         return error;
     append.buffer = buffer;
-    return link_batch(build, &build->keyless, &append, build->taken);
+    return append_parts_add_batch(&build->parts, &append, build->taken);
 }
 
-static enum error build_record(struct part *part, struct record *record, int32_t limit)
+static int32_t partition_choose(const struct kept_route *route, struct slice key, int32_t wanted)
 {
-    struct batch_builder *builder = &part->builder;
-    int32_t place = builder->record_count;
-    bool is_newest = place == 0 || record->timestamp > builder->max_timestamp;
-    if (builder->options.codec != CODEC_NONE) {
-        /* A record is smallest as the first of a batch, so TOO_LARGE lets it try there. */
-        uint64_t delta =
-            place == 0 ? 0 : (uint64_t)record->timestamp - (uint64_t)builder->base_timestamp;
-        if (!record_limit_allows(limit, builder->options.codec,
-                                 record_size(record, (int64_t)delta, place)))
-            return place == 0 ? ERROR_RECORD_TOO_LARGE : ERROR_TOO_LARGE;
-    }
-    record->offset = place;
-    enum error error = batch_builder_append(builder, record);
-    if (error == ERROR_NONE && is_newest)
-        part->newest = place;
-    return error;
+    if (route->partition_count == 0 || (slice_is_null(key) && wanted < 0))
+        return route->partition;
+    return wanted >= 0 ? wanted : partition_of_key(key, route->partition_count);
 }
 
-static void part_init(const struct append_build *build, struct part *part, int32_t index)
-{
-    *part = (struct part){.is_used = true, .index = index};
-    batch_builder_init(&part->builder, &build->options);
-}
-
-/* NULL: out of memory. */
-static struct part *part_of(struct append_build *build, struct slice key, int32_t wanted)
-{
-    uint32_t count = build->op->route.partition_count;
-    if (count == 0 || (slice_is_null(key) && wanted < 0))
-        return &build->keyless;
-    int32_t index = wanted >= 0 ? wanted : partition_of_key(key, count);
-    if (index == build->keyless.index)
-        return &build->keyless;
-    if (build->others == NULL)
-        build->others = memory_allocate_array(count, sizeof *build->others);
-    if (build->others == NULL)
-        return NULL;
-    if (!build->others[index].is_used)
-        part_init(build, &build->others[index], index);
-    return &build->others[index];
-}
-
-/* Adds one line, beginning another batch when this one is full. */
 static enum error build_line(struct append_build *build, struct slice line, size_t taken_before)
 {
     struct append_op *op = build->op;
     if (format_is_stored(op->op.inode->class->format))
         return build_stored(build, line);
-    struct record record;
+    struct append_item item = {.taken = taken_before};
     enum error error = line_prepare(&op->op.tree->options, op->file, build->is_first, &line);
     build->is_first = false;
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = line_to_record(op->file, line, build->now_ms, &record);
+        error = line_to_record(op->file, line, op->split.now_ms, &item.record);
     if (error != ERROR_NONE)
         return error;
-    struct line_receipt *receipt = op->receipts == NULL ? NULL : &op->receipts[op->line_count];
-    int32_t wanted = receipt == NULL ? -1 : receipt->wanted_partition;
+    item.receipt = op->receipts == NULL ? NULL : &op->receipts[op->line_count];
+    int32_t wanted = item.receipt == NULL ? -1 : item.receipt->wanted_partition;
     if (wanted >= (int32_t)op->route.partition_count)
         return record_input_refuse(&build->appender->input, "there is no partition %d", wanted);
-    struct part *part = part_of(build, record.key, wanted);
-    if (part == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    size_t size = batch_builder_size(&part->builder);
-    error = ERROR_TOO_LARGE;
-    if (size == 0 || size + line.size <= (size_t)op->settings.batch_bytes_wanted)
-        error = build_record(part, &record, op->settings.record_limit);
-    if (error == ERROR_TOO_LARGE && size > 0) {
-        error = build_batch(build, part, taken_before);
-        if (error == ERROR_NONE)
-            error = build_record(part, &record, op->settings.record_limit);
-    }
-    if (error == ERROR_NONE)
-        part->text_bytes += record.value.size + 1;
-    if (error == ERROR_NONE && receipt != NULL) {
-        receipt->previous = part->last_receipt;
-        part->last_receipt = receipt;
-    }
-    return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
+    item.partition = partition_choose(&op->route, item.record.key, wanted);
+    item.size = line.size;
+    return append_parts_add(&build->parts, &item);
 }
 
 /* A line of values has no key, and the topic wants one. */
@@ -332,43 +229,22 @@ static void build_start(struct append_build *build, struct append_op *op)
                                     settings->batch_bytes_max};
     /* A repeated request makes the same batches as in the previous program. */
     kept_split_resume(op->op.tree->kept, op->id, &op->split);
-    int64_t now_ms = op->split.now_ms;
-    struct batch_options options = batch_options_default();
-    options.codec = settings->codec;
-    options.level = settings->level;
-    options.size_bytes_max = (size_t)op->split.batch_bytes_max;
-    if (settings->append_time) {
-        options.timestamp_type = TIMESTAMP_APPEND;
-        options.append_timestamp = now_ms;
-    }
     op->restored_from = appender->restored_to;
-    *build = (struct append_build){.op = op,
-                                   .appender = appender,
-                                   .options = options,
-                                   .end = &op->batches,
-                                   .now_ms = now_ms,
-                                   .is_first = atomic_load(&appender->line_count) == 0};
-    part_init(build, &build->keyless, op->route.partition);
-}
-
-static enum error part_end(struct append_build *build, struct part *part, enum error error)
-{
-    if (!part->is_used)
-        return error;
-    if (error == ERROR_NONE && batch_builder_size(&part->builder) > 0)
-        error = build_batch(build, part, build->op->accepted);
-    batch_builder_done(&part->builder);
-    return error;
+    *build = (struct append_build){
+        .op = op, .appender = appender, .is_first = atomic_load(&appender->line_count) == 0};
+    append_parts_start(&build->parts, op, &appender->encoders);
 }
 
 /* Ends the batches under way, or drops them if `error` is set. */
 static enum error build_end(struct append_build *build, enum error error)
 {
     struct append_op *op = build->op;
-    error = part_end(build, &build->keyless, error);
-    for (uint32_t i = 0; build->others != NULL && i < op->route.partition_count; i++)
-        error = part_end(build, &build->others[i], error);
-    memory_free(build->others);
+    error = append_parts_end(&build->parts, error);
+    for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
+        if (error == ERROR_NONE && op->op.inode->index < 0 &&
+            !appender_set_written(build->appender, batch->sent.partition))
+            error = ERROR_OUT_OF_MEMORY;
+    }
     return error == ERROR_NONE && op->batches != NULL && is_keyless(op) ? ERROR_INVALID_RECORD
                                                                         : error;
 }
