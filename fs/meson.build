@@ -142,6 +142,8 @@ fs_sources = files(
     'kinds/records/topic_stat.c',
     'kinds/records/touch_races.c',
     'kinds/records/view_places.c',
+    'kinds/records/write_behind.c',
+    'kinds/records/write_round.c',
     'kinds/records/xattr.c',
     'kinds/mirrors.c',
     'kinds/root.c',

@@ -39,6 +39,10 @@ const struct reference_entry reference_reports[] = {
      "snapshots. The backup keeps the topic as a deleted topic."},
     {"bucket_missing", "A partition has records that are only in a bucket, and this node has no "
                        "bucket configured. Set topicfs.backup.url and restart the node."},
+    {"buffered_not_stored",
+     "A program has written to the mount without waiting for the commit, and its records could not "
+     "be stored. Its next write, fsync or close fails. .errors has the reason, and says how many "
+     "records are stored. See BUFFERED WRITES in topicfs-files(7)."},
     {"certificate_refused", "A new keystore or truststore cannot be used; the line says why. The "
                             "earlier one stays in use."},
     {"certificates_not_trusted",

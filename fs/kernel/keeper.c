@@ -10,8 +10,7 @@
 #include "fs/process/inspector.h"
 #include "fs/process/parcel.h"
 #include "fs/process/writer.h"
-#include "fs/tree/ledger.h"
-#include "fs/tree/values.h"
+#include "fs/tree/kept.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -321,6 +320,7 @@ static bool close_settle(struct keeper *keeper, struct waiting *waiting,
                          const struct device_mark *mark)
 {
     struct kept_file file;
+    struct kept_behind behind;
     pid_t writer = 0;
     if (mark->flushed_file == 0)
         return false;
@@ -328,6 +328,10 @@ static bool close_settle(struct keeper *keeper, struct waiting *waiting,
     struct slice saved = file_value(keeper, waiting, KEPT_WRITER, mark->flushed_file);
     if (saved.size == sizeof writer)
         memcpy(&writer, saved.data, sizeof writer);
+    (void)kept_read(file_value(keeper, waiting, KEPT_BEHIND, mark->flushed_file), &behind,
+                    sizeof behind);
+    if (kept_behind_holds_close(&behind, file.opener, mark->thread))
+        return false;
     if (file.skips_flush)
         return !writer_abandons(mark->thread, file.opener, writer) || abandoned_store(keeper, mark);
     if (writer_is_killed(mark->thread))

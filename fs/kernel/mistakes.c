@@ -31,8 +31,10 @@ static const struct hint hints[] = {
     {"group", "config lag members state type",
      "there is no such topic: mkdir at the top of the mount makes one", true},
     {"group-topic", "", NULL, false}, /* Scripts wait here for a first commit. */
-    {"topic", "all blob config follow inferred info keys parquet raw " VIEWS,
+    {"topic", "all blob buffered config follow inferred info keys parquet raw " VIEWS,
      "the topic has no such file: ls lists its partitions, and .help names the other files", false},
+    {"buffered/", VIEWS,
+     "write to a partition that exists, or to all: .buffered/0, .buffered/.json/all", false},
     {"follow/", VIEWS, "follow a partition that exists, or all: .follow/0, .follow/.json/all",
      false},
     {"/", "", "a view has the topic's partitions; to follow one, put .follow before the view",

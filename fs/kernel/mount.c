@@ -532,7 +532,9 @@ static void mount_end(struct mount *mount, bool leaves)
     workers_join(mount);
     if (!leaves)
         kinds_finish(tree);
-    int64_t most_ms = tree_answer_wait_ms(tree, leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS);
+    /* The next program may fail to start, and buffered records have been answered already. */
+    bool is_in_haste = leaves && !kinds_have_buffered(tree);
+    int64_t most_ms = tree_answer_wait_ms(tree, is_in_haste ? ANSWERS_WAIT_MS : TAILS_WAIT_MS);
     for (int64_t waited = 0; waited < most_ms && waits_left(tree, waited);
          waited += WAKE_INTERVAL_MS) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};

@@ -235,9 +235,9 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
 /* The process is looked up now, because the thread may have ended before the close. */
 static void writer_note(struct tree *tree, struct open_file *file, pid_t thread, struct slice bytes)
 {
-    /* A file with a flush holds one value, whatever it ends in. */
-    bool is_unended =
-        open_file_has_flush(file) || bytes.size == 0 || bytes.data[bytes.size - 1] != '\n';
+    /* A file with a flush holds one value, whatever it ends in. A buffered one holds records. */
+    bool is_unended = open_file_has_flush(file) || file->is_buffered || bytes.size == 0 ||
+                      bytes.data[bytes.size - 1] != '\n';
     open_file_set_unended(tree, file, is_unended);
     atomic_store(&file->expects_more, bytes.size >= WRITER_BUFFER_BYTES_MIN);
     if (!is_unended || !hears_of_closes(file) ||
@@ -309,7 +309,7 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
     closer_judge(tree, file, fuse_req_ctx(request)->pid);
-    if (!open_file_has_flush(file))
+    if (!open_file_has_flush(file) && !file->is_buffered)
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);

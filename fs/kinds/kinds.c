@@ -70,6 +70,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     tree->appending = &state->appending;
     list_init(&state->transactions);
     list_init(&state->queues);
+    list_init(&state->write_behinds.all);
     list_init(&state->made_groups);
     list_init(&state->key_indexes);
     list_init(&state->key_drafts);
@@ -90,6 +91,8 @@ enum error kinds_resume(struct tree *tree)
     tx_resume_closed(tree);
     schemas_resume(tree);
     error = append_tails_resume(tree);
+    if (error == ERROR_NONE)
+        error = write_behinds_resume(tree);
     monitor_leave(tree->monitor);
     return error;
 }
@@ -99,6 +102,7 @@ void kinds_settle(struct tree *tree)
     ledger_settle(kept_ledger(tree->kept));
     monitor_enter(tree->monitor);
     append_tails_send(tree);
+    write_behinds_send(tree);
     monitor_leave(tree->monitor);
 }
 
@@ -116,6 +120,14 @@ void kinds_stop(struct tree *tree)
     notifier_stop(tree);
     monitor_leave(tree->monitor);
     growth_stop(tree);
+}
+
+bool kinds_have_buffered(struct tree *tree)
+{
+    monitor_enter(tree->monitor);
+    bool has_some = tree->kinds->write_behinds.bytes > 0;
+    monitor_leave(tree->monitor);
+    return has_some;
 }
 
 void kinds_finish(struct tree *tree)
@@ -148,6 +160,7 @@ void kinds_close(struct tree *tree)
 void kinds_done(struct tree *tree)
 {
     ASSERT(list_empty(&tree->kinds->transactions));
+    write_behinds_done(tree);
     tree_done(tree);
     sources_done(tree);
     tables_done(tree);

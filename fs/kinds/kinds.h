@@ -35,6 +35,9 @@ void kinds_settle(struct tree *tree);
 enum error kinds_start(struct tree *tree);
 void kinds_stop(struct tree *tree);
 
+/* Whether records of buffered writes wait for their commit. Outside the monitor. */
+bool kinds_have_buffered(struct tree *tree);
+
 /* No program follows: unended lines become records while the partitions still take them. Outside
  * the monitor. */
 void kinds_finish(struct tree *tree);

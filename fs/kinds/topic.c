@@ -18,6 +18,7 @@ static const struct fixed_entry entries[] = {
     {".follow", &follow_class, true},
     /* The same records again: whoever walks through a mount meets them once. */
     {".blob", &blob_directory_class, true},
+    {".buffered", &buffered_class, true},
     {".keys", &keys_class, true},
     {".parquet", &table_directory_class, true},
     {".parquet-portable", &portable_directory_class, true},

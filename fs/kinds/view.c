@@ -153,6 +153,39 @@ const struct inode_class blob_directory_class = {
     .remove_file = view_remove_file,
 };
 
+/* ---- TOPIC/.buffered ---- */
+
+static const struct fixed_entry buffered_entries[] = {
+#define ENTRY(name) {"." #name, &name##_view.directory, true},
+    RECORD_FORMATS(ENTRY) ENTRY(decoded)
+#undef ENTRY
+        {NULL, NULL, false},
+};
+
+static void buffered_lookup(struct node_op *op)
+{
+    if (!fixed_lookup(op, buffered_entries) &&
+        !all_lookup(op, "all", &all_class, &all_selection_class))
+        partition_lookup(op, &partition_class, &view_class);
+}
+
+static void buffered_make_file(struct node_op *op)
+{
+    partition_make(op, &partition_class);
+}
+
+const struct inode_class buffered_class = {
+    .name = "buffered/",
+    .mode = S_IFDIR | 0777,
+    .buffers_writes = true,
+    .lookup = buffered_lookup,
+    .list = partitions_list,
+    .make_directory = view_make_directory,
+    .remove_directory = view_make_directory,
+    .make_file = buffered_make_file,
+    .remove_file = view_remove_file,
+};
+
 /* ---- TOPIC/.follow ---- */
 
 static const struct fixed_entry follow_entries[] = {

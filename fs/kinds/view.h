@@ -23,6 +23,7 @@ RECORD_FORMATS(DECLARE)
 extern const struct view raw_view, decoded_view;
 
 extern const struct inode_class blob_directory_class; /* TOPIC/.blob */
+extern const struct inode_class buffered_class;       /* TOPIC/.buffered */
 extern const struct inode_class follow_class;         /* TOPIC/.follow */
 
 #endif

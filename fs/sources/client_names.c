@@ -19,6 +19,7 @@ const struct client_name client_names[] = {
     {"root", ".tx", PRESENCE_BY_NAME, false},
 
     {"topic", ".blob", PRESENCE_BY_NAME, false},
+    {"topic", ".buffered", PRESENCE_BY_NAME, false},
     {"topic", ".config", PRESENCE_BY_NAME, false},
     {"topic", ".decoded", PRESENCE_BY_NAME, true},
     {"topic", ".follow", PRESENCE_BY_NAME, false},
@@ -31,10 +32,13 @@ const struct client_name client_names[] = {
     {"topic", ".raw", PRESENCE_BY_NAME, false},
     {"keys", ".decoded", PRESENCE_BY_NAME, true},
     {"keys", ".history", PRESENCE_BY_NAME, false},
+    {"buffered/", ".decoded", PRESENCE_BY_NAME, true},
+    {"buffered/", ".parsed", PRESENCE_BY_NAME, false},
     {"follow/", ".decoded", PRESENCE_BY_NAME, true},
     {"follow/", ".parsed", PRESENCE_BY_NAME, false},
 #define ROWS(name)                                                                                 \
-    {"topic", "." #name, PRESENCE_LISTED, false}, {"follow/", "." #name, PRESENCE_BY_NAME, false},
+    {"topic", "." #name, PRESENCE_LISTED, false}, {"follow/", "." #name, PRESENCE_BY_NAME, false}, \
+        {"buffered/", "." #name, PRESENCE_BY_NAME, false},
     LISTED_FORMATS(ROWS)
 #undef ROWS
 

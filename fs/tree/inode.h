@@ -47,8 +47,9 @@ struct inode_class {
     const struct file_ops *file;        /* Every file has one; NULL for directories. */
     const struct inode_ops *attributes; /* NULL: they are fixed. */
     /* Parameters that only the kinds read. */
-    bool is_selection; /* Shows only the records at a place: P@SEL. */
-    bool follows;      /* Reading waits for the next record where others read the end. */
+    bool is_selection;   /* Shows only the records at a place: P@SEL. */
+    bool follows;        /* Reading waits for the next record where others read the end. */
+    bool buffers_writes; /* A directory: writes to the files below it are answered early. */
     const struct record_format *format;     /* How records are shown; NULL: their values. */
     enum value_kind value_kind;             /* How the text written to a small file is read. */
     bool (*is_order)(struct slice written); /* This write counts as VALUE_ORDER. May be NULL. */

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "client/producer.h"
+#include "fs/process/writer.h"
 #include "fs/tree/former.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/tree.h"
@@ -220,6 +221,10 @@ void kept_open(struct tree *tree, struct open_file *file)
         .end_told = atomic_load(&file->end_told),
         .skips_flush = !open_file_has_flush(file),
     };
+    if (file->is_buffered) {
+        value.buffered_inode = value.inode;
+        value.inode = 0;
+    }
     if (file->ops->save != NULL)
         file->ops->save(tree, file, &value);
     kept_put_with(kept, KEPT_FILE, file->kernel_number, &value, sizeof value,
@@ -378,6 +383,21 @@ void kept_numbers_left(struct kept *kept)
         return;
     ledger_left_each(kept->ledger, KEPT_NUMBERS, numbers_take, kept);
     former_sort(&kept->numbers);
+}
+
+static bool may_be_process(pid_t thread, pid_t other)
+{
+    return thread == other || !writer_is_other_process(thread, other);
+}
+
+bool kept_behind_holds_close(const struct kept_behind *state, pid_t opener, pid_t closer)
+{
+    if (state->round_count == 0 && state->failure == 0)
+        return false;
+    bool has_written = state->writer_count > KEPT_WRITERS_MAX || may_be_process(closer, opener);
+    for (uint32_t i = 0; !has_written && i < state->writer_count; i++)
+        has_written = may_be_process(closer, state->writers[i]);
+    return has_written && !writer_is_killed(closer);
 }
 
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle)

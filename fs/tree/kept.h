@@ -117,6 +117,11 @@ void kept_split_resume(const struct kept *kept, uint64_t id, struct kept_split *
 void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_route *route,
                        uint32_t ordinal, struct client_batch *batch);
 
+/* Whether this close(2) of a buffered file waits for the records and reports their failure. A
+ * process that has only inherited the file does not wait, nor does one that is being killed.
+ * Outside the monitor. */
+bool kept_behind_holds_close(const struct kept_behind *state, pid_t opener, pid_t closer);
+
 /* Somebody waits in poll(2). */
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle);
 

@@ -70,6 +70,15 @@ void op_enter(struct op *op)
         late_begin(op->tree, &op->late, op->inode, LATE_WAIT_MS);
 }
 
+void op_follow_close(struct op *op)
+{
+    if (op->follows_close)
+        return;
+    op->follows_close = op->is_late = true;
+    list_push(&op->tree->after_close, &op->after_close);
+    late_begin(op->tree, &op->late, op->inode, LATE_WAIT_MS);
+}
+
 void op_ref(struct op *op)
 {
     atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);

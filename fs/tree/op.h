@@ -83,6 +83,9 @@ void op_begin(struct op *op, struct tree *tree, struct fuse_req *fuse, struct in
 /* Inside the monitor, first thing: parks it and takes the inode reference. */
 void op_enter(struct op *op);
 
+/* Makes an entered op late, and one that follows a close, unless it is that already. */
+void op_follow_close(struct op *op);
+
 /* Inside the monitor, exactly once. `reason` (NULL: the error's own text) goes to .errors. */
 void op_complete(struct op *op, enum error error, const char *reason);
 

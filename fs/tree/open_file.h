@@ -27,7 +27,8 @@ struct open_file {
     atomic_uint_fast64_t may_read, may_write;
     _Atomic uint64_t roster_id; /* See fs/tree/activity.h; 0: the client is not known yet. */
     bool is_writable;
-    bool skips_flush;          /* Set by `init`: close(2) does not call file_ops.flush. */
+    bool skips_flush; /* Set by `init`: close(2) does not call file_ops.flush. */
+    bool is_buffered; /* Its writes are answered early, so each close(2) calls file_ops.flush. */
     bool keeps_positions;      /* It is read, or written where its user says. */
     bool is_rendered;          /* `text` is what reading gives. */
     pid_t opener;              /* The thread whose open(2) it was. */

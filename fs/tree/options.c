@@ -28,6 +28,8 @@ static const struct option_row rows[] = {
     {"acks=-1", offsetof(struct mount_options, acks), true, -1},
     {"acks=1", offsetof(struct mount_options, acks), true, 1},
     {"acks=0", offsetof(struct mount_options, acks), true, 0},
+    OPTION_FLAG("buffered", buffers_writes, true),
+    OPTION_FLAG("unbuffered", buffers_writes, false),
     OPTION_FLAG("isolation=read_committed", read_uncommitted, false),
     OPTION_FLAG("isolation=read_uncommitted", read_uncommitted, true),
     OPTION_FLAG("internal=show", internal_shown, true),

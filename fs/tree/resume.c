@@ -181,13 +181,15 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
 {
     struct tree *tree = past->tree;
     struct open_file *file;
+    uint64_t number = was->buffered_inode != 0 ? was->buffered_inode : was->inode;
     struct inode *inode =
-        was->inode == INODE_ROOT_NUMBER ? tree->root : kept_inode_of(tree->kept, was->inode);
+        number == INODE_ROOT_NUMBER ? tree->root : kept_inode_of(tree->kept, number);
     if (open_file_new(tree, inode, was->uid, &file) != ERROR_NONE)
         return;
     file->kernel_number = id;
     file->opener = was->opener;
     file->is_writable = was->is_writable;
+    file->is_buffered = was->buffered_inode != 0;
     open_file_set_unended(tree, file, was->is_writable); /* Its next write tells. */
     file->keeps_positions = was->keeps_positions;
     held_file_begin(file, was->process != 0 ? (pid_t)was->process : process_of(was->opener));
@@ -213,10 +215,13 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
 
 static void file_take(void *context, uint64_t id, struct slice value)
 {
+    struct past *past = context;
     struct kept_file was;
     struct slice caller = kept_read(value, &was, sizeof was);
     if (!slice_is_null(caller))
-        file_resume(context, id, &was, caller);
+        file_resume(past, id, &was, caller);
+    if (was.buffered_inode != 0) /* If it is among the lost files, their closes must fail. */
+        kept_file_of(past->tree->kept, id)->is_buffered = true;
 }
 
 /* ---- all of it ---- */

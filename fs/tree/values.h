@@ -53,6 +53,9 @@ enum kept_kind {
     KEPT_SCHEMA_CHANGE = 41,
     /* By the same number as its KEPT_NUMBERS: */
     KEPT_TAIL = 48, /* struct kept_tail, the name of its user and its batch behind it. */
+    KEPT_ROUND,     /* struct kept_round, its entries behind it. */
+    /* By the number of a buffered file, which may have been closed: */
+    KEPT_BEHIND = 56, /* struct kept_behind, the name of its user behind it. */
     /* By the hash of a user's name, which is empty for the owner of the mount: */
     KEPT_ERRORS = 64, /* The name, a NUL, and the lines of that user's `.errors`. */
     /* By the number of an inode: */
@@ -138,6 +141,9 @@ struct kept_file {
     uint64_t skips_flush; /* A close stores nothing, so it need not wait for a node. */
     int64_t process;      /* See open_file.process. */
     uint64_t is_in_doubt; /* Its end was not proved when it was opened. */
+    /* A buffered file has this in place of `inode`. Earlier releases then answer it with ESTALE,
+     * and store nothing behind the records that they do not know of. */
+    uint64_t buffered_inode;
 };
 
 struct kept_write {
@@ -187,6 +193,34 @@ struct kept_tail {
     uint64_t text_bytes;
     uint32_t user_bytes;
     uint8_t is_late;
+};
+
+enum { KEPT_WRITERS_MAX = 8 };
+
+/* See fs/kinds/records/write_behind.h. */
+struct kept_behind {
+    uint32_t size;
+    int32_t failure; /* An errno value. */
+    uint8_t topic_id[16];
+    uint64_t inode;
+    uint64_t stored_records;
+    uint64_t last_round;
+    uint64_t bytes; /* Of the entries of all rounds. */
+    uint32_t round_count;
+    uint32_t writer_count; /* The processes with records in them. It may exceed the array. */
+    pid_t writers[KEPT_WRITERS_MAX];
+};
+
+/* See fs/kinds/records/write_round.h. The fields are those of struct append_settings. */
+struct kept_round {
+    uint32_t size;
+    int32_t batch_bytes_max;
+    int32_t batch_bytes_wanted;
+    int32_t record_limit;
+    int32_t codec;
+    int32_t level;
+    uint64_t previous;
+    uint64_t has_append_time;
 };
 
 /* The range behind it, or else KEPT_RANGE, gives the file's bytes from `position` on. It grows in

@@ -18,10 +18,13 @@ def read(path: str) -> None:
 
 
 def write(path: str) -> None:
-    """Its input is a line with a size and then that many bytes, for each write. It answers each with a line."""
+    """Its input is a line with a size and then that many bytes, for each write. It answers each with a line.
+    The size 0 stands for the close of a copy of the file."""
     file = os.open(path, os.O_WRONLY | os.O_APPEND)
     while size := sys.stdin.buffer.readline():
         try:
+            if int(size) == 0:
+                os.close(os.dup(file))
             answer = "ok" if os.write(file, sys.stdin.buffer.read(int(size))) == int(size) else "a short write"
         except OSError as error:
             answer = str(error)

@@ -48,6 +48,9 @@ WRITERS = {
     "close-all": Writer(".all", line, end="close"),
     "close-kv": Writer(".kv/all", keyed, end="close"),
     "fsync-all": Writer(".all", line, end="fsync"),
+    "buffered": Writer(".buffered/1", line, 200),
+    "buffered-kv": Writer(".buffered/.kv/all", keyed, 200),
+    "buffered-close": Writer(".buffered/0", line, 3, end="close"),
     "blob": Writer(".blob/1", line, end="close"),
     "blob-all": Writer(".blob/all", line, end="close"),
 }
@@ -72,6 +75,10 @@ def write(topic: Path, writer: Writer, directory: Path) -> None:
             progress.write(topic.name + "\n")
         if writer.end == "close":  # Nothing else holds this writer back.
             threading.Event().wait(0.002)
+        elif writer.name.startswith(".buffered") and count % 2000 == 0:
+            os.fsync(file)
+    if file >= 0:
+        os.close(file)
     (directory / topic.name).write_text(str(count))
 
 

@@ -12,7 +12,7 @@ restart() {
     start_node
 }
 appenders() { python3 "$source_root/tests/mount/appenders.py" "$1" "$MOUNT" "$TEST_DIR"; }
-have_gone_on() { [ -e "$TEST_DIR/stop" ] || [ "$(sort -u "$TEST_DIR/progress" | wc -l)" -ge 11 ]; }
+have_gone_on() { [ -e "$TEST_DIR/stop" ] || [ "$(sort -u "$TEST_DIR/progress" | wc -l)" -ge 14 ]; }
 are_exact() { [ -z "$(appenders check | tee "$TEST_DIR/wrong")" ]; }
 
 start_node

@@ -177,6 +177,7 @@ static enum error all_resume(struct tree *tree, struct open_file *file,
 static void all_close(struct tree *tree, struct open_file *file)
 {
     (void)tree;
+    write_behind_close(appender_of(file)->behind);
     all_reader_close(all_file_of(file)->all_reader);
     all_file_of(file)->all_reader = NULL;
 }

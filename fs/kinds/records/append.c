@@ -158,6 +158,67 @@ static enum error write_build(struct append_op *op)
     return error;
 }
 
+/* ---- sending ---- */
+
+/* The records and the answer enter the hand-over store in one step. */
+static void write_take(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    kept_begin(op->op.tree->kept);
+    enum error error = write_behind_add(appender->behind, op);
+    if (error == ERROR_NONE)
+        write_accept(op);
+    kept_end(op->op.tree->kept);
+    (void)pthread_mutex_unlock(&appender->writing);
+    write_behind_send(appender->behind);
+    if (error != ERROR_NONE) {
+        append_refuse(op, error);
+        return;
+    }
+    append_batches_free(op);
+    write_behind_wait(appender->behind, &op->room);
+}
+
+/* A write that is taken succeeds, whatever ends its wait. The next call reports a failure. */
+static void room_found(struct behind_waiter *waiter, enum error error, const char *reason)
+{
+    struct append_op *op = container_of(waiter, struct append_op, room);
+    (void)error, (void)reason;
+    if (op->batches != NULL)
+        write_take(op);
+    else
+        op_complete(&op->op, ERROR_NONE, NULL);
+}
+
+static void room_cancel(struct op *op)
+{
+    struct append_op *append = container_of(op, struct append_op, op);
+    list_remove(&append->room.link);
+    if (append->batches != NULL)
+        append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
+    else
+        op_complete(op, ERROR_NONE, NULL);
+}
+
+/* It waits for room twice. The wait after the taking stops a writer of many files, each of which is
+ * empty. The wait before it stops a writer whose signals cut that one short. */
+static void write_buffer(struct append_op *op)
+{
+    executor_timer_stop(tree_executor(op->op.tree), &op->grace);
+    op->op.cancel = room_cancel;
+    op->room = (struct behind_waiter){.done = room_found, .wants_room = true};
+    write_behind_wait(appender_of(op->file)->behind, &op->room);
+}
+
+static void write_submit(struct append_op *op)
+{
+    if (op->file->is_buffered && op->batches != NULL)
+        write_buffer(op);
+    else
+        append_send(op);
+}
+
 /* False: the topic's settings have changed, and the batches have to be built again. Inside the
  * monitor. */
 static bool settings_hold(struct append_op *op)
@@ -182,7 +243,7 @@ static bool write_send(struct append_op *op)
     bool is_current = settings_hold(op);
     if (is_current) {
         op_enter(&op->op);
-        append_send(op);
+        write_submit(op);
     }
     monitor_leave(tree->monitor);
     return is_current;
@@ -213,7 +274,7 @@ static void rebuild_done(struct work *work)
     else if (op->build_error != ERROR_NONE)
         append_refuse(op, op->build_error);
     else if (op->batches == NULL || settings_hold(op))
-        append_send(op);
+        write_submit(op);
     else
         write_rebuild(op);
     op_unref(&op->op);

@@ -9,7 +9,8 @@
 #include "fs/process/writer.h"
 
 /* write(2): every whole line becomes a record. It is answered when the records are acknowledged,
- * with the number of bytes taken: all of them, or fewer up to the end of a record. */
+ * or buffered (write_behind.h), with the number of bytes taken: all of them, or fewer up to the end
+ * of a record. */
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io);
 
@@ -29,6 +30,9 @@ void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *fil
 
 /* The same for the close(2) that ends a blob. */
 void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
+
+/* close(2) of a buffered file: waits until its whole lines are acknowledged. */
+void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
 
 /* Stores the tail, if there is one. The file may be freed meanwhile, and the next program completes
  * the append if this one ends. The result goes to the file's tail waiters; without one, a failure

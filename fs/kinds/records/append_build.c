@@ -232,7 +232,8 @@ static void build_start(struct append_build *build, struct append_op *op)
     op->restored_from = appender->restored_to;
     *build = (struct append_build){
         .op = op, .appender = appender, .is_first = atomic_load(&appender->line_count) == 0};
-    append_parts_start(&build->parts, op, &appender->encoders);
+    /* Buffered records are compressed later, in larger batches. */
+    append_parts_start(&build->parts, op, op->file->is_buffered ? NULL : &appender->encoders);
 }
 
 /* Ends the batches under way, or drops them if `error` is set. */

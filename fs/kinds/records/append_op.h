@@ -64,6 +64,8 @@ struct append_op {
     struct work work; /* Builds a write again, */
     bool is_building; /* while this is set. */
     enum error build_error;
+    struct write_round *round; /* These two are for buffered files: the round that it sends; */
+    struct behind_waiter room; /* the wait of a write. */
     struct append_batch first; /* Most writes are one batch. */
 };
 

@@ -127,9 +127,13 @@ static enum error tail_build(struct append_op *op)
         (void)pthread_mutex_unlock(&appender->writing);
         return error;
     }
+    kept_begin(tree->kept);
+    if (op->batches != NULL && appender->behind != NULL) {
+        error = write_behind_add(appender->behind, op);
+        append_batches_free(op);
+    }
     if (error != ERROR_NONE)
         appender->tail_error = error;
-    kept_begin(tree->kept);
     if (!list_empty(&op->file->link))
         appender_save(tree, op->file, 0, 0);
     if (inode_is_blob(op->file->inode))
@@ -144,6 +148,8 @@ static enum error tail_build(struct append_op *op)
 static void tail_run(struct append_op *op)
 {
     enum error error = tail_build(op);
+    if (op->file->is_buffered)
+        write_behind_send(appender_of(op->file)->behind);
     if (error == ERROR_NONE)
         append_send(op);
     else if (error == ERROR_PENDING)

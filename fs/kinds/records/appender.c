@@ -26,6 +26,7 @@ void appender_done(struct tree *tree, struct open_file *file)
 {
     struct appender *appender = appender_of(file);
     (void)tree;
+    write_behind_free(appender->behind);
     lines_done(&appender->lines);
     record_input_done(&appender->input);
     line_encoder_done(&appender->encoder);
@@ -77,19 +78,33 @@ struct open_file *appender_open(struct node_op *op, struct inode *inode)
     if (file == NULL)
         return NULL;
     appender_of(file)->settings = append_settings_of(op->op.tree, inode);
-    return file;
+    if (write_behind_open(op))
+        return file;
+    node_op_done(op, ERROR_OUT_OF_MEMORY);
+    return NULL;
+}
+
+static bool close_waits(struct tree *tree, struct open_file *file, pid_t closer)
+{
+    monitor_enter(tree->monitor);
+    const struct kept_behind state = *write_behind_state(appender_of(file)->behind);
+    monitor_leave(tree->monitor);
+    return kept_behind_holds_close(&state, file->opener, closer);
 }
 
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    bool is_cut_short = appender_has_tail(appender_of(file));
+    bool is_cut_short = !has_lines(file->inode) && appender_has_tail(appender_of(file));
     pid_t closer = request_thread(tree, request);
     if (is_cut_short) {
         enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
         is_cut_short = kind == CLOSE_LAST ||
                        (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
     }
-    (void)reply_error(tree, request, is_cut_short ? ERROR_MALFORMED : ERROR_NONE);
+    if (!is_cut_short && file->is_buffered && close_waits(tree, file, closer))
+        append_close_buffered(tree, request, file);
+    else
+        (void)reply_error(tree, request, is_cut_short ? ERROR_MALFORMED : ERROR_NONE);
 }
 
 bool appender_set_written(struct appender *appender, int32_t partition)
@@ -276,8 +291,7 @@ bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct o
     return error != ERROR_NONE;
 }
 
-/* The store holds an errno, because the values of enum error differ between releases. */
-static enum error error_with_errno(int errno_value)
+enum error error_with_errno(int errno_value)
 {
     for (enum error error = ERROR_NONE; error < ERROR_COUNT; error++) {
         if (error_to_errno(error) == errno_value)

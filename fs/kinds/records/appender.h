@@ -8,6 +8,7 @@
 #include "fs/formats/decoded.h"
 #include "fs/formats/lines.h"
 #include "fs/kinds/records/inode_records.h"
+#include "fs/kinds/records/write_behind.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/kept.h"
 
@@ -69,6 +70,7 @@ struct appender {
     bool has_written_any; /* The previous program did not save those bits. */
 
     /* Inside the monitor. */
+    struct write_behind *behind; /* NULL: the file is not buffered. */
     uint32_t tails_running;
     struct list tail_waiters;
 
@@ -132,8 +134,12 @@ void appender_save_failure(struct tree *tree, struct open_file *file, uint64_t r
 bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                               const char *verb);
 
-/* For file_ops.flush: the last close(2) fails when a record that states its length is cut short, so
- * that `cp` of half a backup fails. The release adds the line to `.errors`. */
+/* The store holds an errno, because the values of enum error differ between releases. */
+enum error error_with_errno(int errno_value);
+
+/* For file_ops.flush. A buffered file waits for its records. The last close(2) fails when a record
+ * that states its length is cut short, so that `cp` of half a backup fails. The release adds the
+ * line to `.errors`. */
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file);
 
 #endif

@@ -6,6 +6,7 @@
 #include "fs/kinds/records/read_memory.h"
 #include "fs/kinds/records/recent.h"
 #include "fs/kinds/records/size_budget.h"
+#include "fs/kinds/records/write_behind.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
 
@@ -23,6 +24,7 @@ struct kinds_state {
     struct appending appending;
     struct read_memory read_memory;
     struct recent recent;
+    struct write_behinds write_behinds;
     uint32_t former_transactions; /* Those of the previous program that are still being ended. */
     struct size_spender size_spenders[SIZE_SPENDERS];
     struct derived_cache *cache; /* fs/kinds/derived/cache.h; any thread. */

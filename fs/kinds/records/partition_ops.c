@@ -73,6 +73,9 @@ static void truncate_looked(struct node_op *op)
      */
     if (tree_text_is_offsets(op->op.tree) && file != NULL && size == UINT64_MAX)
         size = atomic_load(&file->end_told);
+    if (file != NULL && file->is_buffered &&
+        op->number == atomic_load(&appender_of(file)->written_to) && op->number > size)
+        size = op->number; /* The log does not have all of its records yet. */
     if (op->number > 0 && op->number == size) {
         op->truncated(op);
         return;
@@ -263,6 +266,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
 
 static void file_close(struct tree *tree, struct open_file *file)
 {
+    write_behind_close(appender_of(file)->behind);
     pinned_file_close(tree, file);
     read_memory_close(tree, file);
     source_cursor_close(&partition_file_of(file)->cursor);

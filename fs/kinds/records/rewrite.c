@@ -19,6 +19,9 @@ bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t pos
                  partition_file_extent(tree, file->inode, ret_end) == ERROR_NONE;
     bool is_counted = position > 0 && position == records_of(file->inode)->counted_size;
     monitor_leave(tree->monitor);
+    uint64_t written_to = atomic_load(&appender_of(file)->written_to);
+    if (file->is_buffered && written_to != UINT64_MAX && *ret_end < written_to)
+        *ret_end = written_to; /* Its records that wait must not be appended again. */
     if (!inode_is_counted(tree, file->inode))
         return known && position < *ret_end;
     bool has_records = *ret_end > 0; /* The extent is that of values, or of offsets. */

@@ -15,6 +15,8 @@ struct sync_op {
     struct op op;
     struct open_file *file; /* The kernel keeps it open until the op is answered. */
     struct tail_waiter tail;
+    struct behind_waiter buffered;
+    bool only_commits; /* The close of a buffered file: it ends no line, and asks for no sync. */
     struct client_gather gather;
     int64_t deadline_ms;
 };
@@ -94,12 +96,32 @@ static void leaders_request(struct sync_op *sync)
     client_gather_wait(&sync->gather, leaders_answered);
 }
 
+static void buffered_ended(struct behind_waiter *waiter, enum error error, const char *reason)
+{
+    struct sync_op *sync = container_of(waiter, struct sync_op, buffered);
+    if (error != ERROR_NONE || sync->only_commits) {
+        op_complete(&sync->op, error, reason);
+        return;
+    }
+    struct tree *tree = sync->op.tree;
+    sync->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    leaders_request(sync);
+}
+
+static void records_commit(struct sync_op *sync)
+{
+    if (sync->file->is_buffered)
+        write_behind_wait(appender_of(sync->file)->behind, &sync->buffered);
+    else
+        leaders_request(sync);
+}
+
 static void tail_ended(struct tail_waiter *waiter, enum error error, const char *reason)
 {
     struct sync_op *sync = container_of(waiter, struct sync_op, tail);
     struct appender *appender = appender_of(sync->file);
     if (error == ERROR_NONE) {
-        leaders_request(sync);
+        records_commit(sync);
         return;
     }
     (void)pthread_mutex_lock(&appender->writing);
@@ -114,6 +136,7 @@ static void sync_cancel(struct op *op)
 {
     struct sync_op *sync = container_of(op, struct sync_op, op);
     list_remove(&sync->tail.link);
+    list_remove(&sync->buffered.link);
     client_gather_cancel(&sync->gather);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
@@ -128,7 +151,9 @@ static void sync_start(struct sync_op *sync)
     struct tree *tree = sync->op.tree;
     struct appender *appender = appender_of(sync->file);
     sync->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    if (appender->tail_error != ERROR_NONE) {
+    if (sync->only_commits) {
+        records_commit(sync);
+    } else if (appender->tail_error != ERROR_NONE) {
         tail_ended(&sync->tail, appender->tail_error,
                    "an earlier append of the last record failed, and that record may be stored: "
                    "read the topic before you write again");
@@ -136,12 +161,12 @@ static void sync_start(struct sync_op *sync)
         list_push(&appender->tail_waiters, &sync->tail.link);
         append_tail(tree, sync->file, sync->op.request);
     } else {
-        leaders_request(sync);
+        records_commit(sync);
     }
 }
 
 static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
-                     const char *verb)
+                     const char *verb, bool only_commits)
 {
     if (appender_repeats_failure(tree, fuse, file, verb))
         return;
@@ -158,6 +183,9 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
     sync->file = file;
     sync->tail.done = tail_ended;
     list_init(&sync->tail.link);
+    sync->buffered.done = buffered_ended;
+    list_init(&sync->buffered.link);
+    sync->only_commits = only_commits;
     monitor_enter(tree->monitor);
     op_enter(&sync->op);
     sync_start(sync);
@@ -167,10 +195,15 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
 
 void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
 {
-    sync_run(tree, fuse, file, "fsync");
+    sync_run(tree, fuse, file, "fsync", false);
 }
 
 void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
 {
-    sync_run(tree, fuse, file, "close");
+    sync_run(tree, fuse, file, "close", false);
+}
+
+void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
+{
+    sync_run(tree, fuse, file, "close", true);
 }

@@ -29,6 +29,7 @@ static const char topics_part[] =
     "  ls orders/.parquet                  the records as Parquet files, for DuckDB and others\n"
     "  ls orders/.parquet-portable         the same with types that Spark and ClickHouse read too\n"
     "  cat orders/.inferred                a schema that gives plain JSON its columns\n"
+    "  grep x log >> orders/.buffered/0    faster: only close and fsync wait for the commit\n"
     "  cp photo.jpg orders/.blob/0         a file as one record; .bin/0 has values of any bytes,\n"
     "                                      each prefixed with its length\n"
     "  cp -r orders /backup/               save the values only; orders/.json has the keys too\n"

@@ -144,6 +144,7 @@ def upgrade(stage: Stage) -> None:
     for node in stage.nodes:
         node.program = TOPICFS
         restart(stage, str(node.number))
+    stage.has_old_nodes = False
 
 
 def away(stage: Stage, node: str) -> None:

@@ -72,6 +72,7 @@ class Topic:
 class World:
     def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", wire: str = "no", **keys: str) -> None:
         self.home, self.day = home, 0
+        self.has_old_nodes = release == "yes"
         assert keys.keys() <= {"rules", "defaults"}, keys
         assert wire != "yes" or keys.get("rules") != "default", "a wire needs topicfs.insecure, which turns that default off"
         self.agreed, self.has_rules = agreed_keys(keys), keys.get("rules", "no") != "no"

@@ -137,18 +137,21 @@ class ByFile(Writer):
         self.mount = self.mount or self.world.mount_at(self.at, self.topic)
         if path not in self.programs:
             self.programs[path] = self.world.spawn([*self.calls, "write", self.mount / path], stdin=subprocess.PIPE)
-        program, data = self.programs[path], b"\n".join(lines) + b"\n"
+        program, data = self.programs[path], b"".join(line + b"\n" for line in lines)
         assert program.stdin and program.stdout
         program.stdin.write(b"%d\n%s" % (len(data), data))
         answer = program.stdout.read(200) if select.select([program.stdout], [], [], SECONDS * PATIENCE)[0] else b"no answer"
         if answer != b"ok\n":
             raise Failed(f"cannot write {data!r:.30} to {path}: {answer.decode().strip() or 'the open fails'}")
 
-    def write(self) -> None:
+    def append(self, records: list[Record], directory: str = "") -> None:
         view = ".kv/" if self.topic.is_compacted else ""
+        self.send(f"{self.topic.name}/{directory}{view}{records[0].partition}",
+                  [(record.key + b"\t" if record.key else b"") + (record.value or b"\\N") for record in records])
+
+    def write(self) -> None:
         for batch in self.batches():
-            self.send(f"{self.topic.name}/{view}{batch[0].partition}",
-                      [(record.key + b"\t" if record.key else b"") + (record.value or b"\\N") for record in batch])
+            self.append(batch)
             self.topic.ledger.acknowledge(batch)
 
     def stop(self) -> None:
@@ -158,6 +161,18 @@ class ByFile(Writer):
 
     def finish(self) -> None:
         self.stop()
+
+
+class ByBufferedFile(ByFile):
+    """Writes a few lines at a time to .buffered. Only a close acknowledges them. The last release lacks that directory."""
+
+    def write(self) -> None:
+        for batch in self.batches():
+            for first in range(0, len(batch), 4):
+                self.append(batch[first:first + 4], "" if self.world.has_old_nodes else ".buffered/")
+            for path in self.programs:
+                self.send(path, [])
+            self.topic.ledger.acknowledge(batch)
 
 
 class ByTx(ByFile):
@@ -182,4 +197,5 @@ class ByTx(ByFile):
         super().stop()
 
 
-WRITERS: dict[str, type[User]] = {"append": ByFile, "tx": ByTx, "produce": ByKafka, "produce-tx": ByKafkaTransaction}
+WRITERS: dict[str, type[User]] = {"append": ByFile, "append-buffered": ByBufferedFile, "tx": ByTx, "produce": ByKafka,
+                                  "produce-tx": ByKafkaTransaction}
