@@ -3,6 +3,7 @@
 #include "fs/kernel/keeper.h"
 
 #include "fs/kernel/device.h"
+#include "fs/tree/kept.h"
 
 #include <cmocka.h>
 #include <errno.h>
@@ -199,6 +200,54 @@ static void a_request_that_was_answered_is_not_handed_over(void **state)
     assert_int_equal(numbers, 134);
 }
 
+static void close_send(int kernel, uint64_t unique, pid_t thread, uint64_t file)
+{
+    const struct {
+        struct fuse_in_header header;
+        struct fuse_flush_in flush;
+    } request = {{.opcode = FUSE_FLUSH, .unique = unique, .nodeid = 9, .pid = (uint32_t)thread},
+                 {.fh = file}};
+    assert_int_equal(write(kernel, &request, sizeof request), sizeof request);
+}
+
+/* The parent of this process stands for one that has only inherited the file. */
+static void the_close_of_buffered_records_fails_when_nobody_comes(void **state)
+{
+    enum { WAITING = 1, STORED = 2 };
+    int ends[2];
+    struct ledger *ledger;
+    struct kept_mount mount = mount_named("buffered");
+    const struct kept_file file = {.size = sizeof file, .opener = getpid(), .skips_flush = true};
+    struct kept_behind behind = {.size = sizeof behind};
+    (void)state;
+    assert_int_equal(ledger_new(-1, &ledger), ERROR_NONE);
+    ledger_settle(ledger);
+    for (uint64_t id = WAITING; id <= STORED; id++) {
+        behind.round_count = id == WAITING;
+        ledger_put(ledger, (struct ledger_key){KEPT_FILE, id}, slice_from(&file, sizeof file));
+        ledger_put(ledger, (struct ledger_key){KEPT_BEHIND, id},
+                   slice_from(&behind, sizeof behind));
+    }
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    close_send(ends[1], 2, getpid(), WAITING);
+    close_send(ends[1], 4, getppid(), WAITING);
+    close_send(ends[1], 6, getpid(), STORED);
+    pid_t process = keep(&mount, (const int[]){ends[0], ledger_file(ledger)}, LONG_MS);
+    struct fuse_out_header ask_again;
+    assert_int_equal(read(ends[1], &ask_again, sizeof ask_again), sizeof ask_again);
+    assert_int_equal(ask_again.unique, 0);
+    expect_answer(ends[1], 4, 0);
+    expect_answer(ends[1], 6, 0);
+
+    struct keeper taken;
+    char point[PATH_MAX];
+    mount.data_inode++;
+    assert_false(keeper_take(&mount, &taken, point));
+    expect_answer(ends[1], 2, ECONNABORTED);
+    expect_over(process);
+    ledger_free(ledger);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +256,7 @@ int main(void)
         cmocka_unit_test(it_ends_when_nobody_comes),
         cmocka_unit_test(a_mount_that_is_served_is_declined),
         cmocka_unit_test(a_request_that_was_answered_is_not_handed_over),
+        cmocka_unit_test(the_close_of_buffered_records_fails_when_nobody_comes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
