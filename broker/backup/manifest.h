@@ -10,7 +10,7 @@
 #include "backup/object.h"
 #include "catalog/manifest_head.h"
 #include "catalog/notes.h"
-#include "log/piece.h"
+#include "log/piece_array.h"
 
 /* As the catalog has it, of whatever generation; all zero if it has none. A malformed note also
  * gives zero: see notes_check_backup. */
@@ -31,7 +31,8 @@ struct manifest_page {
 /* It does not change once it is made. */
 struct manifest {
     struct manifest_head head;
-    struct log_piece *pieces; /* By offset. */
+    struct piece_array *array; /* Counted. Manifests that continue each other share it. */
+    struct log_piece *pieces;  /* In it, by offset. */
     uint32_t piece_count;
     struct manifest_page *pages;
     uint32_t page_count;

@@ -33,6 +33,9 @@ const struct reference_entry reference_reports[] = {
      "all, as after a start from disk snapshots that are older than its first backup. That "
      "generation may have newer records. The cluster leaves it unchanged, and begins a new "
      "generation."},
+    {"backup_pieces_many",
+     "A partition has more than half of the 1,048,576 pieces that the backup can list. At that "
+     "limit its uploads stop. Raise topicfs.backup.piece.bytes, or shorten the retention."},
     {"backup_topic_missing",
      "A new controller does not know a topic of the last checkpoint. Either the topic was deleted "
      "for good just before the controller changed, or the nodes were started from old disk "

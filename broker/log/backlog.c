@@ -34,9 +34,8 @@ enum error log_backlog_bytes(struct log *log, struct log_anchor *anchor, struct 
     }
     int64_t bytes = -(int64_t)anchor->position;
     int64_t last_base = log->visible.segment->place.base_offset;
-    for (uint32_t i = log_segment_index(log, anchor->segment_base_offset);
-         log->segments[i]->place.base_offset < last_base; i++)
-        bytes += (int64_t)log->segments[i]->size_bytes;
+    bytes += log_bytes_between(log, log_segment_index(log, anchor->segment_base_offset),
+                               log_segment_index(log, last_base));
     bytes += (int64_t)log->visible.position;
     if (bytes > 0 && anchor->segment_base_offset <= last_base)
         *ret_bytes = bytes;

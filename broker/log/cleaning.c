@@ -83,7 +83,9 @@ enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_o
     int64_t end = settled_end(log) < limit ? settled_end(log) : limit;
     cleanable.is_settled = first <= end;
     enum error error = ERROR_NONE;
-    for (uint32_t i = 0; i + 1 < log->segment_count && error == ERROR_NONE; i++) {
+    uint32_t clean_count = log_segment_index(log, first < end ? first : end);
+    cleanable.clean_bytes = log_bytes_between(log, 0, clean_count);
+    for (uint32_t i = clean_count; i + 1 < log->segment_count && error == ERROR_NONE; i++) {
         struct segment *segment = log->segments[i];
         bool is_old = true;
         if (segment->next_offset > end)

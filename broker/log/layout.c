@@ -5,13 +5,14 @@
 #include "base/crc32c.h"
 #include "log/log_state.h"
 
-uint32_t log_layout_checksum(const struct log *log)
+uint32_t log_layout_checksum(struct log *log)
 {
-    uint32_t checksum = 0;
-    for (uint32_t i = 0; i + 1 < log->segment_count; i++) {
+    struct log_front *front = &log->front;
+    for (; front->layout_count + 1 < log->segment_count; front->layout_count++) {
+        uint32_t i = front->layout_count;
         const uint64_t facts[] = {(uint64_t)log->segments[i + 1]->place.base_offset,
                                   log->segments[i]->size_bytes};
-        checksum = crc32c(checksum, facts, sizeof facts);
+        front->layout_checksum = crc32c(front->layout_checksum, facts, sizeof facts);
     }
-    return checksum;
+    return front->layout_checksum;
 }

@@ -8,6 +8,6 @@
 struct log;
 
 /* Changes when a segment begins, goes or is rewritten to another size. It is 0 for one segment. */
-uint32_t log_layout_checksum(const struct log *log);
+uint32_t log_layout_checksum(struct log *log);
 
 #endif

@@ -69,6 +69,7 @@ static void segment_add_last(struct log *log, struct segment *segment)
         segment->text_position = last->text_position + last->text_bytes;
     }
     log->segments[log->segment_count++] = segment;
+    log_totals_update(log, log->segment_count - 1);
 }
 
 enum error log_segment_push(struct log *log, struct segment *segment)
@@ -77,6 +78,32 @@ enum error log_segment_push(struct log *log, struct segment *segment)
     if (error == ERROR_NONE)
         segment_add_last(log, segment);
     return error;
+}
+
+void log_synced_indexes_pass(struct log *log)
+{
+    uint32_t *count = &log->front.synced_count;
+    while (*count + 1 < log->segment_count && !log->segments[*count]->indexes_unsynced)
+        (*count)++;
+}
+
+static void segments_changed(struct log *log, uint32_t first, uint32_t dropped_count)
+{
+    uint32_t synced = log->front.synced_count;
+    if (synced > first)
+        synced = synced - first > dropped_count ? synced - dropped_count : first;
+    /* The last segment is the active one now, and a roll will leave its indexes unsynced. */
+    log->front =
+        (struct log_front){.synced_count = synced - (synced > 0 && synced == log->segment_count)};
+    log_totals_update(log, first);
+}
+
+void log_segment_put(struct log *log, uint32_t index, struct segment *segment)
+{
+    ASSERT(index < log->segment_count && !segment->indexes_unsynced);
+    segment_unref(log->segments[index]);
+    log->segments[index] = segment;
+    segments_changed(log, index, 0);
 }
 
 void log_segments_drop(struct log *log, uint32_t first, uint32_t count)
@@ -90,6 +117,7 @@ void log_segments_drop(struct log *log, uint32_t first, uint32_t count)
     memmove(&log->segments[first], &log->segments[first + count],
             (log->segment_count - first - count) * sizeof(struct segment *));
     log->segment_count -= count;
+    segments_changed(log, first, count);
 }
 
 /* Kafka: RollParams, LogSegment.rollJitterMs. */
@@ -236,6 +264,7 @@ static void indexes_settle(struct log *log)
         if (segment->indexes_unsynced && segment_index_sync(segment) == ERROR_NONE)
             segment->indexes_unsynced = false;
     }
+    log_synced_indexes_pass(log);
 }
 
 /* The checkpoint may be a minute old. A resume point proves a later sync. */
@@ -512,13 +541,12 @@ int64_t log_synced_offset(const struct log *log)
 
 int64_t log_recovery_point(const struct log *log)
 {
-    int64_t point = log->synced_offset;
-    for (uint32_t i = log->segment_count; i > 0; i--) {
-        const struct segment *segment = log->segments[i - 1];
-        if (segment->indexes_unsynced && segment->place.base_offset < point)
-            point = segment->place.base_offset;
+    for (uint32_t i = log->front.synced_count; i < log->segment_count; i++) {
+        int64_t base = log->segments[i]->place.base_offset;
+        if (log->segments[i]->indexes_unsynced)
+            return base < log->synced_offset ? base : log->synced_offset;
     }
-    return point;
+    return log->synced_offset;
 }
 
 int64_t log_visible_offset(const struct log *log)

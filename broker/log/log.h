@@ -489,7 +489,8 @@ enum error log_producers_forget(const struct log_open_options *options);
  * next retention. */
 enum error log_start_advance(struct log *log, int64_t offset);
 
-/* Closes the files that were not used since the last call; the next use opens them. */
+/* Closes the files that were not used since the last call; the next use opens them. A log with many
+ * segments ignores calls that follow each other closely. */
 void log_rest(struct log *log);
 
 /* Deletes segments by time, size and log start, never the active one with data unless expired (it

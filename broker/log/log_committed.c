@@ -10,9 +10,10 @@
 
 enum {
     TRANSACTIONS_ARENA_BYTES = 256 << 20,
-    HOLE_BYTES_MAX = 256 << 10, /* A look-up costs less than reading a larger one. */
-    NEAR_OFFSETS = 64,          /* Scanning so many costs less than a look-up in the index. */
-    QUESTION_GAPS_MAX = 4096,   /* They are copied inside the monitor. */
+    HOLE_BYTES_MAX = 256 << 10,  /* A look-up costs less than reading a larger one. */
+    NEAR_OFFSETS = 64,           /* Scanning so many costs less than a look-up in the index. */
+    QUESTION_GAPS_MAX = 4096,    /* They are copied inside the monitor. */
+    AHEAD_BYTES_MAX = 256 << 20, /* Of segments that one attempt has counted ahead. */
 };
 
 /* ---- positions ---- */
@@ -225,22 +226,64 @@ static struct question last_question(const struct log *log, const struct segment
     return question;
 }
 
+static enum error stretch_ask(struct log *log, enum log_view view, int64_t end, int64_t count,
+                              struct log_lookup *lookup, struct log_last *ret_last)
+{
+    struct segment *segment = log->segments[log_segment_index(log, end - 1)];
+    struct question question = last_question(log, segment, view, end);
+    struct answer answer;
+    /* A stretch has no more records than offsets. So its whole count is always the same question,
+     * whatever the later stretches turn out to have. */
+    int64_t span = end - question.start_offset;
+    question.value = count > span ? span + 1 : count;
+    enum error error = log_ask(log, segment, question, lookup, &answer);
+    *ret_last = error == ERROR_NONE ? answer.last : (struct log_last){question.start_offset, 0};
+    return error;
+}
+
+static bool has_stretch_below(const struct log *log, int64_t end)
+{
+    /* Compaction may have left nothing before the first segment. */
+    return end > log->start_offset && end > log->segments[0]->place.base_offset;
+}
+
+/* Asks for the counts of the whole stretches between `floor` and `end`. Each attempt walks all the
+ * answers so far, so one question in an attempt would make a long way back cost its square. */
+static void stretches_ask_ahead(struct log *log, enum log_view view, int64_t floor, int64_t end,
+                                struct log_lookup *lookup)
+{
+    for (uint64_t bytes = 0; has_stretch_below(log, end);) {
+        const struct segment *segment = log->segments[log_segment_index(log, end - 1)];
+        struct log_last last;
+        bytes += segment->size_bytes;
+        if (bytes > AHEAD_BYTES_MAX || last_question(log, segment, view, end).start_offset < floor)
+            return;
+        (void)stretch_ask(log, view, end, INT64_MAX, lookup, &last); /* A later attempt sees it. */
+        end = last.offset;
+    }
+}
+
 enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64_t count,
                          struct log_lookup *lookup, struct log_last *ret_last)
 {
     int64_t start = log_start_offset(log);
     struct log_last last = {.offset = end > start ? end : start};
-    while (last.count < count && last.offset > log->start_offset) {
-        struct segment *segment = log->segments[log_segment_index(log, last.offset - 1)];
-        if (segment->place.base_offset >= last.offset)
-            break; /* Compaction left nothing before it. */
-        struct question question = last_question(log, segment, view, last.offset);
-        struct answer answer;
-        question.value = count - last.count;
-        enum error error = log_ask(log, segment, question, lookup, &answer);
+    while (last.count < count && has_stretch_below(log, last.offset)) {
+        int64_t left = count - last.count, walked = end - last.offset;
+        const struct segment *segment = log->segments[log_segment_index(log, last.offset - 1)];
+        /* Where records are sparse, the reach doubles with each attempt. */
+        int64_t floor = last.offset - (left > walked ? left : walked) + 1;
+        bool is_whole = last_question(log, segment, view, last.offset).start_offset >= floor;
+        struct log_last part;
+        enum error error =
+            stretch_ask(log, view, last.offset, is_whole ? INT64_MAX : left, lookup, &part);
+        if (error == ERROR_PENDING)
+            stretches_ask_ahead(log, view, floor, part.offset, lookup);
+        else if (is_whole && (error != ERROR_NONE || part.count >= left))
+            error = stretch_ask(log, view, last.offset, left, lookup, &part);
         if (error != ERROR_NONE)
             return error;
-        last = (struct log_last){answer.last.offset, last.count + answer.last.count};
+        last = (struct log_last){part.offset, last.count + part.count};
     }
     *ret_last = last;
     return log_has_pieces(log) ? log_tier_last(log, view, count, lookup, ret_last) : ERROR_NONE;

@@ -191,25 +191,37 @@ static enum error orphans_remove(struct log *log, struct file_list *list,
     return ERROR_NONE;
 }
 
+/* In ascending order, so that each goes to the end of the log's array. */
+static enum error snapshots_remember(struct log *log, const struct file_list *list,
+                                     int64_t *offsets)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->entries[i].offset >= 0 && strcmp(list->entries[i].suffix, SNAPSHOT_SUFFIX) == 0)
+            offsets[count++] = list->entries[i].offset;
+    }
+    qsort(offsets, count, sizeof *offsets, base_compare);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < count; i++)
+        error = log_snapshot_remember(log, offsets[i]);
+    return error;
+}
+
 static enum error listing_fill(struct log *log, const struct file_list *list,
                                struct log_listing *listing)
 {
     listing->bases = memory_allocate_array(list->count + 1, sizeof *listing->bases);
     if (listing->bases == NULL)
         return ERROR_OUT_OF_MEMORY;
+    enum error error = snapshots_remember(log, list, listing->bases); /* It is still unused. */
+    if (error != ERROR_NONE)
+        return error;
     for (uint32_t i = 0; i < list->count; i++) {
         const struct file_entry *entry = &list->entries[i];
         listing->has_own_files |= strcmp(entry->suffix, LINE_INDEX_SUFFIX) == 0 ||
                                   strncmp(entry->suffix, "topicfs.", strlen("topicfs.")) == 0;
-        if (entry->offset < 0)
-            continue;
-        if (strcmp(entry->suffix, LOG_SUFFIX) == 0) {
+        if (entry->offset >= 0 && strcmp(entry->suffix, LOG_SUFFIX) == 0)
             listing->bases[listing->count++] = entry->offset;
-        } else if (strcmp(entry->suffix, SNAPSHOT_SUFFIX) == 0) {
-            enum error error = log_snapshot_remember(log, entry->offset);
-            if (error != ERROR_NONE)
-                return error;
-        }
     }
     qsort(listing->bases, listing->count, sizeof *listing->bases, base_compare);
     return ERROR_NONE;

@@ -18,6 +18,11 @@ static enum error find_in_segment(struct log *log, struct segment *segment, enum
     return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }
 
+static uint32_t visible_index(const struct log *log)
+{
+    return log_segment_index(log, log->visible.segment->place.base_offset);
+}
+
 enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_lookup *lookup,
                               struct log_found *ret_found)
 {
@@ -27,7 +32,8 @@ enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_loo
         if (error != ERROR_NONE)
             return error;
     }
-    for (uint32_t i = 0; i < log->segment_count && found.offset < 0; i++) {
+    uint32_t last = visible_index(log);
+    for (uint32_t i = log_segment_of_time(log, timestamp); i <= last && found.offset < 0; i++) {
         struct segment *segment = log->segments[i];
         int64_t largest;
         int64_t offset;
@@ -36,8 +42,6 @@ enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_loo
             error = find_in_segment(log, segment, QUESTION_TIMESTAMP, timestamp, lookup, &found);
         if (error != ERROR_NONE)
             return error;
-        if (segment == log->visible.segment)
-            break;
     }
     *ret_found = found;
     return ERROR_NONE;
@@ -67,17 +71,21 @@ enum error log_find_max_timestamp(struct log *log, struct log_lookup *lookup,
     struct log_found found = {.offset = -1, .timestamp = -1, .leader_epoch = -1};
     int64_t best = TIMESTAMP_NONE;
     struct segment *best_segment = NULL;
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    uint32_t first = log_segment_index(log, log->start_offset), last = visible_index(log);
+    for (uint32_t i = 0; i <= last; i++) {
+        /* The segments between these two are visible whole, so only the newest counts. */
+        bool is_inner = i > first && i < last && log->loss_count == 0;
+        struct segment *segment = log->segments[is_inner ? log_newest_segment(log, i, last) : i];
         int64_t largest;
-        enum error error = largest_visible(log, log->segments[i], lookup, &largest);
+        enum error error = largest_visible(log, segment, lookup, &largest);
         if (error != ERROR_NONE)
             return error;
         if (largest > best) {
             best = largest;
-            best_segment = log->segments[i];
+            best_segment = segment;
         }
-        if (log->segments[i] == log->visible.segment)
-            break;
+        if (is_inner)
+            i = last - 1;
     }
     if (best_segment != NULL) {
 
@@ -108,12 +116,10 @@ int64_t log_largest_timestamp(struct log *log)
 {
     if (log->visible_offset == log_start_offset(log))
         return -1;
-    int64_t best = log_has_pieces(log) ? log->tier->largest_timestamp : -1;
-    for (uint32_t i = log_segment_index(log, log->start_offset); i < log->segment_count; i++) {
-        int64_t largest, offset;
-        if (segment_largest_timestamp(log->segments[i], &largest, &offset) == ERROR_NONE &&
-            largest > best)
-            best = largest;
-    }
+    int64_t best = log_has_pieces(log) ? tier_largest_timestamp(log->tier) : -1;
+    uint32_t newest =
+        log_newest_segment(log, log_segment_index(log, log->start_offset), log->segment_count);
+    if (log->segments[newest]->largest_timestamp > best)
+        best = log->segments[newest]->largest_timestamp;
     return best;
 }

@@ -159,6 +159,8 @@ enum error log_snapshot_remember(struct log *log, int64_t offset)
     memmove(&log->snapshots[place + 1], &log->snapshots[place],
             (log->snapshot_count - place) * sizeof *log->snapshots);
     log->snapshots[place] = offset;
+    if (offset < log->front.snapshot_offset)
+        log->front.snapshot_offset = offset;
     log->snapshot_count++;
     return ERROR_NONE;
 }
@@ -187,7 +189,7 @@ static void snapshot_drop(struct log *log, uint32_t place)
 
 void log_snapshot_forget(struct log *log, int64_t offset)
 {
-    for (uint32_t i = log->snapshot_count; i > 0; i--) {
+    for (uint32_t i = log->snapshot_count; i > 0 && log->snapshots[i - 1] >= offset; i--) {
         if (log->snapshots[i - 1] == offset)
             snapshot_drop(log, i - 1);
     }
@@ -220,27 +222,39 @@ enum error log_snapshots_drop_above(struct log *log, int64_t offset)
     return error == ERROR_NONE ? removals_sync(log, before) : error;
 }
 
-static bool is_a_segments(const struct log *log, int64_t offset)
+/* For falling offsets. *count is that of the segments which may begin at or below it. */
+static bool is_a_segments(const struct log *log, int64_t offset, uint32_t *count)
 {
-    return log->segments[log_segment_index(log, offset)]->place.base_offset == offset;
+    while (*count > 0 && log->segments[*count - 1]->place.base_offset > offset)
+        (*count)--;
+    return *count > 0 && log->segments[*count - 1]->place.base_offset == offset;
 }
 
-uint32_t log_snapshots_needless(const struct log *log, int64_t base_offset, int64_t *ret_offsets,
+uint32_t log_snapshots_needless(struct log *log, int64_t base_offset, int64_t *ret_offsets,
                                 uint32_t most)
 {
-    uint32_t count = 0;
-    for (uint32_t i = log->snapshot_count; i > 0 && count < most; i--) {
+    uint32_t count = 0, segment_count = log->segment_count;
+    int64_t lowest = log_active(log)->place.base_offset;
+    for (uint32_t i = log->snapshot_count;
+         i > 0 && log->snapshots[i - 1] >= log->front.snapshot_offset; i--) {
         int64_t offset = log->snapshots[i - 1];
-        if (offset != base_offset && !is_a_segments(log, offset))
+        if (count == most)
+            return count;
+        if (is_a_segments(log, offset, &segment_count))
+            continue;
+        lowest = offset < lowest ? offset : lowest;
+        if (offset != base_offset)
             ret_offsets[count++] = offset;
     }
+    log->front.snapshot_offset = lowest;
     return count;
 }
 
 enum error log_snapshots_prune(struct log *log)
 {
-    for (uint32_t i = log->snapshot_count; i > 1; i--) {
-        if (is_a_segments(log, log->snapshots[i - 2])) /* The newest stays in any case. */
+    uint32_t segment_count = log->segment_count;
+    for (uint32_t i = log->snapshot_count; i > 1; i--) { /* The newest stays in any case. */
+        if (is_a_segments(log, log->snapshots[i - 2], &segment_count))
             continue;
         enum error error = snapshot_remove(log, i - 2);
         if (error != ERROR_NONE)

@@ -134,13 +134,8 @@ static enum error limit_find(struct log *log, enum log_read_limit *limit, struct
 
 static bool has_aborted(const struct log *log, const struct segment *from)
 {
-    for (uint32_t i = log->segment_count; i > 0; i--) {
-        if (log->segments[i - 1]->aborted.count > 0)
-            return true;
-        if (log->segments[i - 1] == from)
-            break;
-    }
-    return false;
+    return log_aborting_segment(log, log_segment_index(log, from->place.base_offset)) <
+           log->segment_count;
 }
 
 /* Lowers end_offset of a slice to the end of its last batch: the list of aborted transactions might
@@ -299,9 +294,8 @@ int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_l
         return 0; /* The same. */
     const struct log_point *last = limit == LOG_READ_STABLE ? &log->stable : &log->visible;
     int64_t bytes = -(int64_t)point.position;
-    for (uint32_t i = log_segment_index(log, point.segment->place.base_offset);
-         i < log->segment_count && log->segments[i] != last->segment; i++)
-        bytes += (int64_t)log->segments[i]->size_bytes;
+    bytes += log_bytes_between(log, log_segment_index(log, point.segment->place.base_offset),
+                               log_segment_index(log, last->segment->place.base_offset));
     bytes += (int64_t)last->position;
     return bytes < 0 ? 0 : bytes;
 }

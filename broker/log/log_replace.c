@@ -119,8 +119,7 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
         return error;
     }
     log_segments_drop(log, first + 1, count - 1);
-    segment_unref(log->segments[first]);
-    log->segments[first] = fresh;
+    log_segment_put(log, first, fresh);
     committed_text_drop(&log->committed, place.base_offset, fresh->next_offset);
     text_close_up(log, first, text_end, text_bytes - fresh->text_bytes);
     (void)log_snapshots_prune(log); /* They are in nobody's way. */

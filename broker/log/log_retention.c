@@ -30,7 +30,7 @@ enum error log_start_advance(struct log *log, int64_t offset)
     if (offset <= log->start_offset) {
         log_tier_start_move(log, offset);
         if (log->tier != NULL)
-            log_list_store(log);
+            log_list_update(log);
         return log_start_text_find(log);
     }
     if (offset > log->visible_offset)
@@ -45,7 +45,7 @@ enum error log_start_advance(struct log *log, int64_t offset)
     log->lacks_start_text = error != ERROR_NONE;
     if (log->lacks_start_text)
         (void)segment_suspect(segment, segment->size_bytes);
-    log_list_store(log);
+    log_list_update(log);
     return error;
 }
 
@@ -260,10 +260,17 @@ static void left_overs_take(struct log *log, struct log_trim *trim)
 
 void log_rest(struct log *log)
 {
-    if (log->write != NULL) /* Which has files in hand. */
+    /* Retention may come after each upload. The pause keeps this walk below 1 % of a core. */
+    enum { RESTED_SEGMENTS_PER_MS = 16, PAUSE_SEGMENTS_MIN = 256 };
+    int64_t now_ms = executor_monotonic_ms(log->executor);
+    if (log->write != NULL || now_ms < log->rest_due_ms) /* A write has files in hand. */
         return;
+    if (log->segment_count >= PAUSE_SEGMENTS_MIN)
+        log->rest_due_ms = now_ms + log->segment_count / RESTED_SEGMENTS_PER_MS;
     for (uint32_t i = 0; i < log->segment_count; i++)
         segment_rest(log->segments[i]);
+    ASSERT(log_totals_hold(log));
+    log->front.is_listed = false; /* A check without a lookup may have set the sums of a seal. */
 }
 
 enum error log_left_overs_retire(struct log *log)

@@ -13,6 +13,7 @@
 #include "log/check/log_list.h"
 #include "log/committed_text.h"
 #include "log/epoch_cache.h"
+#include "log/log_totals.h"
 #include "log/producer_state.h"
 #include "log/question.h"
 #include "log/segment.h"
@@ -83,6 +84,16 @@ struct log_resume {
     bool follows_roll; /* A later segment has begun. */
 };
 
+/* What is known of the oldest segments, so that walks can begin behind them. Zero is always right.
+ */
+struct log_front {
+    uint32_t synced_count; /* So many sealed segments have their indexes synced. */
+    uint32_t layout_count; /* So many are in layout_checksum (layout.h). */
+    uint32_t layout_checksum;
+    bool is_listed;          /* The seals that list_file counts as its front are still theirs. */
+    int64_t snapshot_offset; /* Each snapshot below it is a segment's. */
+};
+
 /* A segment of ours ends where the next begins, unless the offsets jump at least this far. */
 enum { LOG_JUMP_OFFSETS = 1 << 30 };
 
@@ -100,6 +111,8 @@ struct log {
     struct segment **segments; /* By base offset; at least one. */
     uint32_t segment_count;
     uint32_t segment_capacity;
+    struct log_front front;
+    int64_t rest_due_ms;         /* Monotonic: see log_rest. */
     struct log_tier *tier;       /* NULL: it has no pieces, and none were offered. */
     struct piece_source *source; /* May be NULL. */
     int64_t start_offset;        /* The local start: pieces may come before it. */
@@ -198,6 +211,11 @@ enum error log_segment_push(struct log *log, struct segment *segment);
 enum error log_segments_reserve(struct log *log);
 /* Adds one that was made just now; room is reserved. */
 void log_segment_join(struct log *log, struct segment *segment);
+
+/* Puts `segment` in the place of another one, and drops the log's reference to that. */
+void log_segment_put(struct log *log, uint32_t index, struct segment *segment);
+/* After indexes were synced: keeps log_recovery_point from walking their segments. */
+void log_synced_indexes_pass(struct log *log);
 
 /* Takes segments [first, first + count) out and drops the log's references. */
 void log_segments_drop(struct log *log, uint32_t first, uint32_t count);
@@ -356,7 +374,7 @@ void log_snapshot_forget(struct log *log, int64_t offset);
 /* None is there as of the end. */
 bool log_snapshot_due(const struct log *log);
 /* Those that are no segment's, nor that of one at `base_offset`: how many, at most `most`. */
-uint32_t log_snapshots_needless(const struct log *log, int64_t base_offset, int64_t *ret_offsets,
+uint32_t log_snapshots_needless(struct log *log, int64_t base_offset, int64_t *ret_offsets,
                                 uint32_t most);
 /* Removes the snapshots at or above `offset`, and such a resume point. */
 enum error log_snapshots_drop_above(struct log *log, int64_t offset);

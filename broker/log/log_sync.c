@@ -300,6 +300,7 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
             sync->segments[i]->indexes_unsynced = false;
         segment_unref(sync->segments[i]);
     }
+    log_synced_indexes_pass(log);
     sync->segment_count = 0;
     if (sync->error != ERROR_NONE) {
         log->failed = true;

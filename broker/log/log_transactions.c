@@ -111,7 +111,8 @@ static uint32_t aborted_collect(const struct log *log, int64_t offset, int64_t e
                                 struct log_aborted *aborted)
 {
     uint32_t count = 0;
-    for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
+    for (uint32_t i = log_aborting_segment(log, log_segment_index(log, offset));
+         i < log->segment_count; i = log_aborting_segment(log, i + 1)) {
         const struct transaction_index *index = &log->segments[i]->aborted;
         for (uint32_t j = transaction_index_find(index, offset); j < index->count; j++) {
             const struct transaction_entry *entry = &index->entries[j];

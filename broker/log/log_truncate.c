@@ -219,8 +219,7 @@ static enum error empty_replace(struct log *log, int64_t offset)
     enum error error = segment_create(&place, executor_wall_clock_ms(log->executor), &segment);
     if (error != ERROR_NONE)
         return error;
-    segment_unref(log->segments[0]);
-    log->segments[0] = segment;
+    log_segment_put(log, 0, segment);
     log_points_forget(log);
     log->visible.segment = segment; /* Until it is found anew. */
     log->visible.position = 0;

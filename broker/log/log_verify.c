@@ -140,12 +140,11 @@ static enum error empty_renew(struct log *log, struct segment *segment)
     fresh->has_gaps = segment->has_gaps;
     if (log->visible.segment == segment)
         log->visible.segment = fresh;
-    log->segments[log->segment_count - 1] = fresh;
+    log_segment_put(log, log->segment_count - 1, fresh);
     log->directory_unsynced = true;
     log->durable.base_offset = -1;
     log->rebuilt_count++;
     log_points_forget(log);
-    segment_unref(segment);
     return ERROR_NONE;
 }
 

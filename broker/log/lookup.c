@@ -220,7 +220,7 @@ static void findings_take(struct log *log, struct asked *asked)
         return;
     asked->is_learned = true;
     if (segment_checks_learn(asked->segment, &asked->copy, now_ms(log)))
-        log->list_is_stale = true;
+        log_list_outdate(log);
     asked->copy.is_suspect |= asked->error == ERROR_STORAGE;
     int64_t offset = log_suspect_offset(log, &asked->copy);
     /* If a rebuild has failed, the next check of the files retries it, and not every read. */

@@ -12,14 +12,15 @@ void log_misdated_find(struct log *log, int64_t after_max_ms)
     if (accepted_ms > limit_ms)
         limit_ms = accepted_ms;
     log->misdated_base_offset = -1;
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    for (uint32_t i = log_segment_of_time(log, limit_ms); i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (segment->largest_timestamp > limit_ms) {
             log->misdated_base_offset = segment->place.base_offset;
             end_offset = segment->next_offset;
         }
     }
-    for (uint32_t i = 0; log->tier != NULL && i < log->tier->count; i++) {
+    for (uint32_t i = log->tier != NULL ? tier_piece_of_time(log->tier, limit_ms) : 0;
+         log->tier != NULL && i < log->tier->count; i++) {
         const struct log_piece *piece = &log->tier->pieces[i];
         if (piece->largest_timestamp > limit_ms && piece->end_offset > end_offset)
             end_offset = piece->end_offset;

@@ -27,7 +27,7 @@ struct segment *segment_new(const struct file_place *place, int64_t now_ms)
     atomic_init(&segment->references, 1);
     segment->place = *place;
     segment->next_offset = place->base_offset;
-    segment->largest_timestamp = TIMESTAMP_NONE;
+    segment->largest_timestamp = segment->before.largest_timestamp = TIMESTAMP_NONE;
     segment->first_timestamp = TIMESTAMP_NONE;
     segment->headers.is_known = true;
     segment->created_ms = segment->appended_ms = now_ms;

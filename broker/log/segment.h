@@ -33,6 +33,13 @@ enum {
 
 struct log;
 
+/* Of a run of segments (log_totals.h). Of the sums, only differences count. */
+struct segment_totals {
+    int64_t bytes;
+    int64_t aborting_count; /* Segments with an abort marker. */
+    int64_t largest_timestamp;
+};
+
 struct segment {
     atomic_int references;
     struct file_place place;
@@ -43,6 +50,7 @@ struct segment {
     int64_t next_offset;       /* Behind the last batch. */
     int64_t text_bytes;        /* Of all its batches. */
     int64_t text_position;     /* Of its first batch in the log's text. */
+    struct segment_totals before;
     struct sparse_index offsets;
     struct sparse_index times;
     struct sparse_index lines;

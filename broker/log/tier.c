@@ -9,6 +9,20 @@
 
 /* ---- the list ---- */
 
+/* Moves the list to the front of its blocks. */
+static void dropped_reclaim(struct log_tier *tier)
+{
+    uint32_t dropped = tier->dropped_count;
+    if (dropped == 0)
+        return;
+    tier->pieces =
+        memmove(tier->pieces - dropped, tier->pieces, tier->count * sizeof *tier->pieces);
+    tier->places =
+        memmove(tier->places - dropped, tier->places, tier->count * sizeof *tier->places);
+    tier->capacity += dropped;
+    tier->dropped_count = 0;
+}
+
 enum error log_tier_reserve(struct log *log, uint32_t more)
 {
     if (log->tier == NULL)
@@ -20,7 +34,10 @@ enum error log_tier_reserve(struct log *log, uint32_t more)
         return ERROR_TOO_LARGE;
     if (tier->capacity - tier->count >= more)
         return ERROR_NONE;
+    dropped_reclaim(tier);
     uint32_t capacity = tier->count + more + tier->count / 4;
+    if (capacity <= tier->capacity)
+        return ERROR_NONE;
     struct log_piece *pieces = memory_resize(tier->pieces, capacity * sizeof *pieces);
     if (pieces == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -39,9 +56,10 @@ void log_tier_free(struct log *log)
     if (tier == NULL)
         return;
     log_lookup_end(&tier->lookup);
+    dropped_reclaim(tier);
     memory_free(tier->pieces);
     memory_free(tier->places);
-    memory_free(tier->offered);
+    piece_array_unref(tier->offered_array);
     memory_free(tier);
     log->tier = NULL;
 }
@@ -53,6 +71,20 @@ uint32_t tier_piece_index(const struct log_piece *pieces, uint32_t count, int64_
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         if (pieces[middle].end_offset > offset)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
+uint32_t tier_piece_of_time(const struct log_tier *tier, int64_t timestamp)
+{
+    uint32_t low = 0;
+    uint32_t high = tier->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (tier->places[middle].largest_timestamp >= timestamp)
             high = middle;
         else
             low = middle + 1;
@@ -91,10 +123,11 @@ bool tier_range_fits(const struct tier_range *range, const struct log_piece *pie
            sums_ascend(start->record, count == 1 ? range->border : tier_sums_of(pieces));
 }
 
-static void largest_note(struct log_tier *tier, uint32_t index)
+static int64_t largest_up_to(const struct log_tier *tier, uint32_t index)
 {
-    if (index == 0 || tier->pieces[index].largest_timestamp > tier->largest_timestamp)
-        tier->largest_timestamp = tier->pieces[index].largest_timestamp;
+    int64_t own = tier->pieces[index].largest_timestamp;
+    int64_t before = index > 0 ? tier->places[index - 1].largest_timestamp : own;
+    return own > before ? own : before;
 }
 
 void tier_extend(struct log_tier *tier, uint32_t more)
@@ -102,11 +135,10 @@ void tier_extend(struct log_tier *tier, uint32_t more)
     ASSERT(more <= tier->capacity - tier->count);
     for (; more > 0; more--, tier->count++) {
         uint32_t i = tier->count;
-        tier->places[i] = (struct tier_place){0};
+        tier->places[i] = (struct tier_place){.largest_timestamp = largest_up_to(tier, i)};
         if (i > 0)
             tier->places[i].before =
                 tier_sums_add(tier->places[i - 1].before, tier_sums_of(&tier->pieces[i - 1]));
-        largest_note(tier, i);
     }
 }
 
@@ -120,10 +152,15 @@ void tier_drop(struct log_tier *tier, uint32_t count)
     tier->is_lost = false;
     tier->is_stale = tier->is_stale && tier->count > 0;
     tier->is_appendable = tier->is_appendable && tier->count > 0;
-    memmove(tier->pieces, tier->pieces + count, tier->count * sizeof *tier->pieces);
-    memmove(tier->places, tier->places + count, tier->count * sizeof *tier->places);
-    for (uint32_t i = 0; i < tier->count; i++)
-        largest_note(tier, i);
+    tier->pieces += count;
+    tier->places += count;
+    tier->capacity -= count;
+    tier->dropped_count += count;
+    if (tier->count == 0)
+        dropped_reclaim(tier);
+    for (uint32_t i = 0;
+         i < tier->count && tier->places[i].largest_timestamp != largest_up_to(tier, i); i++)
+        tier->places[i].largest_timestamp = largest_up_to(tier, i);
 }
 
 struct tier_sums tier_sums_from(const struct log_tier *tier, uint32_t index)
@@ -166,9 +203,8 @@ enum error log_mark_find(struct log *log, int64_t offset, struct log_lookup *loo
     } else if (error != ERROR_NONE) {
         return error;
     }
-    int64_t bytes = (int64_t)answer.position;
-    for (uint32_t i = 0; log->segments[i] != segment; i++)
-        bytes += (int64_t)log->segments[i]->size_bytes;
+    int64_t bytes = (int64_t)answer.position +
+                    log_bytes_between(log, 0, log_segment_index(log, segment->place.base_offset));
     int64_t batch = segment->text_position + answer.batch_text;
     int64_t record = segment->text_position + answer.text;
     *ret_mark = (struct tier_mark){offset,
@@ -187,11 +223,8 @@ int64_t log_local_start(const struct log *log)
 int64_t log_local_bytes(const struct log *log)
 {
     /* Segments below the local start are about to leave, and the pieces count for them. */
-    uint32_t i = log_has_pieces(log) ? log_segment_index(log, log->start_offset) : 0;
-    int64_t size = 0;
-    for (; i < log->segment_count; i++)
-        size += (int64_t)log->segments[i]->size_bytes;
-    return size;
+    uint32_t first = log_has_pieces(log) ? log_segment_index(log, log->start_offset) : 0;
+    return log_bytes_between(log, first, log->segment_count);
 }
 
 bool log_pieces_are_lost(const struct log *log)
@@ -206,7 +239,7 @@ const struct log_piece *log_pieces(const struct log *log, uint32_t *ret_count)
 }
 
 /* Whether `pieces` have everything below the local start, but not in the listed objects. */
-static bool list_is_stale(const struct log *log, const struct log_piece *pieces, uint32_t count)
+static bool list_is_stale(struct log *log, const struct log_piece *pieces, uint32_t count)
 {
     uint32_t listed;
     const struct log_piece *own = log_pieces(log, &listed);
@@ -214,35 +247,37 @@ static bool list_is_stale(const struct log *log, const struct log_piece *pieces,
         pieces[count - 1].end_offset < log->start_offset)
         return false;
     uint32_t at = tier_piece_index(pieces, count, log_start_offset(log));
-    for (uint32_t i = 0; i < listed; i++, at++) {
-        if (at == count || !uuid_equals(&own[i].id, &pieces[at].id))
+    for (uint32_t i = tier_piece_index(own, listed, log->tier->agreed_offset); i < listed; i++) {
+        if (at + i >= count || !uuid_equals(&own[i].id, &pieces[at + i].id))
             return true;
+        log->tier->agreed_offset = own[i].end_offset;
     }
     return false;
 }
 
-enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uint32_t count)
+enum error log_pieces_offer(struct log *log, struct piece_array *array,
+                            const struct log_piece *pieces, uint32_t count)
 {
+    ASSERT(array != NULL || count == 0);
+    if (log->tier == NULL && tier_piece_index(pieces, count, log_start_offset(log)) == count)
+        return ERROR_NONE;
+    if (log_tier_reserve(log, 0) != ERROR_NONE)
+        return ERROR_OUT_OF_MEMORY;
+    struct log_tier *tier = log->tier;
+    if (array != NULL && array != tier->offered_array) {
+        piece_array_unref(tier->offered_array);
+        tier->offered_array = piece_array_ref(array);
+        tier->agreed_offset = 0;
+    }
     uint32_t listed;
     const struct log_piece *own = log_pieces(log, &listed);
-    bool is_stale = list_is_stale(log, pieces, count);
+    tier->is_stale = list_is_stale(log, pieces, count);
     uint32_t first = tier_piece_index(pieces, count,
-                                      listed > 0 && !is_stale ? own[listed - 1].end_offset
-                                                              : log_start_offset(log));
-    struct log_piece *offered = NULL;
-    if (first < count) {
-        if (log_tier_reserve(log, 0) != ERROR_NONE ||
-            (offered = memory_allocate_array(count - first, sizeof *offered)) == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        memcpy(offered, pieces + first, (count - first) * sizeof *offered);
-    }
-    if (log->tier != NULL) {
-        memory_free(log->tier->offered);
-        log->tier->offered = offered;
-        log->tier->offered_count = count - first;
-        log->tier->is_stale = is_stale;
-        log->tier->keeps = false;
-    }
+                                      listed > 0 && !tier->is_stale ? own[listed - 1].end_offset
+                                                                    : log_start_offset(log));
+    tier->offered = first < count ? pieces + first : NULL;
+    tier->offered_count = count - first;
+    tier->keeps = false;
     return ERROR_NONE;
 }
 

@@ -13,7 +13,10 @@
 #ifndef BROKER_LOG_TIER_H
 #define BROKER_LOG_TIER_H
 
-#include "log/piece.h"
+#include "log/piece_array.h"
+
+/* The first of `pieces` that ends above `offset`; count: none. */
+uint32_t tier_piece_index(const struct log_piece *pieces, uint32_t count, int64_t offset);
 
 /* ---- a downloaded piece ---- */
 
@@ -60,13 +63,15 @@ const struct log_piece *log_pieces(const struct log *log, uint32_t *ret_count);
  * start give CORRUPT_MESSAGE until an offer and the next retention have mended it. */
 bool log_pieces_are_lost(const struct log *log);
 
-/* Tells the log all pieces of the partition's manifest, in place of the last offer. It copies those
- * that it does not read from yet. Repeat it after log_open, a truncation and a reset. With
- * config.remote_enabled, log_retention_begin then removes the segments that these pieces cover and
- * that local retention does not keep. If the pieces hold other batches than the log, the segments
- * stay and retention ends with CORRUPT_MESSAGE. If they have the offsets below the local start in
- * other objects than the log's list, retention replaces the list. OUT_OF_MEMORY. */
-enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uint32_t count);
+/* Tells the log all pieces of the partition's manifest, in place of the last offer. They lie in
+ * `array`, which the log keeps; NULL: there are none. Repeat it after log_open, a truncation and a
+ * reset. With config.remote_enabled, log_retention_begin then removes the segments that these
+ * pieces cover and that local retention does not keep. If the pieces hold other batches than the
+ * log, the segments stay and retention ends with CORRUPT_MESSAGE. If they have the offsets below
+ * the local start in other objects than the log's list, retention replaces the list. OUT_OF_MEMORY.
+ */
+enum error log_pieces_offer(struct log *log, struct piece_array *array,
+                            const struct log_piece *pieces, uint32_t count);
 
 /* Until the next offer, local retention keeps the segments with records from `offset` on. */
 void log_segments_keep(struct log *log, int64_t offset);

@@ -350,9 +350,8 @@ enum error log_tier_find_timestamp(struct log *log, int64_t timestamp, struct lo
     if (tier->is_lost)
         return ERROR_CORRUPT_MESSAGE;
     enum error error = ERROR_NONE;
-    for (uint32_t i = 0; timestamp <= tier->largest_timestamp && i < tier->count &&
-                         error == ERROR_NONE && found->offset < 0;
-         i++) {
+    for (uint32_t i = tier_piece_of_time(tier, timestamp);
+         i < tier->count && error == ERROR_NONE && found->offset < 0; i++) {
         struct log *piece;
         /* A piece without text has only markers, which the search leaves out. */
         if (tier->pieces[i].largest_timestamp < timestamp || tier->pieces[i].text_bytes == 0)
@@ -389,7 +388,11 @@ enum error log_tier_find_max_timestamp(struct log *log, struct log_lookup *looku
     uint32_t last = tier->count - 1, best = 1;
     if (tier->is_lost)
         return ERROR_CORRUPT_MESSAGE;
-    for (uint32_t i = 2; i < last; i++) {
+    int64_t largest = tier->places[last > 0 ? last - 1 : 0].largest_timestamp;
+    bool is_hidden = largest == tier->pieces[0].largest_timestamp;
+    if (!is_hidden)
+        best = tier_piece_of_time(tier, largest);
+    for (uint32_t i = 2; is_hidden && i < last; i++) {
         if (tier->pieces[i].largest_timestamp > tier->pieces[best].largest_timestamp)
             best = i;
     }

@@ -213,6 +213,7 @@ enum error log_tier_move_end(struct log *log, struct tier_move *move)
         tier_drop(tier, replaced);
         tier->is_stale = false;
         tier->file_first = 0;
+        tier->agreed_offset = 0;
         /* The text of the mended pieces needs room before that of the segments. */
         struct tier_sums room = tier_sums_from(tier, 0);
         log_text_move(log, room.text, room.left_out);

@@ -59,8 +59,9 @@ struct tier_range {
 };
 
 struct tier_place {
-    struct tier_sums before; /* Only differences between these count. */
-    uint32_t records[2];     /* By enum log_view, plus one; 0 until the piece was read. */
+    struct tier_sums before;   /* Only differences between these count. */
+    int64_t largest_timestamp; /* Of this piece and those before it. */
+    uint32_t records[2];       /* By enum log_view, plus one; 0 until the piece was read. */
 };
 
 struct log_tier {
@@ -68,8 +69,8 @@ struct log_tier {
     struct tier_place *places;
     uint32_t count; /* 0: the log start is the local start, and `range` means nothing. */
     uint32_t capacity;
+    uint32_t dropped_count; /* So many lie before `pieces` and `places` in their blocks. */
     struct tier_range range;
-    int64_t largest_timestamp;
     bool is_lost;  /* The only piece stands for those that the damaged file had. */
     bool is_stale; /* The manifest has other pieces for these offsets. They are the offered ones. */
 
@@ -79,7 +80,9 @@ struct log_tier {
     uint32_t file_first;
     uint64_t sequence; /* Of the file's newer header. */
 
-    struct log_piece *offered;
+    struct piece_array *offered_array; /* Counted. It outlasts an empty offer. */
+    int64_t agreed_offset;             /* The list's pieces up to here were found in that array. */
+    const struct log_piece *offered;
     uint32_t offered_count;
     bool keeps; /* log_segments_keep. */
     int64_t kept_offset;
@@ -97,6 +100,11 @@ static inline bool tier_needs_mending(const struct log_tier *tier)
     return tier != NULL && (tier->is_lost || tier->is_stale);
 }
 
+static inline int64_t tier_largest_timestamp(const struct log_tier *tier)
+{
+    return tier->places[tier->count - 1].largest_timestamp;
+}
+
 static inline bool log_is_remote(const struct log *log, int64_t offset)
 {
     return offset < log->start_offset && log_has_pieces(log) &&
@@ -109,8 +117,8 @@ static inline bool log_is_remote(const struct log *log, int64_t offset)
 enum error log_tier_reserve(struct log *log, uint32_t more);
 void log_tier_free(struct log *log);
 
-/* The first of `pieces` that ends above `offset`; count: none. */
-uint32_t tier_piece_index(const struct log_piece *pieces, uint32_t count, int64_t offset);
+/* The first piece with a timestamp at or above this one; tier->count: none. */
+uint32_t tier_piece_of_time(const struct log_tier *tier, int64_t timestamp);
 /* Whether sound pieces follow each other, and whether a range lies in them. */
 bool tier_pieces_follow(const struct log_piece *pieces, uint32_t count);
 bool tier_range_fits(const struct tier_range *range, const struct log_piece *pieces,

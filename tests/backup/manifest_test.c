@@ -170,6 +170,61 @@ static void test_any_range_is_read_back_and_only_new_pages_are_written(void **st
     manifest_free(known);
 }
 
+static void expect_pieces(const struct manifest *manifest, uint32_t first, uint32_t end)
+{
+    assert_int_equal(manifest->piece_count, end - first);
+    assert_int_equal(manifest->head.batch_bytes, 1000 * (end - first));
+    for (uint32_t i = first; i < end; i++)
+        assert_true(uuid_equals(&manifest->pieces[i - first].id, &pieces[i].id));
+}
+
+/* As an upload: the known pieces from `first` on stay, and one comes behind them. */
+static struct manifest *continued(const struct manifest *known, uint32_t first, uint32_t end)
+{
+    struct job job = store_of(known, first, end);
+    job.store.pieces = known->pieces + known->piece_count - job.store.piece_count;
+    job_start(&job);
+    wait_for_done();
+    assert_int_equal(job.error, ERROR_NONE);
+    return job.store.manifest;
+}
+
+static void test_one_more_piece_copies_none_of_the_others(void **state)
+{
+    (void)state;
+    uint32_t first = 0, end = 4 * PAGE - 9, copies = 0;
+    struct manifest *written = stored(NULL, first, end), *read, *next;
+    assert_int_equal(load(noted(), NULL, false, &read), ERROR_NONE);
+    while (end < 5 * PAGE + 30) {
+        first += end % 2;
+        next = continued(written, first, ++end);
+        copies += next->array != written->array;
+        manifest_free(written);
+        expect_pieces(written = next, first, end);
+        assert_int_equal(load(noted(), read, false, &next), ERROR_NONE);
+        copies += next->array != read->array;
+        manifest_free(read);
+        expect_pieces(read = next, first, end);
+    }
+    assert_int_equal(copies, 4); /* Each side grows by a quarter, twice. */
+
+    /* Neither a replaced piece nor a second continuation changes a manifest that is in use. */
+    struct manifest *last = continued(written, first, end + 1);
+    struct uuid last_id = pieces[end].id, replaced_id = pieces[end - 1].id;
+    pieces[end].id = uuid_random(node->bucket->executor);
+    next = continued(written, first, end + 1);
+    expect_pieces(next, first, end + 1);
+    assert_true(uuid_equals(&last->pieces[end - first].id, &last_id));
+    pieces[end - 1].id = uuid_random(node->bucket->executor);
+    manifest_free(stored(next, first, end + 1));
+    expect_noted(read, first, end + 1);
+    assert_true(uuid_equals(&read->pieces[end - 1 - first].id, &replaced_id));
+    manifest_free(last);
+    manifest_free(next);
+    manifest_free(written);
+    manifest_free(read);
+}
+
 static void test_a_walk_over_roots_gets_only_what_differs(void **state)
 {
     (void)state;
@@ -274,6 +329,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_any_range_is_read_back_and_only_new_pages_are_written),
+        TEST(test_one_more_piece_copies_none_of_the_others),
         TEST(test_a_walk_over_roots_gets_only_what_differs),
         TEST(test_a_damaged_or_missing_object_is_named),
         TEST(test_a_late_cancelled_or_overtaken_store_changes_nothing),

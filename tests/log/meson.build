@@ -24,6 +24,7 @@ foreach name : [
     'fault_test',
     'file_name_test',
     'half_change_test',
+    'history_test',
     'journal_replay_test',
     'journal_search_test',
     'journal_test',

@@ -267,7 +267,12 @@ void twins_pieces_drop(struct twins *twins, uint32_t first)
 
 enum error twins_retain(struct twins *twins, struct log *log, int64_t wall_clock_ms)
 {
-    enum error error = log_pieces_offer(log, twins->pieces, twins->piece_count);
+    struct piece_array *array = piece_array_new(twins->piece_count, twins->piece_count);
+    if (array == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    memcpy(array->pieces, twins->pieces, twins->piece_count * sizeof *twins->pieces);
+    enum error error = log_pieces_offer(log, array, array->pieces, twins->piece_count);
+    piece_array_unref(array);
     for (uint32_t gone = 1; error == ERROR_NONE && gone > 0;) {
         error = log_retention(log, wall_clock_ms, &gone);
         fixture_remove_deleted(log, INT64_MAX);

@@ -59,8 +59,10 @@ enum { TIERED_RECORDS = 30, PIECE_RECORDS = 10, RETENTION_CHECK_MS = 300000 };
 
 static void pieces_offer(struct log *log)
 {
-    struct log_piece pieces[TIERED_RECORDS / PIECE_RECORDS];
-    for (int64_t i = 0; i < TIERED_RECORDS / PIECE_RECORDS; i++) {
+    enum { COUNT = TIERED_RECORDS / PIECE_RECORDS };
+    struct piece_array *array = piece_array_new(COUNT, COUNT);
+    struct log_piece *pieces = array->pieces;
+    for (int64_t i = 0; i < COUNT; i++) {
         struct log_cut_options options = {.base_offset = i * PIECE_RECORDS,
                                           .end_offset = (i + 1) * PIECE_RECORDS,
                                           .bytes = 1 << 20};
@@ -73,7 +75,8 @@ static void pieces_offer(struct log *log)
         log_cut_free(cut);
         buffer_unref(payload);
     }
-    assert_int_equal(log_pieces_offer(log, pieces, TIERED_RECORDS / PIECE_RECORDS), ERROR_NONE);
+    assert_int_equal(log_pieces_offer(log, array, pieces, COUNT), ERROR_NONE);
+    piece_array_unref(array);
 }
 
 /* A follower that has not fetched since its start. Its saved high watermark is older than its local

@@ -57,7 +57,9 @@ FORWARD(const struct log_piece *, log_pieces, (const struct log *log, uint32_t *
         (log, ret_count))
 FORWARD(bool, log_pieces_are_lost, (const struct log *log), (log))
 FORWARD(enum error, log_pieces_offer,
-        (struct log * log, const struct log_piece *pieces, uint32_t count), (log, pieces, count))
+        (struct log * log, struct piece_array *array, const struct log_piece *pieces,
+         uint32_t count),
+        (log, array, pieces, count))
 FORWARD_VOID(log_producer_each,
              (struct log * log, void (*each)(void *context, const struct log_producer *),
               void *context),

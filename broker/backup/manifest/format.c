@@ -2,9 +2,11 @@
 /* Encodes and decodes heads, roots and pages. */
 #include "backup/manifest/format.h"
 
+#include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "catalog/note_kinds.h"
+#include "log/tier.h"
 
 /* ---- heads ---- */
 
@@ -24,22 +26,53 @@ struct manifest_head manifest_head_of(const struct catalog *catalog, const struc
 
 /* ---- in memory ---- */
 
-struct manifest *manifest_new(uint32_t piece_count, uint32_t page_count)
+/* Takes the reference to `array`, which may be NULL after a refusal. */
+static struct manifest *manifest_in(struct piece_array *array, uint32_t first, uint32_t piece_count,
+                                    uint32_t page_count)
 {
     struct manifest *manifest =
-        memory_allocate(sizeof *manifest + piece_count * sizeof *manifest->pieces +
-                        page_count * sizeof *manifest->pages);
-    if (manifest == NULL)
+        array == NULL ? NULL
+                      : memory_allocate(sizeof *manifest + page_count * sizeof *manifest->pages);
+    if (manifest == NULL) {
+        piece_array_unref(array);
         return NULL;
-    manifest->pieces = (struct log_piece *)(manifest + 1);
+    }
+    manifest->array = array;
+    manifest->pieces = array->pieces + first;
     manifest->piece_count = piece_count;
-    manifest->pages = (struct manifest_page *)(manifest->pieces + piece_count);
+    manifest->pages = (struct manifest_page *)(manifest + 1);
     manifest->page_count = page_count;
     return manifest;
 }
 
+struct manifest *manifest_new(uint32_t piece_count, uint32_t page_count)
+{
+    return manifest_in(piece_array_new(piece_count, piece_count), 0, piece_count, page_count);
+}
+
+struct manifest *manifest_new_behind(const struct manifest *known, uint32_t kept_count,
+                                     uint32_t piece_count, uint32_t page_count)
+{
+    if (kept_count == 0)
+        return manifest_new(piece_count, page_count);
+    ASSERT(kept_count <= known->piece_count && kept_count <= piece_count);
+    struct piece_array *array = known->array;
+    const struct log_piece *kept = known->pieces + known->piece_count - kept_count;
+    /* An array of mostly dropped pieces is given up. */
+    if (piece_count >= array->capacity / 2 &&
+        piece_array_claim(array, kept + kept_count, piece_count - kept_count))
+        return manifest_in(piece_array_ref(array), (uint32_t)(kept - array->pieces), piece_count,
+                           page_count);
+    array = piece_array_new(piece_count, piece_count + piece_count / 4);
+    if (array != NULL)
+        memcpy(array->pieces, kept, kept_count * sizeof *kept);
+    return manifest_in(array, 0, piece_count, page_count);
+}
+
 void manifest_free(struct manifest *manifest)
 {
+    if (manifest != NULL)
+        piece_array_unref(manifest->array);
     memory_free(manifest);
 }
 
@@ -146,10 +179,8 @@ static bool pieces_decode(const uint8_t *bytes, uint32_t count, struct chain *ch
     return true;
 }
 
-/* Returns the same page of load->known; NULL: it has none. */
-static const struct manifest_page *entry_decode(const struct manifest_load *load,
-                                                const uint8_t *entries, uint32_t index,
-                                                struct manifest_page *ret_page)
+static void entry_decode(const struct manifest_load *load, const uint8_t *entries, uint32_t index,
+                         struct manifest_page *ret_page)
 {
     const uint8_t *entry = entries + (size_t)index * MANIFEST_ENTRY_BYTES;
     *ret_page = (struct manifest_page){.piece_count = MANIFEST_PAGE_PIECES,
@@ -158,13 +189,11 @@ static const struct manifest_page *entry_decode(const struct manifest_load *load
                                        .batch_bytes = (int64_t)load_be64(entry + 32)};
     memcpy(ret_page->id.bytes, entry, UUID_BYTES);
     const struct manifest_page *known = manifest_page_at(load->known, ret_page->base_offset);
-    if (known == NULL || !uuid_equals(&load->known->head.generation, &load->head.generation) ||
-        !uuid_equals(&known->id, &ret_page->id) || known->end_offset != ret_page->end_offset ||
-        known->batch_bytes != ret_page->batch_bytes)
-        return NULL;
-    if (load->omits_known)
+    if (known != NULL && uuid_equals(&load->known->head.generation, &load->head.generation) &&
+        uuid_equals(&known->id, &ret_page->id) && known->end_offset == ret_page->end_offset &&
+        known->batch_bytes == ret_page->batch_bytes &&
+        (load->omits_known || known->piece_count > 0))
         ret_page->piece_count = 0;
-    return known;
 }
 
 static bool root_fill(const struct manifest_load *load, const uint8_t *bytes, uint32_t front,
@@ -177,14 +206,11 @@ static bool root_fill(const struct manifest_load *load, const uint8_t *bytes, ui
     uint32_t next = front;
     for (uint32_t i = 0; i < manifest->page_count; i++) {
         struct manifest_page *page = &manifest->pages[i];
-        const struct manifest_page *known = entry_decode(load, bytes, i, page);
+        entry_decode(load, bytes, i, page);
         if (!chain_add(&chain, page->base_offset, page->end_offset, page->batch_bytes))
             return false;
         page->first_piece = next;
         next += page->piece_count;
-        if (known != NULL && known->piece_count > 0)
-            memcpy(manifest->pieces + page->first_piece, load->known->pieces + known->first_piece,
-                   page->piece_count * sizeof *manifest->pieces);
     }
     bytes += (size_t)manifest->page_count * MANIFEST_ENTRY_BYTES;
     return pieces_decode(bytes, manifest->piece_count - next, &chain, manifest->pieces + next) &&
@@ -206,7 +232,7 @@ enum error manifest_root_decode(const struct manifest_load *load, struct slice p
     uint32_t piece_count = front + back;
     for (uint32_t i = 0; i < page_count; i++) {
         struct manifest_page page;
-        (void)entry_decode(load, payload.data + root_bytes(front, 0), i, &page);
+        entry_decode(load, payload.data + root_bytes(front, 0), i, &page);
         piece_count += page.piece_count;
     }
     struct manifest *manifest = manifest_new(piece_count, page_count);
@@ -234,4 +260,82 @@ bool manifest_page_decode(struct manifest *manifest, const struct manifest_page 
            pieces_decode(payload.data, MANIFEST_PAGE_PIECES, &chain,
                          manifest->pieces + page->first_piece) &&
            chain.offset == page->end_offset && chain.bytes_left == 0;
+}
+
+/* ---- completing ---- */
+
+struct run {
+    const struct log_piece *pieces;
+    uint32_t count;
+};
+
+/* Run 0 is the root's front, then come the pages, and the root's back. There is a page. */
+static struct run run_at(const struct manifest *partial, const struct manifest *known,
+                         uint32_t index)
+{
+    if (index == 0)
+        return (struct run){partial->pieces, partial->pages[0].first_piece};
+    if (index > partial->page_count) {
+        const struct manifest_page *last = &partial->pages[partial->page_count - 1];
+        uint32_t first = last->first_piece + last->piece_count;
+        return (struct run){partial->pieces + first, partial->piece_count - first};
+    }
+    const struct manifest_page *page = &partial->pages[index - 1];
+    if (page->piece_count > 0)
+        return (struct run){partial->pieces + page->first_piece, MANIFEST_PAGE_PIECES};
+    return (struct run){known->pieces + manifest_page_at(known, page->base_offset)->first_piece,
+                        MANIFEST_PAGE_PIECES};
+}
+
+static bool pieces_equal(const struct log_piece *left, const struct log_piece *right,
+                         uint32_t count)
+{
+    uint8_t bytes[2][LOG_PIECE_BYTES];
+    for (uint32_t i = 0; left != right && i < count; i++) {
+        log_piece_encode(&left[i], bytes[0]);
+        log_piece_encode(&right[i], bytes[1]);
+        if (memcmp(bytes[0], bytes[1], LOG_PIECE_BYTES) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* With how many of the last pieces of `known` the whole of `partial` begins. */
+static uint32_t kept_count_of(const struct manifest *partial, const struct manifest *known)
+{
+    uint32_t first =
+        tier_piece_index(known->pieces, known->piece_count, partial->head.start_offset);
+    uint32_t at = first;
+    for (uint32_t i = 0; i < partial->page_count + 2 && at < known->piece_count; i++) {
+        struct run run = run_at(partial, known, i);
+        uint32_t count = run.count < known->piece_count - at ? run.count : known->piece_count - at;
+        if (!pieces_equal(run.pieces, known->pieces + at, count))
+            return 0;
+        at += count;
+    }
+    return at == known->piece_count ? at - first : 0;
+}
+
+struct manifest *manifest_complete(const struct manifest *partial, const struct manifest *known)
+{
+    ASSERT(partial->page_count > 0);
+    uint32_t count = partial->piece_count, kept_count = kept_count_of(partial, known);
+    for (uint32_t i = 0; i < partial->page_count; i++)
+        count += MANIFEST_PAGE_PIECES - partial->pages[i].piece_count;
+    struct manifest *whole = manifest_new_behind(known, kept_count, count, partial->page_count);
+    if (whole == NULL)
+        return NULL;
+    whole->head = partial->head;
+    for (uint32_t i = 0, at = 0; i < partial->page_count + 2; i++) {
+        struct run run = run_at(partial, known, i);
+        for (uint32_t j = at < kept_count ? kept_count - at : 0; j < run.count; j++)
+            whole->pieces[at + j] = run.pieces[j];
+        if (i > 0 && i <= partial->page_count) {
+            whole->pages[i - 1] = partial->pages[i - 1];
+            whole->pages[i - 1].first_piece = at;
+            whole->pages[i - 1].piece_count = run.count;
+        }
+        at += run.count;
+    }
+    return whole;
 }

@@ -29,6 +29,10 @@ void manifest_head_text(const struct manifest_head *head, char ret_text[MANIFEST
 /* With room for so many, and zeroed. NULL: out of memory. */
 struct manifest *manifest_new(uint32_t piece_count, uint32_t page_count);
 
+/* The same, beginning with the last `kept_count` pieces of `known`. It shares them if it can. */
+struct manifest *manifest_new_behind(const struct manifest *known, uint32_t kept_count,
+                                     uint32_t piece_count, uint32_t page_count);
+
 /* The page of `manifest` that begins at this offset. NULL: there is none, or no manifest. */
 const struct manifest_page *manifest_page_at(const struct manifest *manifest, int64_t base_offset);
 
@@ -37,7 +41,8 @@ struct buffer *manifest_root_encode(const struct manifest *manifest);
 struct buffer *manifest_page_encode(const struct manifest *manifest,
                                     const struct manifest_page *page);
 
-/* Of `load` only head, known and omits_known count. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
+/* Of `load` only head, known and omits_known count. The result omits the pieces that `known` has
+ * in the same pages. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
 enum error manifest_root_decode(const struct manifest_load *load, struct slice payload,
                                 struct manifest **ret_manifest);
 /* Whether manifest_root_decode has left this page to manifest_page_decode. */
@@ -45,5 +50,7 @@ bool manifest_page_is_missing(const struct manifest *manifest, const struct mani
 /* Changes only this page's pieces. False: it is not the page that the root describes. */
 bool manifest_page_decode(struct manifest *manifest, const struct manifest_page *page,
                           struct slice payload);
+/* A copy of `partial` with the omitted pieces, from `known`. NULL: out of memory. */
+struct manifest *manifest_complete(const struct manifest *partial, const struct manifest *known);
 
 #endif

@@ -54,6 +54,24 @@ static enum error page_get_await(struct procedure *self, void *context, size_t i
     return get_await(self, load, page, failure);
 }
 
+static bool omits_pieces(const struct manifest *manifest)
+{
+    for (uint32_t i = 0; i < manifest->page_count; i++) {
+        if (manifest->pages[i].piece_count == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum error complete_work(void *context)
+{
+    struct manifest_load *load = context;
+    struct manifest *whole = manifest_complete(load->manifest, load->known);
+    manifest_free(load->manifest);
+    load->manifest = whole;
+    return whole == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
 enum error manifest_load_await(struct procedure *self, struct manifest_load *load,
                                struct failure *ret_failure)
 {
@@ -68,6 +86,10 @@ enum error manifest_load_await(struct procedure *self, struct manifest_load *loa
     if (error == ERROR_NONE && load->has_root)
         error = transfers_await(self, load->manifest->page_count, GETS_MAX, page_get_await, load,
                                 "read a manifest", ret_failure);
+    if (error == ERROR_NONE && load->has_root && !load->omits_known &&
+        omits_pieces(load->manifest) &&
+        (error = work_result_await(self, WORK_UPKEEP, complete_work, load)) != ERROR_NONE)
+        (void)failure_at(ret_failure, error, "read a manifest");
     if (error != ERROR_NONE) {
         manifest_free(load->manifest);
         load->manifest = NULL;

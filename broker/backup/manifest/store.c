@@ -41,6 +41,9 @@ static const struct manifest_page *page_find(const struct manifest_writing *writ
         manifest_page_at(writing->known, piece_at(writing->store, first)->base_offset);
     if (page == NULL || page->piece_count == 0)
         return NULL;
+    if (first + MANIFEST_PAGE_PIECES <= writing->store->piece_count &&
+        writing->store->pieces + first == writing->known->pieces + page->first_piece)
+        return page;
     for (uint32_t i = 0; i < MANIFEST_PAGE_PIECES; i++)
         if (!uuid_equals(&piece_at(writing->store, first + i)->id,
                          &writing->known->pieces[page->first_piece + i].id))
@@ -75,11 +78,21 @@ static bool page_lay_out(struct manifest_writing *writing, uint32_t index, uint3
         .piece_count = MANIFEST_PAGE_PIECES,
         .base_offset = pieces[0].base_offset,
         .end_offset = pieces[MANIFEST_PAGE_PIECES - 1].end_offset,
-        .batch_bytes = bytes_of(pieces, MANIFEST_PAGE_PIECES)};
+        .batch_bytes =
+            stored != NULL ? stored->batch_bytes : bytes_of(pieces, MANIFEST_PAGE_PIECES)};
     if (stored != NULL)
         return true;
     writing->objects[index] = manifest_page_encode(writing->manifest, page);
     return writing->objects[index] != NULL;
+}
+
+/* An upload gives the last pieces of the known manifest, in their place. */
+static uint32_t kept_count(const struct manifest_store *store)
+{
+    const struct manifest *known = store->known;
+    bool is_kept = known != NULL && store->piece_count <= known->piece_count &&
+                   store->pieces == known->pieces + (known->piece_count - store->piece_count);
+    return is_kept ? store->piece_count : 0;
 }
 
 static bool lay_out(struct manifest_writing *writing)
@@ -88,26 +101,32 @@ static bool lay_out(struct manifest_writing *writing)
     uint32_t count = store->piece_count + store->added_count;
     uint32_t front = front_count(writing, count);
     uint32_t page_count = count == 0 ? 0 : (count - front - 1) / MANIFEST_PAGE_PIECES;
-    struct manifest *manifest = writing->manifest = manifest_new(count, page_count);
+    struct manifest *manifest = writing->manifest =
+        manifest_new_behind(store->known, kept_count(store), count, page_count);
     if (manifest == NULL)
         return false;
     writing->objects = memory_allocate_array(page_count + 1, sizeof(struct buffer *));
     if (writing->objects == NULL || count == 0)
         return writing->objects != NULL;
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = kept_count(store); i < count; i++) {
         manifest->pieces[i] = *piece_at(store, i);
         ASSERT(i == 0 || manifest->pieces[i].base_offset == manifest->pieces[i - 1].end_offset);
     }
-    manifest->head = (struct manifest_head){.generation = store->generation,
-                                            .id = uuid_random(store->bucket->executor),
-                                            .start_offset = manifest->pieces[0].base_offset,
-                                            .end_offset = manifest->pieces[count - 1].end_offset,
-                                            .batch_bytes = bytes_of(manifest->pieces, count),
-                                            .last_epoch = manifest->pieces[count - 1].last_epoch,
-                                            .first_end_offset = manifest->pieces[0].end_offset};
-    for (uint32_t i = 0; i < page_count; i++)
+    uint32_t back = front + page_count * MANIFEST_PAGE_PIECES;
+    manifest->head =
+        (struct manifest_head){.generation = store->generation,
+                               .id = uuid_random(store->bucket->executor),
+                               .start_offset = manifest->pieces[0].base_offset,
+                               .end_offset = manifest->pieces[count - 1].end_offset,
+                               .batch_bytes = bytes_of(manifest->pieces, front) +
+                                              bytes_of(manifest->pieces + back, count - back),
+                               .last_epoch = manifest->pieces[count - 1].last_epoch,
+                               .first_end_offset = manifest->pieces[0].end_offset};
+    for (uint32_t i = 0; i < page_count; i++) {
         if (!page_lay_out(writing, i, front + i * MANIFEST_PAGE_PIECES))
             return false;
+        manifest->head.batch_bytes += manifest->pages[i].batch_bytes;
+    }
     writing->objects[page_count] = manifest_root_encode(manifest);
     return writing->objects[page_count] != NULL;
 }

@@ -148,10 +148,11 @@ int64_t proof_reach(struct proof *proof, const struct log *log, const struct man
     int64_t start = log_local_start(log);
     proof->shed_offset =
         log_shed_offset(log, executor_expiry_clock_ms(proof->tiers->backup->broker->executor));
-    uint32_t first = manifest->piece_count, count = 0;
-    while (proof->shed_offset > start && first > 0 &&
-           manifest->pieces[first - 1].end_offset > start)
-        count += manifest->pieces[--first].base_offset < proof->shed_offset;
+    uint32_t all = manifest->piece_count, count = 0;
+    uint32_t first = tier_piece_index(manifest->pieces, all, start);
+    while (proof->shed_offset > start && first + count < all &&
+           manifest->pieces[first + count].base_offset < proof->shed_offset)
+        count++;
     const struct log_piece *pieces = manifest->pieces + first;
     if (proof->asked_count == 0 && proof->pause_ms == 0 && has_lapsed(proof))
         proof->sound_count = 0;

@@ -23,6 +23,7 @@ struct followed {
     struct list link;          /* In loads_waiting, or alone. */
     struct manifest *manifest; /* NULL: none was read yet. */
     int64_t noted_end;         /* Of the manifest, when a note last changed. */
+    int64_t gaps_end;          /* No piece of the manifest that ends above it is a gap. */
     bool is_loading;
     bool is_fresh; /* Just read: it is offered even if the catalog has gone on meanwhile. */
     bool has_failed;
@@ -57,6 +58,21 @@ void tiers_worker_start(struct tiers *tiers, struct tiers_worker *workers, int c
 
 /* ---- manifests ---- */
 
+static void gaps_note(struct followed *followed, const struct manifest *manifest)
+{
+    const struct manifest *last = followed->manifest;
+    int64_t seen = last != NULL && last->array == manifest->array ? last->head.end_offset : 0;
+    if (seen == 0)
+        followed->gaps_end = 0;
+    for (uint32_t i = manifest->piece_count; i > 0 && manifest->pieces[i - 1].end_offset > seen;
+         i--) {
+        if (piece_is_gap(&manifest->pieces[i - 1])) {
+            followed->gaps_end = manifest->pieces[i - 1].end_offset;
+            return;
+        }
+    }
+}
+
 static void followed_load_await(struct procedure *self, struct followed *followed)
 {
     struct backup *backup = followed->tiers->backup;
@@ -74,6 +90,7 @@ static void followed_load_await(struct procedure *self, struct followed *followe
     followed->has_failed = error != ERROR_NONE;
     if (error != ERROR_NONE)
         return;
+    gaps_note(followed, load.manifest);
     manifest_free(followed->manifest);
     followed->manifest = load.manifest;
     followed->is_fresh = true;
@@ -214,12 +231,15 @@ static void prepare(struct partition_tiers *seam, struct partition *partition, s
     bool follows = partition_config(partition)->log.remote_enabled;
     const struct manifest *manifest =
         follows || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
-    bool has_gap = manifest != NULL && mending_fills_gap(tiers, partition, log, manifest);
+    bool has_gap = manifest != NULL &&
+                   followed_get(tiers, partition)->gaps_end > log_local_start(log) &&
+                   mending_fills_gap(tiers, partition, log, manifest);
     if (manifest != NULL)
         followed_get(tiers, partition)->has_gap = has_gap;
     if (manifest == NULL || has_gap ||
-        log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
-        (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
+        log_pieces_offer(log, manifest->array, manifest->pieces, manifest->piece_count) !=
+            ERROR_NONE)
+        (void)log_pieces_offer(log, NULL, NULL, 0); /* This needs no memory. */
     int64_t kept = manifest == NULL || has_gap ? 0 : kept_offset(tiers->backup, partition, log);
     log_segments_keep(log, kept);
     if (manifest == NULL)

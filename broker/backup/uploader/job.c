@@ -251,6 +251,24 @@ static void report_dropped(const struct upload_job *job)
                      detail);
 }
 
+/* Pieces are never merged, so larger ones help only while the manifest has room for them. */
+static void report_if_long(const struct upload_job *job, uint32_t piece_count)
+{
+    enum { STEP = MANIFEST_PIECES_MAX / 16 };
+    struct partition_reporter *reporter = job->entry->uploader->backup->reporter;
+    const struct manifest *before = job->entry->manifest;
+    char detail[160];
+    if (reporter == NULL || piece_count < MANIFEST_PIECES_MAX / 2 ||
+        piece_count / STEP <= (before == NULL ? 0 : before->piece_count) / STEP)
+        return;
+    (void)snprintf(detail, sizeof detail,
+                   "pieces=%u limit=%d lost=nothing do=\"raise topicfs.backup.piece.bytes\"",
+                   piece_count, MANIFEST_PIECES_MAX);
+    reporter->report(reporter, REPORT_WARNING, "backup_pieces_many",
+                     partition_topic(job->entry->partition), partition_index(job->entry->partition),
+                     detail);
+}
+
 static void succeed(struct upload_job *job, const struct uuid *id)
 {
     struct upload_knowledge *known = &job->entry->known;
@@ -292,6 +310,7 @@ static enum error store_await(struct procedure *self, struct upload_job *job,
     enum error error = manifest_store_await(self, &store, failure);
     if (error != ERROR_NONE)
         return error;
+    report_if_long(job, store.manifest->piece_count);
     manifest_keep(entry, store.manifest);
     report_dropped(job);
     succeed(job, &store.manifest->head.id);

@@ -29,10 +29,17 @@ static void end_note(const struct log *log, struct segment_list *list)
     int64_t point = log_recovery_point(log);
     last->flags |= SEAL_REACHES_NEXT | (log->has_jumps ? SEAL_LOG_JUMPS : 0);
     list->synced_offset = point < last->base_offset ? point : last->base_offset;
-    if (list->count == 1) /* The base of a first segment is no proof of a sync. */
+    if (list->front_count + list->count ==
+        1) /* The base of a first segment is no proof of a sync. */
         list->synced_offset = -1;
     list->epochs_to = last->next_offset;
     list->epochs_sum = log_epochs_sum(log, list->epochs_from, list->epochs_to);
+}
+
+void log_list_outdate(struct log *log)
+{
+    log->list_is_stale = true;
+    log->front.is_listed = false;
 }
 
 void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_change)
@@ -44,10 +51,13 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
                                 .purges = log->purges,
                                 .start_offset = log_start_offset(log),
                                 .epochs_from = log_start_offset(log)};
-    list.seals = memory_allocate_array(log->segment_count, sizeof *list.seals);
+    if (!retracts && log->front.is_listed)
+        segment_list_skip_front(&list, &log->list_file);
+    ASSERT(list.front_count < log->segment_count);
+    list.seals = memory_allocate_array(log->segment_count - list.front_count, sizeof *list.seals);
     if (list.seals != NULL) {
-        for (; list.count < log->segment_count; list.count++)
-            list.seals[list.count] = segment_seal_of(log->segments[list.count]);
+        for (uint32_t i = list.front_count; i < log->segment_count; i++)
+            list.seals[list.count++] = segment_seal_of(log->segments[i]);
         end_note(log, &list);
         /* No checkpoint may know yet that the active segment has a synced record. */
         const struct segment *active = log_active(log);
@@ -56,6 +66,7 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
             list.synced_offset = active->place.base_offset + 1;
     }
     log->list_is_stale = false;
+    log->front.is_listed = true;
     *ret_change = (struct log_list_change){.list = list,
                                            .file = log->list_file,
                                            .is_due = true,
@@ -89,6 +100,7 @@ void log_list_end(struct log *log, struct log_list_change *change)
         return;
     log->list_file = change->file;
     log->list_has_failed = change->error != ERROR_NONE;
+    log->front.is_listed = log->front.is_listed && !log->list_has_failed;
     segment_list_done(&change->list);
 }
 
@@ -100,6 +112,12 @@ static enum error change_finish(struct log *log, struct log_list_change *change)
 }
 
 void log_list_store(struct log *log)
+{
+    log->front.is_listed = false;
+    log_list_update(log);
+}
+
+void log_list_update(struct log *log)
 {
     struct log_list_change change;
     if (log->failed) /* Its files may not be what it has in memory. */
@@ -149,7 +167,7 @@ enum error log_list_retract(struct log *log, uint32_t first, uint32_t count)
         memmove(seal + 1, seal + count, (list->count - first - count) * sizeof *seal);
         list->count -= count - 1;
         end_note(log, list);
-        log->list_is_stale = true;
+        log_list_outdate(log);
     }
     return change_finish(log, &change);
 }
@@ -162,7 +180,7 @@ enum error log_list_clear(struct log *log)
     log->expired_offset = change.list.expired_offset = 0;
     change.list.count = 0;
     change.list.start_offset = change.list.synced_offset = change.list.epochs_from = -1;
-    log->list_is_stale = true;
+    log_list_outdate(log);
     return change_finish(log, &change);
 }
 

@@ -20,6 +20,10 @@ struct log_list_change {
     enum error error; /* Of writing the list. */
 };
 
+/* Notes that the seal of a finished segment has changed. The next write stores it. */
+void log_list_outdate(struct log *log);
+
+/* A retraction has all seals. Growth leaves out those that a long list's file is known to have. */
 void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_change);
 /* Growth waits out a shortage. A retraction that cannot write the list removes it. */
 enum error log_list_run(const struct file_place *place, struct log_list_change *change);
@@ -27,6 +31,8 @@ void log_list_end(struct log *log, struct log_list_change *change);
 
 /* Stores growth at once, without a sync (blocks). After a failure the next change writes it. */
 void log_list_store(struct log *log);
+/* The same where no seal has changed, but for the last. */
+void log_list_update(struct log *log);
 
 /* The same at the opening. A crash may have taken bytes that the old list names, so the new one
  * goes to stable storage with the next sync, before the recovery point can pass them. */

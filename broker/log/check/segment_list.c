@@ -2,6 +2,7 @@
 /* The bytes of the list of segments. */
 #include "log/check/segment_list.h"
 
+#include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -26,6 +27,7 @@ enum {
     PURGES_CRC_AT = 36,
     PURGES_BYTES = 40,
     FILE_BYTES_MAX = 256 << 20,
+    WHOLE_BYTES_MAX = 64 << 10, /* One write is not torn by a kill, and mends the file. */
 };
 
 static const uint8_t magic[TOPIC_ID_AT] = {'T', 'F', 'S', 'S', 'E', 'G', 'S', '1'};
@@ -35,23 +37,25 @@ static size_t seal_position(uint32_t index)
     return HEADER_BYTES + (size_t)index * SEAL_BYTES;
 }
 
-static uint32_t seals_crc(const uint8_t *bytes, uint32_t count)
+/* Below, `bytes` are the header, the `count` seals of a list, and the purges. */
+static uint32_t seals_crc(const struct segment_list *list, const uint8_t *bytes, uint32_t count)
 {
-    return crc32c(0, bytes + HEADER_BYTES, (size_t)count * SEAL_BYTES);
+    return crc32c(list->front_crc, bytes + HEADER_BYTES, (size_t)count * SEAL_BYTES);
 }
 
-static uint32_t purges_crc(const uint8_t *bytes)
+static uint32_t purges_crc(const struct segment_list *list, const uint8_t *bytes)
 {
-    return crc32c(load_be32(bytes + HEADER_CRC_AT),
-                  bytes + seal_position(load_be32(bytes + COUNT_AT)), PURGES_CRC_AT);
+    return crc32c(load_be32(bytes + HEADER_CRC_AT), bytes + seal_position(list->count),
+                  PURGES_CRC_AT);
 }
 
-static struct segment_list_file file_of(const uint8_t *bytes, bool has_purges)
+static struct segment_list_file file_of(const struct segment_list *list, const uint8_t *bytes,
+                                        bool has_purges)
 {
-    uint32_t count = load_be32(bytes + COUNT_AT), front = count > 0 ? count - 1 : 0;
+    uint32_t front = list->count > 0 ? list->count - 1 : 0;
     return (struct segment_list_file){true, load_be32(bytes + HEADER_CRC_AT),
-                                      has_purges ? purges_crc(bytes) : 0, front,
-                                      seals_crc(bytes, front)};
+                                      has_purges ? purges_crc(list, bytes) : 0,
+                                      list->front_count + front, seals_crc(list, bytes, front)};
 }
 
 /* ---- reading ---- */
@@ -74,7 +78,7 @@ static void purges_decode(const uint8_t *bytes, size_t size, struct segment_list
 {
     const uint8_t *at = bytes + seal_position(list->count);
     list->has_purges = size - seal_position(list->count) >= PURGES_BYTES &&
-                       load_be32(at + PURGES_CRC_AT) == purges_crc(bytes);
+                       load_be32(at + PURGES_CRC_AT) == purges_crc(list, bytes);
     if (list->has_purges)
         list->purges = (struct log_purges){.purged_offset = (int64_t)load_be64(at),
                                            .applied_offset = (int64_t)load_be64(at + 8),
@@ -99,7 +103,7 @@ static enum error list_decode(const uint8_t *bytes, size_t size, struct segment_
                                 .count = load_be32(bytes + COUNT_AT)};
     memcpy(&list.topic_id, bytes + TOPIC_ID_AT, ERA_AT - TOPIC_ID_AT);
     if (list.count > (size - HEADER_BYTES) / SEAL_BYTES ||
-        load_be32(bytes + SEALS_CRC_AT) != seals_crc(bytes, list.count))
+        load_be32(bytes + SEALS_CRC_AT) != seals_crc(&list, bytes, list.count))
         return ERROR_MALFORMED;
     list.seals = memory_allocate_array(list.count + 1, sizeof *list.seals);
     if (list.seals == NULL)
@@ -128,7 +132,7 @@ enum error segment_list_read(struct storage *storage, const char *directory,
         return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
     error = list_decode((const uint8_t *)text, size, ret_list);
     if (error == ERROR_NONE)
-        *ret_file = file_of((const uint8_t *)text, ret_list->has_purges);
+        *ret_file = file_of(ret_list, (const uint8_t *)text, ret_list->has_purges);
     memory_free(text);
     return error;
 }
@@ -179,8 +183,8 @@ static void list_encode(const struct segment_list *list, uint8_t *bytes)
     store_be64(bytes + EPOCHS_TO_AT, (uint64_t)list->epochs_to);
     store_be32(bytes + EPOCHS_SUM_AT, list->epochs_sum);
     store_be32(bytes + REWIND_AT, (uint32_t)list->rewind_epoch);
-    store_be32(bytes + COUNT_AT, list->count);
-    store_be32(bytes + SEALS_CRC_AT, seals_crc(bytes, list->count));
+    store_be32(bytes + COUNT_AT, list->front_count + list->count);
+    store_be32(bytes + SEALS_CRC_AT, seals_crc(list, bytes, list->count));
     store_be64(bytes + EXPIRED_AT, (uint64_t)list->expired_offset);
     store_be32(bytes + HEADER_CRC_AT, crc32c(0, bytes, HEADER_CRC_AT));
     uint8_t *at = bytes + seal_position(list->count);
@@ -189,12 +193,12 @@ static void list_encode(const struct segment_list *list, uint8_t *bytes)
     store_be64(at + 16, (uint64_t)list->purges.held_offset);
     store_be64(at + 24, (uint64_t)list->purges.due_ms);
     store_be32(at + 32, (uint32_t)list->purges.applied_epoch);
-    store_be32(at + PURGES_CRC_AT, purges_crc(bytes));
+    store_be32(at + PURGES_CRC_AT, purges_crc(list, bytes));
 }
 
-/* Writes the header, and the bytes from `from` on. */
-static enum error bytes_write(struct storage *storage, const char *directory, struct slice bytes,
-                              size_t from, bool syncs)
+/* Writes the header, and `rest` at its position. At position 0 the rest includes the header. */
+static enum error bytes_write(struct storage *storage, const char *directory, const uint8_t *header,
+                              struct slice rest, size_t position, bool syncs)
 {
     char path[FILE_PATH_BYTES];
     struct storage_file *file;
@@ -202,20 +206,40 @@ static enum error bytes_write(struct storage *storage, const char *directory, st
     enum error error = storage_open(storage, path, STORAGE_WRITE | STORAGE_CREATE, &file);
     if (error != ERROR_NONE)
         return error;
-    error = storage_write(file, from, bytes.data + from, bytes.size - from);
-    if (error == ERROR_NONE && from > 0)
-        error = storage_write(file, 0, bytes.data, HEADER_BYTES);
+    error = storage_write(file, position, rest.data, rest.size);
+    if (error == ERROR_NONE && position > 0)
+        error = storage_write(file, 0, header, HEADER_BYTES);
     if (error == ERROR_NONE && syncs)
         error = storage_sync(file);
     storage_close(file);
     return error;
 }
 
+void segment_list_skip_front(struct segment_list *list, const struct segment_list_file *file)
+{
+    ASSERT(list->count == 0);
+    if (file->is_known && seal_position(file->front_count) > WHOLE_BYTES_MAX) {
+        list->front_count = file->front_count;
+        list->front_crc = file->front_crc;
+    }
+}
+
+/* How many of the list's seals need not be written, with those that it leaves out. */
+static uint32_t kept_count(const struct segment_list *list, const uint8_t *bytes,
+                           const struct segment_list_file *file)
+{
+    if (list->front_count > 0)
+        return list->front_count;
+    bool keeps_front = seal_position(list->count) + PURGES_BYTES > WHOLE_BYTES_MAX &&
+                       file->is_known && file->front_count < list->count &&
+                       file->front_crc == seals_crc(list, bytes, file->front_count);
+    return keeps_front ? file->front_count : 0;
+}
+
 enum error segment_list_write(struct storage *storage, const char *directory,
                               const struct segment_list *list, bool syncs,
                               struct segment_list_file *file)
 {
-    enum { WHOLE_BYTES_MAX = 64 << 10 }; /* One write is not torn by a kill, and mends the file. */
     size_t size = seal_position(list->count) + PURGES_BYTES;
     uint8_t *bytes = memory_allocate_raw(size);
     if (bytes == NULL)
@@ -223,13 +247,12 @@ enum error segment_list_write(struct storage *storage, const char *directory,
     list_encode(list, bytes);
     enum error error = ERROR_NONE;
     if (syncs || !file->is_known || file->header_crc != load_be32(bytes + HEADER_CRC_AT) ||
-        file->purges_crc != purges_crc(bytes)) {
-        bool keeps_front = size > WHOLE_BYTES_MAX && file->is_known &&
-                           file->front_count < list->count &&
-                           file->front_crc == seals_crc(bytes, file->front_count);
-        error = bytes_write(storage, directory, slice_from(bytes, size),
-                            keeps_front ? seal_position(file->front_count) : 0, syncs);
-        *file = error == ERROR_NONE ? file_of(bytes, true) : (struct segment_list_file){0};
+        file->purges_crc != purges_crc(list, bytes)) {
+        uint32_t kept = kept_count(list, bytes, file);
+        size_t from = kept > 0 ? seal_position(kept - list->front_count) : 0;
+        error = bytes_write(storage, directory, bytes, slice_from(bytes + from, size - from),
+                            kept > 0 ? seal_position(kept) : 0, syncs);
+        *file = error == ERROR_NONE ? file_of(list, bytes, true) : (struct segment_list_file){0};
     }
     memory_free(bytes);
     return error;

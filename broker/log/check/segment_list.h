@@ -67,6 +67,9 @@ struct segment_list {
     int32_t rewind_epoch;
     uint32_t count;
     struct seal *seals; /* Owned; by base offset. */
+    /* For writing: so many seals come before `seals`, and the file has them already. */
+    uint32_t front_count;
+    uint32_t front_crc;
     struct log_purges purges;
     bool has_purges; /* Set by reading. */
 };
@@ -83,6 +86,10 @@ struct segment_list_file {
 /* NOT_FOUND; MALFORMED. */
 enum error segment_list_read(struct storage *storage, const char *directory,
                              struct segment_list *ret_list, struct segment_list_file *ret_file);
+
+/* Leaves the front of `file` out of an empty list, unless the file is short enough to be written
+ * whole. */
+void segment_list_skip_front(struct segment_list *list, const struct segment_list_file *file);
 
 /* Writes what differs from `file`, and updates that. */
 enum error segment_list_write(struct storage *storage, const char *directory,

@@ -105,6 +105,7 @@ enum error hole_layout_fit(struct log *log, struct segment *source, bool *ret_ch
         error = storage_sync_directory(log->storage, log->directory);
     if (error == ERROR_NONE && *ret_changed)
         error = segment_list_write(log->storage, log->directory, &change.list, true, &change.file);
+    log->front.is_listed = false;
     segment_list_done(&change.list);
     return error;
 }
