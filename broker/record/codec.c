@@ -117,7 +117,7 @@ enum error codec_decompress(struct codec_context *context, unsigned codec, struc
     else if (codec == CODEC_LZ4)
         error = lz4_decompress(context, in, &output);
     else
-        error = zstd_decompress(context, in, &output);
+        error = zstd_decompress(in, &output);
     if (error == ERROR_NONE && output.buffer->size > size_max)
         error = ERROR_TOO_LARGE;
     context->scratch = output.buffer;

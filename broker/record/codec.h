@@ -26,14 +26,13 @@ enum {
     CODEC_DECOMPRESSED_BYTES_MAX = 128 << 20,
 };
 
-struct ZSTD_DCtx_s;
 struct ZSTD_CCtx_s;
 struct LZ4F_dctx_s;
 struct z_stream_s;
 
-/* Library states and the decompression buffer, made when first needed and used again. */
+/* Library states and the decompression buffer, made when first needed and used again. The decoders
+ * of Zstandard are larger, and all contexts share them. */
 struct codec_context {
-    struct ZSTD_DCtx_s *zstd_decoder;
     struct ZSTD_CCtx_s *zstd_encoder;
     struct LZ4F_dctx_s *lz4_decoder;
     struct z_stream_s *gzip_decoder;

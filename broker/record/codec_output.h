@@ -25,8 +25,7 @@ enum error gzip_decompress(struct codec_context *context, struct slice in,
 enum error snappy_decompress(struct slice in, struct codec_output *output);
 enum error lz4_decompress(struct codec_context *context, struct slice in,
                           struct codec_output *output);
-enum error zstd_decompress(struct codec_context *context, struct slice in,
-                           struct codec_output *output);
+enum error zstd_decompress(struct slice in, struct codec_output *output);
 
 /* Each writes behind `reserve` bytes of a new buffer; errors as codec_compress. */
 enum error gzip_compress(int level, struct slice in, size_t reserve, struct buffer **ret_out);

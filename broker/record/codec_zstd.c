@@ -2,21 +2,29 @@
 /* Zstandard (RFC 8878), streaming: a claimed content size is never believed. */
 #include "record/codec_output.h"
 
+#include <stdatomic.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
 enum {
     /* 128 MiB: the reference decoder's own bound, and what level 22 of a streaming writer asks. */
     WINDOW_LOG_MAX = 27,
-    /* States bigger than this are not kept. */
+    /* A state that has touched more memory than this is not kept. */
     STATE_KEEP_BYTES = 2 << 20,
+    /* Clients stream, so even their smallest frames ask for a window of 2 MiB, and of 8 MiB at
+     * level
+     * 19. A decoder touches only as much of it as the frame has bytes. */
+    DECODER_KEEP_BYTES = 9 << 20,
+    IDLE_DECODERS_MAX = 16,
 };
+
+/* A decoder costs more to make than a small batch to decode. Many contexts live for one batch, and
+ * others belong to idle files, so no context owns one. NULL: an empty slot. */
+static ZSTD_DCtx *_Atomic idle_decoders[IDLE_DECODERS_MAX];
 
 void zstd_context_done(struct codec_context *context)
 {
-    (void)ZSTD_freeDCtx(context->zstd_decoder);
     (void)ZSTD_freeCCtx(context->zstd_encoder);
-    context->zstd_decoder = NULL;
     context->zstd_encoder = NULL;
 }
 
@@ -26,16 +34,26 @@ static enum error zstd_error(size_t result)
                                                                      : ERROR_MALFORMED;
 }
 
-static enum error zstd_decoder_ready(struct codec_context *context)
+/* NULL: out of memory. */
+static ZSTD_DCtx *decoder_take(void)
 {
-    if (context->zstd_decoder == NULL)
-        context->zstd_decoder = ZSTD_createDCtx();
-    if (context->zstd_decoder == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    size_t result = ZSTD_DCtx_reset(context->zstd_decoder, ZSTD_reset_session_only);
-    if (!ZSTD_isError(result))
-        result = ZSTD_DCtx_setParameter(context->zstd_decoder, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
-    return ZSTD_isError(result) ? zstd_error(result) : ERROR_NONE;
+    for (int i = 0; i < IDLE_DECODERS_MAX; i++) {
+        ZSTD_DCtx *decoder = atomic_exchange(&idle_decoders[i], NULL);
+        if (decoder != NULL)
+            return decoder;
+    }
+    return ZSTD_createDCtx();
+}
+
+/* False: all slots are full. */
+static bool decoder_keep(ZSTD_DCtx *decoder)
+{
+    for (int i = 0; i < IDLE_DECODERS_MAX; i++) {
+        ZSTD_DCtx *none = NULL;
+        if (atomic_compare_exchange_strong(&idle_decoders[i], &none, decoder))
+            return true;
+    }
+    return false;
 }
 
 static enum error frames_decompress(ZSTD_DCtx *decoder, struct slice in,
@@ -60,19 +78,21 @@ static enum error frames_decompress(ZSTD_DCtx *decoder, struct slice in,
     }
 }
 
-enum error zstd_decompress(struct codec_context *context, struct slice in,
-                           struct codec_output *output)
+enum error zstd_decompress(struct slice in, struct codec_output *output)
 {
     if (in.size == 0)
         return ERROR_MALFORMED;
-    enum error error = zstd_decoder_ready(context);
-    if (error != ERROR_NONE)
-        return error;
-    error = frames_decompress(context->zstd_decoder, in, output);
-    if (ZSTD_sizeof_DCtx(context->zstd_decoder) > STATE_KEEP_BYTES) {
-        (void)ZSTD_freeDCtx(context->zstd_decoder);
-        context->zstd_decoder = NULL;
-    }
+    ZSTD_DCtx *decoder = decoder_take();
+    if (decoder == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    size_t result = ZSTD_DCtx_reset(decoder, ZSTD_reset_session_only);
+    if (!ZSTD_isError(result))
+        result = ZSTD_DCtx_setParameter(decoder, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
+    enum error error =
+        ZSTD_isError(result) ? zstd_error(result) : frames_decompress(decoder, in, output);
+    if (output->buffer->size > STATE_KEEP_BYTES || ZSTD_sizeof_DCtx(decoder) > DECODER_KEEP_BYTES ||
+        !decoder_keep(decoder))
+        (void)ZSTD_freeDCtx(decoder);
     return error;
 }
 

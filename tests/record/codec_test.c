@@ -10,6 +10,8 @@
 #include <stdarg.h>
 
 #include <cmocka.h>
+#include <dlfcn.h>
+#include <zstd.h>
 
 enum { FIRST = CODEC_GZIP };
 
@@ -294,6 +296,52 @@ static void zstd_claims_are_not_believed(void **state)
     }
 }
 
+static int zstd_decoders_made;
+
+/* Takes the place of the library's function. */
+ZSTD_DCtx *ZSTD_createDCtx(void)
+{
+    ZSTD_DCtx *(*create)(void);
+    *(void **)&create = dlsym(RTLD_NEXT, "ZSTD_createDCtx");
+    zstd_decoders_made++;
+    return create();
+}
+
+/* Decodes a frame as streaming writers make it, without a size, in a context of its own. Returns
+ * whether the next frame needs a new decoder. */
+static bool zstd_drops_decoder(int window_log, size_t blocks)
+{
+    enum { HEADER_BYTES = 6, BLOCK_BYTES = 4, BLOCKS_MAX = 32 };
+    static const uint8_t repeated_128k[BLOCK_BYTES] = {0x02, 0x00, 0x10, 'x'};
+    uint8_t frame[HEADER_BYTES + BLOCKS_MAX * BLOCK_BYTES] = {0x28, 0xb5, 0x2f, 0xfd, 0x00};
+    frame[HEADER_BYTES - 1] = (uint8_t)((window_log - 10) << 3);
+    for (size_t i = 0; i < blocks; i++)
+        memcpy(frame + HEADER_BYTES + i * BLOCK_BYTES, repeated_128k, BLOCK_BYTES);
+    frame[HEADER_BYTES + (blocks - 1) * BLOCK_BYTES] |= 1; /* The last block. */
+    for (int i = 0; i < 2; i++) {
+        struct codec_context context;
+        struct slice out;
+        zstd_decoders_made = 0;
+        codec_context_init(&context);
+        assert_int_equal(codec_decompress(&context, CODEC_ZSTD,
+                                          slice_from(frame, HEADER_BYTES + blocks * BLOCK_BYTES),
+                                          1 << 23, &out),
+                         ERROR_NONE);
+        assert_int_equal(out.size, blocks << 17);
+        codec_context_done(&context);
+    }
+    return zstd_decoders_made > 0;
+}
+
+static void a_zstd_decoder_is_kept_unless_it_is_large(void **state)
+{
+    (void)state;
+    assert_false(zstd_drops_decoder(21, 1)); /* The window of Java and librdkafka. */
+    assert_false(zstd_drops_decoder(23, 1));
+    assert_true(zstd_drops_decoder(24, 1));
+    assert_true(zstd_drops_decoder(23, 32));
+}
+
 /* What Kafka's Java readers refuse, so that no consumer gets stuck on what we took. */
 static void lz4_frames_that_java_cannot_read_are_refused(void **state)
 {
@@ -404,6 +452,7 @@ int main(void)
         CONTEXT_TEST(raw_snappy_blocks_are_told_by_the_missing_magic),
         CONTEXT_TEST(snappy_framing_that_lies_about_a_length_is_corrupt),
         CONTEXT_TEST(zstd_claims_are_not_believed),
+        cmocka_unit_test(a_zstd_decoder_is_kept_unless_it_is_large),
         CONTEXT_TEST(lz4_frames_that_java_cannot_read_are_refused),
         CONTEXT_TEST(a_held_scratch_is_left_alone),
         CONTEXT_TEST(a_refused_allocation_is_reported),
