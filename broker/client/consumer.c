@@ -184,6 +184,11 @@ static enum error batch_decode(struct decoder *decoder, const struct batch_heade
     return error;
 }
 
+static bool has_unchecked_batches(const struct client_consumer *consumer)
+{
+    return consumer->supplier != NULL && consumer->supplier->admits != NULL;
+}
+
 static enum error batches_decode(struct decoder *decoder, struct slice bytes)
 {
     struct client_consumer *consumer = decoder->consumer;
@@ -195,6 +200,9 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
             return ERROR_CORRUPT_MESSAGE;
         if (header.size > bytes.size)
             break; /* Cut off where the answer ends. */
+        if (has_unchecked_batches(consumer) &&
+            !consumer->supplier->admits(consumer->supplier, &header))
+            return ERROR_CORRUPT_MESSAGE;
         consumer->decoded_epoch = header.leader_epoch;
         bool aborted = client_aborted_has(&decoder->aborted, &header);
         decoder->write_line = aborted ? consumer->write_aborted_line : consumer->write_line;
@@ -296,7 +304,7 @@ static bool should_retry(struct client_request *request, enum error error)
     return client_retry_patiently(request, error);
 }
 
-/* A node sends the batches of the last ten seconds unchecked, and a supplier checks none. So the
+/* A node does not check batches that it has written or checked in the last ten seconds. So the
  * leader may find the damage later than we do. It then gives way to another replica. */
 static bool fetch_should_retry(struct client_request *request, enum error error)
 {
@@ -455,6 +463,10 @@ static void decode_done(struct work *work)
         executor_work_as(consumer->broker->executor, WORK_COLD, work);
         return;
     }
+    bool is_unchecked = has_unchecked_batches(consumer);
+    if (is_unchecked && consumer->decode_error == ERROR_NONE &&
+        consumer->decoded_to == consumer->next)
+        consumer->decode_error = ERROR_CORRUPT_MESSAGE; /* The file ends within the first batch. */
     bool has_given = consumer->take != NULL && (consumer->decode_error == ERROR_NONE ||
                                                 consumer->decoded_to > consumer->next);
     consumer->is_decoding = false;
@@ -468,8 +480,8 @@ static void decode_done(struct work *work)
                       consumer->sender.leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
     consumer->is_held = has_given || consumer->decode_error == ERROR_PENDING;
-    /* After records, the next Fetch meets the error again. */
-    if (consumer->is_held || !list_empty(&consumer->records))
+    /* The next read meets the error again. */
+    if (consumer->is_held || !list_empty(&consumer->records) || is_unchecked)
         consumer->decode_error = ERROR_NONE;
     if (client_error_is_damage(consumer->decode_error))
         damage_note(consumer, CLIENT_DAMAGE_RECEIVED, consumer->sender.node_id);

@@ -13,6 +13,7 @@
 #include "client/damage.h"
 #include "client/fetch.h"
 #include "client/place.h"
+#include "record/batch.h"
 #include "record/record.h"
 #include "wire/records.h"
 
@@ -50,6 +51,10 @@ struct client_supplier {
     void (*start)(struct client_supplier *supplier);
     /* Ends that wait, and releases the batches. It may be repeated. */
     void (*stop)(struct client_supplier *supplier);
+    /* Set from `start` to `stop` while nobody has checked the batches. It judges each header, on a
+     * thread of the pool. Such batches are never called damaged: the consumer stops before them,
+     * and starts the supplier again. */
+    bool (*admits)(struct client_supplier *supplier, const struct batch_header *header);
 };
 
 struct client_consumer {

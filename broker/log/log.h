@@ -286,7 +286,8 @@ enum log_read_limit { LOG_READ_VISIBLE, LOG_READ_END, LOG_READ_STABLE };
  * does not fit, the slice is empty, or with `at_least_one` that batch alone. The last batch may be
  * cut short, with LOG_READ_END only where no index entry is near. Empty slice at the limit.
  * OFFSET_OUT_OF_RANGE below log start or above end. The batches are verified, unless they were just
- * written. The slice ends before damage, and a read that begins there gets CORRUPT_MESSAGE. */
+ * written or verified. The slice ends before damage, and a read that begins there gets
+ * CORRUPT_MESSAGE. */
 enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
                     enum log_read_limit limit, struct log_lookup *lookup,
                     struct log_slice *ret_slice);

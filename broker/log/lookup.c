@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "log/check/segment_check.h"
+#include "log/check/shared_checks.h"
 #include "log/log_state.h"
 
 #include <string.h>
@@ -17,8 +18,8 @@ enum {
     PATIENT_ROUNDS = 6,
     QUICK_QUESTIONS_MAX = 64, /* More are for the pool: the asking thread serves sockets too. */
     CHECKED_BYTES_PER_WEIGHT = 32 << 10,
-    /* In one round. A request does not know yet how many of its partitions fit into its answer. */
-    CHECKED_BYTES_MAX = 16 << 20,
+    CHECKED_BYTES_MAX = 16 << 20, /* In one round, because other readers may wait for its end. */
+    SHARED_WAITS_MAX = 8, /* A reader that has waited so often for others checks for itself. */
 };
 
 /* Hashed as bytes: it has no padding. */
@@ -42,6 +43,8 @@ struct asked {
     struct text_gap *gaps;      /* A copy of the question's, until it is answered. */
     struct epoch_entry *epochs; /* A copy of the question's. */
     bool is_learned;            /* The segment has the results of the copy's checks. */
+    bool is_sharing;            /* The segment knows of `check`. */
+    struct running_check check;
     struct answer answer;
     enum error error;
     uint8_t copied[]; /* Index entries that are not in their files, and the directory's name. */
@@ -52,6 +55,7 @@ struct log_questions {
     struct list open;
     uint32_t weight;        /* Of the open ones. */
     uint64_t checked_bytes; /* The same. */
+    uint32_t shared_waits;
     struct work work;
     struct executor *executor;
     bool is_running;           /* Another thread owns the open ones. */
@@ -125,6 +129,7 @@ static void asked_file_close(struct asked *asked)
 
 static void asked_free(struct asked *asked)
 {
+    ASSERT(!asked->is_sharing);
     asked_file_close(asked);
     memory_free(asked->epochs);
     memory_free(asked->gaps);
@@ -241,6 +246,11 @@ static bool piece_distrust(const struct asked *asked)
     return true;
 }
 
+static uint64_t check_position(const struct question *question)
+{
+    return (uint64_t)question->value + question->passed_bytes;
+}
+
 static void weight_add(struct log_questions *questions, const struct segment *segment,
                        const struct question *question)
 {
@@ -250,10 +260,27 @@ static void weight_add(struct log_questions *questions, const struct segment *se
     bool may_scan = kind == QUESTION_TIMESTAMP || kind == QUESTION_NEWEST ||
                     kind == QUESTION_LAST || kind == QUESTION_FILES || may_sum ||
                     segment_index_has_failed(segment);
-    uint64_t bytes = kind == QUESTION_SOUND ? question->limit - (uint64_t)question->value : 0;
+    uint64_t bytes = kind == QUESTION_SOUND ? question->limit - check_position(question) : 0;
     questions->checked_bytes += bytes;
     questions->weight +=
         may_scan ? QUICK_QUESTIONS_MAX + 1 : 1 + (uint32_t)(bytes / CHECKED_BYTES_PER_WEIGHT);
+}
+
+static struct asked_key key_of(const struct log *log, const struct segment *segment,
+                               const struct question *question)
+{
+    return (struct asked_key){(uintptr_t)segment, question->value, question->start_offset,
+                              log->cuts, question->kind};
+}
+
+bool log_has_asked(const struct log *log, const struct segment *segment,
+                   const struct question *question, const struct log_lookup *lookup)
+{
+    struct asked_key key = key_of(log, segment, question);
+    struct asked *asked = NULL;
+    if (lookup->questions != NULL)
+        HASH_FIND(hh, lookup->questions->all, &key, sizeof key, asked);
+    return asked != NULL;
 }
 
 static enum error ask(struct log *log, struct segment *segment, const struct question *question,
@@ -267,8 +294,7 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
         list_init(&lookup->questions->open);
     }
     struct log_questions *questions = lookup->questions;
-    struct asked_key key = {(uintptr_t)segment, question->value, question->start_offset, log->cuts,
-                            question->kind};
+    struct asked_key key = key_of(log, segment, question);
     struct asked *asked = NULL;
     HASH_FIND(hh, questions->all, &key, sizeof key, asked);
     if (asked != NULL && !is_outdated(log, asked, question, lookup) && !piece_distrust(asked)) {
@@ -327,6 +353,51 @@ enum error log_ask_file(struct log *log, struct segment *segment, struct log_loo
     return ERROR_NONE;
 }
 
+/* ---- sharing checks ---- */
+
+/* Offers the open checks to other readers, and drops those that another reader is running. Returns
+ * the waiters of such a check; NULL: none was dropped. Only a lookup that waits can share, because
+ * only its answers are sure to come back into the monitor. */
+static struct list *checks_share(struct log_questions *questions, bool is_urgent)
+{
+    struct list *awaited = NULL;
+    list_for_each_safe(link, &questions->open)
+    {
+        struct asked *asked = container_of(link, struct asked, link);
+        const struct question *question = &asked->question;
+        if (!question->is_shared)
+            continue;
+        asked->check = (struct running_check){.position = check_position(question),
+                                              .limit = question->limit,
+                                              .stamp = question->stamp,
+                                              .is_urgent = is_urgent};
+        struct running_check *other = shared_checks_find(asked->segment, &asked->check);
+        if (other == NULL || questions->shared_waits == SHARED_WAITS_MAX) {
+            asked->is_sharing = shared_check_begin(asked->segment, &asked->check);
+            continue;
+        }
+        awaited = &other->waiters;
+        list_remove(link);
+        asked_drop(questions, asked);
+    }
+    return awaited;
+}
+
+/* Ends the shared checks that have their answers, and all if the lookup has ended. */
+static void checks_publish(struct log_questions *questions)
+{
+    for (struct asked *asked = questions->all; asked != NULL; asked = asked->hh.next) {
+        if (!asked->is_sharing || (asked->error == ERROR_PENDING && questions->lookup != NULL))
+            continue;
+        struct sound_end end = {asked->answer.position, asked->answer.offset, asked->check.limit};
+        bool has_passed = asked->error == ERROR_NONE && !asked->copy.is_suspect &&
+                          end.position > asked->check.position;
+        shared_check_end(asked->segment, &asked->check, has_passed ? &end : NULL,
+                         questions->executor);
+        asked->is_sharing = false;
+    }
+}
+
 /* ---- waiting ---- */
 
 static void questions_answer(struct log_questions *questions, bool may_wait)
@@ -369,6 +440,7 @@ static void lookup_resume(struct task *task)
 static void questions_done(struct work *work)
 {
     struct log_questions *questions = container_of(work, struct log_questions, work);
+    checks_publish(questions);
     if (questions->lookup != NULL && !list_empty(&questions->open)) {
         *work = (struct work){.run = questions_run, .done = questions_done};
         executor_work_as(questions->executor,
@@ -402,9 +474,17 @@ bool log_lookup_wait(struct log_lookup *lookup, struct executor *executor,
     struct list *awaited = lookup->awaited;
     lookup->awaited = NULL;
     lookup->again = again;
-    lookup->rounds++;
     lookup->task.run = lookup_resume;
     list_init(&lookup->task.link);
+    struct list *shared = questions == NULL ? NULL : checks_share(questions, lookup->is_urgent);
+    if (shared != NULL && !has_open_questions(lookup)) {
+        questions->shared_waits++;
+        questions->weight = 0;
+        questions->checked_bytes = 0;
+        list_push(shared, &lookup->task.link);
+        return true;
+    }
+    lookup->rounds++;
     if (!has_open_questions(lookup)) {
         list_push(awaited, &lookup->task.link);
         return true;

@@ -13,6 +13,7 @@ log_sources = files(
     'check/absence_search.c',
     'check/closed_check.c',
     'check/digest.c',
+    'check/shared_checks.c',
     'directory.c',
     'epoch_cache.c',
     'file_name.c',

@@ -353,12 +353,13 @@ static enum error places_read(struct segment *segment, const struct question *qu
 }
 
 static enum error sound_end(struct segment *segment, const struct question *question,
-                            uint64_t *ret_position)
+                            struct answer *answer)
 {
-    struct batch_range range = {(uint64_t)question->value, question->limit_offset, question->limit,
-                                question->epochs};
+    struct batch_range range = {(uint64_t)question->value + question->passed_bytes,
+                                question->limit_offset, question->limit, question->epochs};
     enum error error = segment_range_check(segment, &range);
-    *ret_position = range.position;
+    answer->position = range.position;
+    answer->offset = range.offset;
     return error == ERROR_CORRUPT_MESSAGE && range.position > (uint64_t)question->value ? ERROR_NONE
                                                                                         : error;
 }
@@ -381,7 +382,7 @@ enum error question_answer(struct segment *segment, const struct question *quest
     case QUESTION_FILES:
         return segment_files_check(segment, (enum log_check_depth)value);
     case QUESTION_SOUND:
-        return sound_end(segment, question, &ret_answer->position);
+        return sound_end(segment, question, ret_answer);
     case QUESTION_GAP:
         return gap_check(segment);
     case QUESTION_BYTES:

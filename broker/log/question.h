@@ -35,12 +35,17 @@ struct question {
     int64_t limit_offset;
     const struct text_gap *gaps; /* Borrowed: QUESTION_LAST does not count their records. */
     uint32_t gap_count;
-    struct epoch_cache epochs; /* Borrowed, for QUESTION_SOUND. */
+    /* The rest is for QUESTION_SOUND. */
+    struct epoch_cache epochs; /* Borrowed. */
+    uint64_t passed_bytes; /* These need no check. The limit offset is then the one behind them. */
+    uint32_t stamp;        /* See check/shared_checks.h. */
+    bool is_shared;        /* Other readers may wait for it, and use its result. */
 };
 
 struct answer {
     struct batch_header header; /* Without its bytes. */
     uint64_t position;
+    int64_t offset;     /* QUESTION_SOUND: behind the sound batches. */
     int64_t text;       /* From the start of the segment. */
     int64_t batch_text; /* QUESTION_TEXT: before the batch that holds the offset. */
     struct log_found found;
@@ -55,6 +60,10 @@ enum error question_answer(struct segment *segment, const struct question *quest
 /* The same by way of a lookup (lookup.h). */
 enum error log_ask(struct log *log, struct segment *segment, struct question question,
                    struct log_lookup *lookup, struct answer *ret_answer);
+
+/* Whether an earlier attempt has asked it. */
+bool log_has_asked(const struct log *log, const struct segment *segment,
+                   const struct question *question, const struct log_lookup *lookup);
 
 /* Opens the segment's .log file if it rests. */
 enum error log_ask_file(struct log *log, struct segment *segment, struct log_lookup *lookup);

@@ -141,6 +141,7 @@ void segment_unref(struct segment *segment)
     sparse_index_done(&segment->lines);
     transaction_index_done(&segment->aborted);
     segment_holes_free(segment);
+    memory_free(segment->shared_checks);
     memory_free(segment);
 }
 
@@ -181,6 +182,8 @@ void segment_rest(struct segment *segment)
     if (idle && atomic_load(&segment->references) == 1) {
         storage_close(segment->file);
         segment->file = NULL;
+        memory_free(segment->shared_checks);
+        segment->shared_checks = NULL;
     }
     segment->used = false;
 }

@@ -32,6 +32,7 @@ enum {
 #define SWAP_SUFFIX ".swap"
 
 struct log;
+struct shared_checks;
 
 /* Of a run of segments (log_totals.h). Of the sums, only differences count. */
 struct segment_totals {
@@ -66,6 +67,7 @@ struct segment {
     struct segment_holes *holes;      /* Owned; NULL: it never had any. */
     uint32_t hole_count;
     uint32_t suspect_position;
+    uint32_t suspicions;          /* Failed checks so far. */
     bool has_gaps;                /* Offsets are missing in it. */
     bool is_suspect;              /* A check has failed at suspect_position. */
     bool is_reported;             /* log_suspicion_take has returned it. */
@@ -80,6 +82,8 @@ struct segment {
     bool distrusted;              /* Damaged: the next open is to scan it. */
     bool is_piece;                /* It never changes, and its indexes are in memory. */
     struct log *piece_log;        /* Serves that piece (piece_format.h); NULL once closed. */
+    /* Owned; NULL: none since the file was opened. */
+    struct shared_checks *shared_checks;
 };
 
 static inline bool segment_has_holes(const struct segment *segment)
@@ -108,6 +112,7 @@ static inline uint32_t segment_header_term(const struct batch_header *header)
 static inline enum error segment_suspect(struct segment *segment, uint64_t position)
 {
     segment->is_suspect = true;
+    segment->suspicions++;
     segment->suspect_position = (uint32_t)position;
     return ERROR_CORRUPT_MESSAGE;
 }

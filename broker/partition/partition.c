@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "log/check/damage.h"
 #include "partition/check/found.h"
 #include "partition/resting.h"
 
@@ -161,7 +162,7 @@ enum error partition_is_durable(struct partition *partition, int64_t offset, boo
     return error == ERROR_PENDING ? ERROR_NONE : error;
 }
 
-enum error partition_read_local(struct partition *partition, int64_t offset, size_t max_bytes,
+enum error partition_slice_find(struct partition *partition, int64_t offset, size_t max_bytes,
                                 bool at_least_one, enum partition_isolation isolation,
                                 struct log_lookup *lookup, struct log_slice *ret_slice,
                                 struct partition_offsets *ret_offsets)
@@ -183,7 +184,7 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
     if (offset < offsets.high_watermark)
         error = partition_read_failed(
             partition, offset,
-            log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice));
+            log_slice_find(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice));
     else
         error = partition_end_error(partition,
                                     limit == LOG_READ_STABLE ? LOG_VIEW_COMMITTED : LOG_VIEW_ALL);
@@ -192,6 +193,19 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
     *ret_slice = slice;
     *ret_offsets = offsets;
     return ERROR_NONE;
+}
+
+enum error partition_read_local(struct partition *partition, int64_t offset, size_t max_bytes,
+                                bool at_least_one, enum partition_isolation isolation,
+                                struct log_lookup *lookup, struct log_slice *ret_slice,
+                                struct partition_offsets *ret_offsets)
+{
+    enum error error = partition_slice_find(partition, offset, max_bytes, at_least_one, isolation,
+                                            lookup, ret_slice, ret_offsets);
+    if (error != ERROR_NONE)
+        return error;
+    return partition_read_failed(partition, offset,
+                                 log_slice_check(partition->log, lookup, ret_slice));
 }
 
 enum error partition_read(struct partition *partition, int32_t current_leader_epoch, int64_t offset,

@@ -5,6 +5,7 @@
 #include "fs/sources/rows.h"
 #include "handle/records/fetch_response.h"
 #include "handle/security/access.h"
+#include "partition/unchecked_read.h"
 
 /* The end of a lease or of a right wakes no wait. */
 enum { CHECK_AGAIN_MS = 5000 };
@@ -45,6 +46,26 @@ static bool may_read_here(const struct client_consumer *consumer, const struct p
             access_allows_user(broker, consumer->user, ACL_READ, ACL_TOPIC, slice_of(topic->name)));
 }
 
+static bool batch_admit(struct client_supplier *supplier, const struct batch_header *header)
+{
+    return log_places_take(&container_of(supplier, struct source_supply, supplier)->places, header);
+}
+
+/* The consumer checks the batches in the copy that it makes anyway. If it got nothing from them,
+ * the log checks them, because only the log can report and repair damage. */
+static enum error batches_check(struct source_supply *supply, struct log *log)
+{
+    struct log_slice *slice = &supply->slice;
+    if (supply->consumer->next == supply->unchecked_offset)
+        return log_slice_check_anew(log, &supply->lookup, slice);
+    enum error error = log_slice_hand_over(log, &supply->lookup, slice, &supply->places);
+    if (slice->size > 0) {
+        supply->unchecked_offset = supply->consumer->next;
+        supply->supplier.admits = batch_admit;
+    }
+    return error;
+}
+
 /* It asks by offset, because finding a text position would decompress the batch twice more. */
 static enum error batches_locate(struct source_supply *supply, const struct source *source)
 {
@@ -54,10 +75,12 @@ static enum error batches_locate(struct source_supply *supply, const struct sour
     struct log *log = source_log(source);
     if (log == NULL || consumer->next < log_local_start(log))
         return ERROR_NOT_FOUND;
-    enum error error = partition_read_local(
+    enum error error = partition_slice_find(
         source->replica, consumer->next, (size_t)consumer->fetch_bytes, true,
         consumer->read_uncommitted ? PARTITION_READ_UNCOMMITTED : PARTITION_READ_COMMITTED,
         &supply->lookup, slice, &offsets);
+    if (error == ERROR_NONE)
+        error = partition_read_failed(source->replica, consumer->next, batches_check(supply, log));
     if (error != ERROR_NONE)
         return error;
     supply->part = (struct records_part){
@@ -123,6 +146,7 @@ static void supply_start(struct client_supplier *supplier)
 static void supply_stop(struct client_supplier *supplier)
 {
     struct source_supply *supply = container_of(supplier, struct source_supply, supplier);
+    supplier->admits = NULL;
     wait_stop(supply);
     log_lookup_end(&supply->lookup);
     log_slice_release(&supply->slice);
@@ -132,7 +156,8 @@ static void supply_stop(struct client_supplier *supplier)
 void source_consumer_init(struct client_consumer *consumer, struct source_supply *supply,
                           struct tree *tree, struct slice user)
 {
-    *supply = (struct source_supply){.supplier = {supply_start, supply_stop},
+    *supply = (struct source_supply){.supplier = {.start = supply_start, .stop = supply_stop},
+                                     .unchecked_offset = -1,
                                      .consumer = consumer,
                                      .tree = tree,
                                      .wait.woken = woken,

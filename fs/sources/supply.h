@@ -11,6 +11,7 @@
 
 #include "client/consumer.h"
 #include "fs/sources/source.h"
+#include "log/check/damage.h"
 #include "wire/api_fetch.h"
 
 /* Private. It lives as long as its consumer. */
@@ -24,6 +25,8 @@ struct source_supply {
     struct source_wait wait;
     struct timer timer;
     struct log_slice slice;
+    struct log_places places;
+    int64_t unchecked_offset; /* The consumer's `next` at the last unchecked supply; -1: none. */
     struct records_part part;
     struct arena arena; /* For the list of aborted transactions. */
     struct fetch_response_partition_data batches;

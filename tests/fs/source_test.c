@@ -147,6 +147,89 @@ static void another_node_supplies_a_consumer_with_a_fetch_that_waits(void **stat
     elsewhere_end(&e);
 }
 
+/* ---- old records ---- */
+
+enum { OLD_BATCHES = 8, OLD_RECORDS = 500 };
+
+#define SEGMENT_PATH "orders-0/00000000000000000000.log"
+
+/* Returns the size of one batch. */
+static uint64_t old_records_make(struct broker_fixture *f)
+{
+    uint64_t size;
+    fixture_topic(f, "orders", 1);
+    for (int i = 0; i < OLD_BATCHES; i++)
+        fixture_append(f, "orders", 0, OLD_RECORDS, -1);
+    simulated_executor_run_for(f->executor, 11000);
+    assert_non_null(simulated_storage_contents(f->storage, SEGMENT_PATH, &size));
+    return size / OLD_BATCHES;
+}
+
+static void reader_ignores(struct client_consumer *consumer)
+{
+    (void)consumer;
+}
+
+/* Returns the number of records before the end or an error. Their offsets must have no gap. */
+static int64_t old_records_read(struct broker_fixture *f, enum error expected)
+{
+    struct kernel kernel;
+    struct supplied reader;
+    int64_t count = 0;
+    kernel_mount(&kernel, f, "");
+    reader_start(&reader, &kernel, 0);
+    reader.consumer.arrived = reader_ignores;
+    for (int i = 0; i < OLD_BATCHES; i++) {
+        simulated_executor_run_for(f->executor, 1000);
+        for (struct client_record *record;
+             (record = client_consumer_take(&reader.consumer)) != NULL; memory_free(record))
+            assert_int_equal(record->offset, count++);
+        client_consumer_fetch(&reader.consumer);
+    }
+    assert_int_equal(reader.consumer.error, expected);
+    reader_end(&reader, &kernel);
+    kernel_umount(&kernel);
+    return count;
+}
+
+static void a_consumer_reads_old_records_once(void **state)
+{
+    struct broker_fixture *f = *state;
+    uint64_t size = OLD_BATCHES * old_records_make(f);
+    uint64_t before = simulated_storage_counters(f->storage).bytes_read;
+    assert_int_equal(old_records_read(f, ERROR_NONE), OLD_BATCHES * OLD_RECORDS);
+    assert_in_range(simulated_storage_counters(f->storage).bytes_read - before, size, size * 3 / 2);
+}
+
+static void assert_stops_at_damage(struct broker_fixture *f, uint64_t position_in_batch)
+{
+    simulated_storage_rot(f->storage, SEGMENT_PATH, 3 * old_records_make(f) + position_in_batch, 0);
+    assert_int_equal(old_records_read(f, ERROR_CORRUPT_MESSAGE), 3 * OLD_RECORDS);
+    const struct catalog_topic *topic = catalog_topic_find(f->broker.catalog, slice_of("orders"));
+    assert_int_equal(partition_damage(partition_table_find_id(f->broker.partitions, &topic->id, 0)),
+                     3 * OLD_RECORDS);
+}
+
+static void a_consumer_stops_at_a_changed_record(void **state)
+{
+    assert_stops_at_damage(*state, BATCH_HEADER_BYTES + 20);
+}
+
+static void a_consumer_stops_at_a_changed_offset(void **state)
+{
+    assert_stops_at_damage(*state, BATCH_LENGTH_AT - 1);
+}
+
+static void a_consumer_stops_at_a_changed_epoch(void **state)
+{
+    assert_stops_at_damage(*state, BATCH_MAGIC_AT - 1);
+}
+
+static void a_consumer_stops_at_a_changed_length(void **state)
+{
+    assert_stops_at_damage(*state, BATCH_LENGTH_AT + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +237,11 @@ int main(void)
         WITH_BROKER(another_node_gives_the_batches_from_an_offset),
         WITH_BROKER(a_leader_here_supplies_a_consumer_without_requests),
         WITH_BROKER(another_node_supplies_a_consumer_with_a_fetch_that_waits),
+        WITH_BROKER(a_consumer_reads_old_records_once),
+        WITH_BROKER(a_consumer_stops_at_a_changed_record),
+        WITH_BROKER(a_consumer_stops_at_a_changed_offset),
+        WITH_BROKER(a_consumer_stops_at_a_changed_epoch),
+        WITH_BROKER(a_consumer_stops_at_a_changed_length),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -505,6 +505,27 @@ static void an_answer_nobody_takes_lets_go_of_its_records(void **state)
     fetching_done(&fetching);
 }
 
+static void old_records_are_checked_only_as_far_as_they_are_sent(void **state)
+{
+    enum { BATCHES = 4, RECORDS = 2000 };
+    struct broker_fixture *f = *state;
+    struct fetching fetching;
+    fixture_topic(f, "orders", FETCH_PARTS_MAX);
+    for (int i = 0; i < FETCH_PARTS_MAX * BATCHES; i++)
+        fixture_append(f, "orders", i / BATCHES, RECORDS, -1);
+    simulated_executor_run_for(f->executor, 11000);
+    fetching_begin(f, &fetching, 12);
+    fetching.body->max_bytes = 100000;
+    for (int i = 0; i < FETCH_PARTS_MAX; i++)
+        fetching_add(&fetching, "orders", i, 0);
+    uint64_t before = simulated_storage_counters(f->storage).bytes_read;
+    fetching_run(&fetching);
+    size_t sent = fetching_find(&fetching, "orders", 0)->records.data.size;
+    assert_true(sent > 50000);
+    assert_in_range(simulated_storage_counters(f->storage).bytes_read - before, 2 * sent, 3 * sent);
+    fetching_done(&fetching);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -514,6 +535,7 @@ int main(void)
         WITH_BROKER(later_partitions_stay_within_what_is_left),
         WITH_BROKER(a_partition_begins_with_a_whole_batch_or_gives_nothing),
         WITH_BROKER(a_partitions_own_limit_holds),
+        WITH_BROKER(old_records_are_checked_only_as_far_as_they_are_sent),
         WITH_BROKER(the_nodes_own_limit_holds),
         WITH_BROKER(an_append_wakes_a_waiting_fetch),
         WITH_BROKER(a_fetch_waits_for_min_bytes_over_all_partitions),

@@ -60,6 +60,7 @@ foreach name : [
     'segment_scan_test',
     'segment_test',
     'set_aside_test',
+    'shared_checks_test',
     'sparse_index_test',
     'tier_file_test',
     'tier_test',

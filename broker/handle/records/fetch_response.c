@@ -2,9 +2,12 @@
 /* The response of a fetch: every due partition is read, then the session picks what is news. */
 #include "handle/records/fetch_response.h"
 
+#include "base/assertion.h"
 #include "handle/records/leader_hint.h"
 #include "handle/records/read_replica.h"
 #include "handle/security/quotas.h"
+#include "log/check/damage.h"
+#include "partition/unchecked_read.h"
 
 enum error fetch_check_last_epoch(struct fetch_part *part,
                                   struct fetch_response_epoch_end_offset *ret_diverging)
@@ -68,11 +71,41 @@ static bool fill_records(struct fetch *fetch, struct fetch_response_partition_da
     return true;
 }
 
+/* The room in the response that the earlier partitions have left. */
+struct room {
+    int64_t bytes;
+    bool is_untouched; /* The first batch comes whatever its size (KIP-74). */
+};
+
+/* Records take their room while their check is still pending. Otherwise each later partition would
+ * have records checked that do not fit. */
+static enum error records_read(struct fetch_part *part, struct room *room,
+                               struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
+{
+    struct log_lookup *lookup = &part->set->request->lookup;
+    struct log *log;
+    int64_t limit = part->max_bytes < room->bytes ? part->max_bytes : room->bytes;
+    enum error error = partition_slice_find(
+        part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit, room->is_untouched,
+        fetch_part_isolation(part), lookup, ret_slice, ret_offsets);
+    if (error != ERROR_NONE || ret_slice->size == 0)
+        return error;
+    size_t found = ret_slice->size;
+    error = partition_log(part->partition, &log);
+    ASSERT(error == ERROR_NONE);
+    error = partition_read_failed(part->partition, part->fetch_offset,
+                                  log_slice_check(log, lookup, ret_slice));
+    if (error == ERROR_NONE || error == ERROR_PENDING)
+        *room = (struct room){.bytes = room->bytes -
+                                       (int64_t)(error == ERROR_NONE ? ret_slice->size : found)};
+    return error;
+}
+
 /* As the leader, or as a follower: up to the high watermark that it knows. A consumer that is
  * nearer to another replica gets no records here, but that replica's node. */
-static enum error part_read(struct fetch *fetch, struct fetch_part *part, int64_t limit,
-                            bool at_least_one, struct fetch_response_partition_data *data,
-                            struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
+static enum error part_read(struct fetch *fetch, struct fetch_part *part, struct room *room,
+                            struct fetch_response_partition_data *data, struct log_slice *ret_slice,
+                            struct partition_offsets *ret_offsets)
 {
     const struct request *request = part->set->request;
 
@@ -82,9 +115,7 @@ static enum error part_read(struct fetch *fetch, struct fetch_part *part, int64_
         return partition_offsets(part->partition, ret_offsets);
     struct piece_watch watch =
         piece_watch_begin(part->set->request->broker->partitions, &part->set->request->lookup);
-    enum error error = partition_read_local(
-        part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit, at_least_one,
-        fetch_part_isolation(part), watch.lookup, ret_slice, ret_offsets);
+    enum error error = records_read(part, room, ret_slice, ret_offsets);
     if (!piece_watch_leave(&watch, &part->download))
         return error;
     fetch->lacks_piece = true;
@@ -126,10 +157,9 @@ bool fetch_fill_aborted(struct partition *partition, int64_t offset, const struc
     return true;
 }
 
-/* Reads one partition into its answer. `left` is what the whole response may still take; with
- * `at_least_one` the first batch comes whatever its size (KIP-74). False when out of memory. */
-static bool part_answer(struct fetch *fetch, struct fetch_part *part, int64_t left,
-                        bool at_least_one, struct fetch_response_partition_data *data)
+/* Reads one partition into its answer. False when out of memory. */
+static bool part_answer(struct fetch *fetch, struct fetch_part *part, struct room *room,
+                        struct fetch_response_partition_data *data)
 {
     const struct fetch_request *body = part->set->request->body;
     fetch_response_partition_data_init(data);
@@ -148,8 +178,7 @@ static bool part_answer(struct fetch *fetch, struct fetch_part *part, int64_t le
     if (error == ERROR_NONE && data->diverging_epoch.epoch >= 0) {
         error = partition_offsets(part->partition, &offsets);
     } else if (error == ERROR_NONE) {
-        int64_t limit = part->max_bytes < left ? part->max_bytes : left;
-        error = part_read(fetch, part, limit, at_least_one, data, &slice, &offsets);
+        error = part_read(fetch, part, room, data, &slice, &offsets);
     }
     data->error_code = error_to_kafka(error);
     if (error != ERROR_NONE) {
@@ -259,19 +288,13 @@ bool fetch_answers_read(struct fetch *fetch)
     }
     if (fetch->answers == NULL)
         return false;
-    int64_t left = fetch_max_bytes(fetch);
-    bool any_records = false;
+    struct room room = {fetch_max_bytes(fetch), true};
     fetch->lacks_piece = false;
     struct list *link = set->due.next;
     for (uint32_t i = 0; i < set->due_count; i++, link = link->next) {
-        struct fetch_response_partition_data *data = &fetch->answers[i];
-        if (!part_answer(fetch, fetch_part_due_at(link), left, !any_records, data)) {
+        if (!part_answer(fetch, fetch_part_due_at(link), &room, &fetch->answers[i])) {
             fetch_answers_drop(fetch, i);
             return false;
-        }
-        if (data->records.parts_count > 0) {
-            any_records = true;
-            left -= (int64_t)data->records.parts[0].size;
         }
     }
     return true;

@@ -53,8 +53,28 @@ enum error log_slice_find(struct log *log, int64_t offset, size_t max_bytes, boo
                           struct log_slice *ret_slice);
 
 /* That check, also for the slice of a text location. It may shorten the slice to whole batches, and
- * releases it after an error. */
+ * releases it after an error. With a lookup, another reader's check of the last seconds counts. */
 enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct log_slice *slice);
+/* The same without other readers' checks, for a caller who looks for damage. */
+enum error log_slice_check_anew(struct log *log, struct log_lookup *lookup,
+                                struct log_slice *slice);
+
+/* What the headers of a slice must say. A batch's CRC leaves out its offset and its epoch. */
+struct log_places {
+    int64_t offset;     /* The next batch begins here at the earliest. */
+    int64_t end_offset; /* All end before this. */
+    int32_t epoch;
+    bool is_exact; /* Each begins right at `offset`, and has `epoch`. */
+};
+
+/* In place of log_slice_check, for a reader that copies the batches and checks their CRCs anyway.
+ * It must also give each header to log_places_take. Releases the slice after an error. */
+enum error log_slice_hand_over(struct log *log, struct log_lookup *lookup, struct log_slice *slice,
+                               struct log_places *ret_places);
+
+/* Any thread. False: the reader must stop before this batch, and ask for it anew. If it was the
+ * first, only log_slice_check_anew can tell whether it is damaged. */
+bool log_places_take(struct log_places *places, const struct batch_header *header);
 
 /* Whether each batch must begin at the offset behind the last: for a reader with its own checks. */
 bool log_slice_is_dense(const struct log_slice *slice);

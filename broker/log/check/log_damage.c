@@ -5,11 +5,8 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/check/segment_check.h"
+#include "log/check/shared_checks.h"
 #include "log/repair/hole_text.h"
-
-/* Records are served unchecked for this long after their write. They are still in memory, and a
- * reader that keeps up gets them without a copy. */
-enum { FRESH_MS = 10000 };
 
 /* ---- lost offsets ---- */
 
@@ -188,13 +185,15 @@ enum error log_segment_check(struct log *log, int64_t offset, enum log_check_dep
 
 /* ---- before a read ---- */
 
+/* Records that were just written are still in memory, so a reader that keeps up gets them without
+ * a check and without a copy. */
 void log_fresh_note(struct log *log)
 {
     int64_t now_ms = executor_monotonic_ms(log->executor);
-    if (now_ms < log->fresh[1].until_ms - FRESH_MS / 2)
+    if (now_ms < log->fresh[1].until_ms - TRUST_MS / 2)
         return;
     log->fresh[0] = log->fresh[1];
-    log->fresh[1] = (struct log_fresh){log->end_offset, now_ms + FRESH_MS};
+    log->fresh[1] = (struct log_fresh){log->end_offset, now_ms + TRUST_MS};
 }
 
 static bool is_fresh(const struct log *log, int64_t offset)
@@ -229,30 +228,121 @@ struct epoch_cache log_epochs_between(const struct log *log, int64_t offset, int
     return (struct epoch_cache){.entries = all->entries + first, .count = behind - first};
 }
 
-enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct log_slice *slice)
+/* A piece has a log of its own, but no clock. */
+static struct log *log_of_slice(struct log *log, const struct log_slice *slice)
 {
-    if (slice->size == 0)
-        return ERROR_NONE;
-    if (slice->segment->is_piece)
-        log = slice->segment->piece_log;
-    ASSERT(log != NULL);
-    if (is_fresh(log, slice->base_offset) && !slice->file->has_failed_send)
-        return ERROR_NONE;
-    struct answer answer;
-    struct question question = {
+    struct log *own = slice->segment->is_piece ? slice->segment->piece_log : log;
+    ASSERT(own != NULL);
+    return own;
+}
+
+static bool slice_is_fresh(struct log *log, const struct log_slice *slice)
+{
+    return is_fresh(log_of_slice(log, slice), slice->base_offset) && !slice->file->has_failed_send;
+}
+
+static struct question check_of(const struct log *log, const struct log_slice *slice)
+{
+    return (struct question){
         .kind = QUESTION_SOUND,
         .value = (int64_t)slice->position,
         /* A slice that has grown a little since the last attempt takes that answer. */
         .start_offset = __builtin_clzll(slice->size),
         .limit = slice->position + slice->size,
         .limit_offset = slice->base_offset,
-        .epochs = log_epochs_between(log, slice->base_offset, slice->segment->next_offset)};
-    enum error error = log_ask(log, slice->segment, question, lookup, &answer);
-    if (error != ERROR_NONE)
+        .epochs = log_epochs_between(log, slice->base_offset, slice->segment->next_offset),
+        .stamp = log->cuts + slice->segment->suspicions};
+}
+
+static void slice_end_at(struct log_slice *slice, uint64_t position)
+{
+    if (position < slice->position + slice->size)
+        slice->size = (size_t)(position - slice->position);
+}
+
+static enum error check_ask(struct log *log, const struct question *question,
+                            struct log_lookup *lookup, struct log_slice *slice)
+{
+    struct answer answer;
+    enum error error = log_ask(log, slice->segment, *question, lookup, &answer);
+    if (error == ERROR_NONE)
+        slice_end_at(slice, answer.position);
+    else
         log_slice_release(slice);
-    else if (answer.position < question.limit)
-        slice->size = (size_t)(answer.position - slice->position);
     return error;
+}
+
+enum error log_slice_check_anew(struct log *log, struct log_lookup *lookup, struct log_slice *slice)
+{
+    if (slice->size == 0 || slice_is_fresh(log, slice))
+        return ERROR_NONE;
+    struct log *own = log_of_slice(log, slice);
+    struct question question = check_of(own, slice);
+    return check_ask(own, &question, lookup, slice);
+}
+
+enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct log_slice *slice)
+{
+    if (lookup == NULL || slice->size <= ALWAYS_CHECKED_BYTES || slice_is_fresh(log, slice) ||
+        slice->file->has_failed_send || slice->segment->distrusted)
+        return log_slice_check_anew(log, lookup, slice);
+    struct log *own = log_of_slice(log, slice);
+    struct question question = check_of(own, slice);
+    question.is_shared = true;
+    /* The segment learns from the lookup's own answer, so that one comes first. */
+    if (log_has_asked(own, slice->segment, &question, lookup))
+        return check_ask(own, &question, lookup, slice);
+    struct sound_end passed = {.position = slice->position, .offset = slice->base_offset};
+    shared_checks_skip(slice->segment, question.stamp, executor_monotonic_ms(log->executor),
+                       question.limit, &passed);
+    if (passed.position >= question.limit || passed.reach >= question.limit) {
+        slice_end_at(slice, passed.position);
+        return ERROR_NONE;
+    }
+    question.passed_bytes = passed.position - slice->position;
+    question.limit_offset = passed.offset;
+    return check_ask(own, &question, lookup, slice);
+}
+
+enum error log_slice_hand_over(struct log *log, struct log_lookup *lookup, struct log_slice *slice,
+                               struct log_places *ret_places)
+{
+    *ret_places = (struct log_places){.end_offset = INT64_MAX};
+    if (slice->size == 0 || slice_is_fresh(log, slice))
+        return ERROR_NONE;
+    const struct segment *segment = slice->segment;
+    struct log *own = log_of_slice(log, slice);
+    ret_places->offset = slice->position == 0 ? segment->place.base_offset : slice->base_offset;
+    ret_places->end_offset = segment->next_offset;
+    if (segment->has_gaps) { /* The sum of all headers vouches for them. */
+        struct answer answer;
+        enum error error =
+            log_ask(own, slice->segment, (struct question){.kind = QUESTION_GAP}, lookup, &answer);
+        if (error != ERROR_NONE)
+            log_slice_release(slice);
+        return error;
+    }
+    ret_places->is_exact = true;
+    ret_places->epoch = epoch_cache_at(&own->epochs, slice->base_offset);
+    for (uint32_t i = own->epochs.count; i > 0; i--) { /* The places end with that epoch. */
+        int64_t start = own->epochs.entries[i - 1].start_offset;
+        if (start <= slice->base_offset)
+            break;
+        if (start < ret_places->end_offset)
+            ret_places->end_offset = start;
+    }
+    return ERROR_NONE;
+}
+
+bool log_places_take(struct log_places *places, const struct batch_header *header)
+{
+    if (header->base_offset < places->offset || header->last_offset_delta < 0 ||
+        header->base_offset >= places->end_offset - header->last_offset_delta ||
+        (places->is_exact &&
+         (header->base_offset != places->offset || header->leader_epoch != places->epoch)))
+        return false;
+    places->offset = batch_last_offset(header) + 1;
+    return true;
 }
 
 bool log_slice_is_dense(const struct log_slice *slice)

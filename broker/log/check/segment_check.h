@@ -9,6 +9,9 @@
 #include "log/epoch_cache.h"
 #include "log/segment.h"
 
+/* A passed check of so few bytes is not remembered, because repeating it costs little. */
+enum { ALWAYS_CHECKED_BYTES = 16 << 10 };
+
 /* ---- in memory ---- */
 
 struct seal segment_seal_of(const struct segment *segment);

@@ -8,7 +8,6 @@ enum {
     INDEXES = 3,
     CHECKED_SUMS = SEAL_ABORTED,
     RECHECK_BYTES_PER_MS = 64, /* Repeated checks read no more of one file. */
-    ALWAYS_CHECKED_BYTES = 16 << 10,
 };
 
 /* In the order of enum seal_sum. */

@@ -145,7 +145,10 @@ static enum error slice_find(struct sums_session *session, struct log_lookup *lo
     struct log *log = session->partition->log;
     if (offset < log_local_start(log) || log_stable_offset(log) < session->digest.range.to)
         return ERROR_OFFSET_OUT_OF_RANGE;
-    error = log_read(log, offset, SCRUB_READ_BYTES, true, LOG_READ_STABLE, lookup, &session->slice);
+    error = log_slice_find(log, offset, SCRUB_READ_BYTES, true, LOG_READ_STABLE, lookup,
+                           &session->slice);
+    if (error == ERROR_NONE)
+        error = log_slice_check_anew(log, lookup, &session->slice);
     if (error != ERROR_NONE || session->slice.size == 0)
         return error;
     session->input.is_dense = log_slice_is_dense(&session->slice);

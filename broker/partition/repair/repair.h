@@ -6,6 +6,7 @@
 #include "partition/repair/condition.h"
 #include "partition/repair/former_logs.h"
 #include "partition/repair/repairing.h"
+#include "partition/unchecked_read.h"
 #include "partition/walk.h"
 
 /* An inspection reads so much behind the offset of a read that failed. */
@@ -97,8 +98,6 @@ void scrub_opened(struct partition *partition);
 
 /* ---- renewal.c ---- */
 
-/* Has the log inspected if a read's error may mean damage. Returns partition_client_error. */
-enum error partition_read_failed(struct partition *partition, int64_t offset, enum error error);
 /* Finds the extent of damage at this offset, also in a log that has other damage. */
 void renewal_measure(struct partition *partition, int64_t offset);
 /* After the opening and after a loan: acts on what the log has noticed meanwhile. */
