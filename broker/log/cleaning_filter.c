@@ -257,7 +257,6 @@ enum error cleaning_output_drop(struct log_cleaning *cleaning)
 /* Everything is on stable storage before the old segments go. */
 static enum error group_end(struct log_cleaning *cleaning)
 {
-    struct file_place place = cleaning_place(cleaning, cleaning->group_first);
     for (uint32_t i = 0; i < cleaning->group_count; i++)
         cleaning->bytes_before += cleaning->segments[cleaning->group_first + i].size_bytes;
     enum error error;
@@ -269,9 +268,6 @@ static enum error group_end(struct log_cleaning *cleaning)
         return error;
     }
     error = output_flush(cleaning);
-    if (error == ERROR_NONE)
-        error = transaction_index_save(&cleaning->output->aborted, &place,
-                                       TRANSACTION_INDEX_SUFFIX CLEANED_SUFFIX);
     if (error == ERROR_NONE)
         error = segment_seal(cleaning->output);
     if (error == ERROR_NONE)

@@ -57,8 +57,9 @@ static bool aborted_copy(struct log_cleaning *cleaning, const struct log *log)
     for (uint32_t i = 0; i < log->segment_count; i++) {
         const struct transaction_index *index = &log->segments[i]->aborted;
         for (uint32_t j = 0; j < index->count; j++) {
-            if (index->entries[j].first_offset < cleaning->end_offset)
-                cleaning->aborted[cleaning->aborted_count++] = index->entries[j];
+            struct transaction_entry entry = transaction_index_at(index, j);
+            if (entry.first_offset < cleaning->end_offset)
+                cleaning->aborted[cleaning->aborted_count++] = entry;
         }
     }
     qsort(cleaning->aborted, cleaning->aborted_count, sizeof *cleaning->aborted, aborted_compare);

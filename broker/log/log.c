@@ -482,6 +482,7 @@ void log_finish(struct log *log)
         segment->indexes_unsynced = segment_index_unsynced(segment);
     }
     (void)log_snapshot_take(log); /* Without it the next open reads more. */
+    abort_index_flush(log);
     log->finished = true;
     log_resume_want(log);
     log_list_store(log);
@@ -505,6 +506,7 @@ void log_close(struct log *log, bool clean)
     }
     if (sound && clean) {
         (void)log_snapshot_take(log); /* Without it the next open reads more. */
+        abort_index_flush(log);
         log_list_store(log);
     }
     (void)log_preallocate(log, 0); /* Else the next opening does it. */

@@ -22,6 +22,7 @@ struct log_write {
     struct log_roll roll;
     struct log_epoch_change epoch;
     struct segment_flush flush;
+    struct abort_index_write gaps;
     struct log_list_change *list; /* Owned; NULL: the list of segments is current. */
     struct log_trim *trim;        /* NULL: no segment leaves the log. */
     bool rolls;
@@ -207,6 +208,7 @@ enum error log_write_begin(struct log *log, const struct batch_facts *const *bat
         return error;
     }
     list_begin(log, write);
+    abort_index_begin(log, write->flushes || write->rolls, &write->gaps);
     log->finished = false;
     log->write = write;
     *ret_write = write;
@@ -274,6 +276,7 @@ void log_write_run(struct log_write *write)
     enum error error = ERROR_NONE;
     if (write->trim != NULL)
         log_trim_run(write->trim);
+    abort_index_run(&write->gaps);
     if (write->flushes) /* Entries that could not be written wait on. */
         (void)segment_flush_run(&write->flush);
     if (write->rolls) {
@@ -330,6 +333,7 @@ static void steps_end(struct log *log, struct log_write *write)
     if (write->list != NULL)
         log_list_end(log, write->list);
     memory_free(write->list);
+    memory_free(write->gaps.bytes);
     if (write->flushes)
         segment_flush_end(write->segment, &write->flush);
     if (write->rolls)

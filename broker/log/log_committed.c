@@ -2,16 +2,14 @@
 /* The text view of committed records: positions in it, from those in the text of all records. */
 #include "log/tier_state.h"
 
-#include "base/arena.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
-#include <stdlib.h>
+#include <sys/param.h>
 
 enum {
-    TRANSACTIONS_ARENA_BYTES = 256 << 20,
     HOLE_BYTES_MAX = 256 << 10,  /* A look-up costs less than reading a larger one. */
-    NEAR_OFFSETS = 64,           /* Scanning so many costs less than a look-up in the index. */
+    SLICE_GAPS_MAX = 1 << 16,    /* A reader gets a list of their transactions. */
     QUESTION_GAPS_MAX = 4096,    /* They are copied inside the monitor. */
     AHEAD_BYTES_MAX = 256 << 20, /* Of segments that one attempt has counted ahead. */
 };
@@ -24,56 +22,79 @@ static int64_t run_text(const struct log *log, const struct text_run *run)
     return log->segments[log_segment_index(log, run->segment_base)]->text_position + run->text;
 }
 
-/* The last gap that begins at or before `position`, which counts all records or the committed ones;
- * NULL: none. */
-static const struct text_gap *gap_before(const struct log *log, int64_t position, bool committed)
+/* Where a gap begins, among all records or the committed ones. */
+static int64_t gap_start(const struct log *log, const struct gap_list *list, uint32_t index,
+                         bool committed)
+{
+    struct text_gap gap = gap_list_at(list, index);
+    return run_text(log, &gap.run) - (committed ? gap.left_out : 0);
+}
+
+/* The last gap that begins at or before `position`, which counts all records or the committed ones.
+ * False: none. */
+static bool gap_before(const struct log *log, int64_t position, bool committed,
+                       struct text_gap *ret_gap)
 {
     const struct committed_text *text = &log->committed;
     uint32_t low = 0;
-    uint32_t high = text->gap_count;
+    uint32_t high = text->list_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        const struct text_gap *gap = &text->gaps[middle];
-        if (run_text(log, &gap->run) - (committed ? gap->left_out : 0) <= position)
+        if (gap_start(log, &text->lists[middle], 0, committed) <= position)
             low = middle + 1;
         else
             high = middle;
     }
-    return low == 0 ? NULL : &text->gaps[low - 1];
+    if (low == 0)
+        return false;
+    const struct gap_list *list = &text->lists[low - 1];
+    low = 1;
+    high = gap_list_count(list);
+    if (gap_start(log, list, high - 1, committed) <= position) /* Most ask about the end. */
+        low = high;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (gap_start(log, list, middle, committed) <= position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *ret_gap = gap_list_at(list, low - 1);
+    return true;
 }
 
 /* Text of gaps that are gone. */
 static int64_t left_out_first(const struct log *log)
 {
     const struct committed_text *text = &log->committed;
-    return text->gap_count > 0 ? text->gaps[0].left_out : text->left_out;
+    return text->list_count > 0 ? text->lists[0].left_out : text->left_out;
 }
 
 static int64_t committed_of_all(const struct log *log, int64_t position)
 {
-    const struct text_gap *gap = gap_before(log, position, false);
-    if (gap == NULL)
+    struct text_gap gap;
+    if (!gap_before(log, position, false, &gap))
         return position - left_out_first(log);
-    int64_t inside = position - run_text(log, &gap->run);
-    int64_t size = gap->run.text_end - gap->run.text;
-    return position - gap->left_out - (inside < size ? inside : size);
+    int64_t inside = position - run_text(log, &gap.run);
+    return position - gap.left_out - MIN(inside, gap.run.text_end - gap.run.text);
 }
 
 static int64_t all_of_committed(const struct log *log, int64_t position)
 {
-    const struct text_gap *gap = gap_before(log, position, true);
-    if (gap == NULL)
+    struct text_gap gap;
+    if (!gap_before(log, position, true, &gap))
         return position + left_out_first(log);
-    return position + gap->left_out + gap->run.text_end - gap->run.text;
+    return position + gap.left_out + gap.run.text_end - gap.run.text;
 }
 
 /* In the text of all records. */
 static int64_t stable_text(const struct log *log)
 {
     int64_t end = (int64_t)log_text_end(log);
-    if (log->committed.undecided_count == 0)
+    const struct text_run *limit = committed_text_limit(&log->committed);
+    if (limit == NULL)
         return end;
-    int64_t undecided = run_text(log, &log->committed.undecided[0].run);
+    int64_t undecided = run_text(log, limit);
     if (undecided < log->start_text)
         return log->start_text;
     return undecided < end ? undecided : end;
@@ -101,18 +122,23 @@ uint64_t log_view_end(const struct log *log, enum log_view view)
                                 : (uint64_t)committed_of_all(log, stable_text(log));
 }
 
-/* Where the readable batches of a segment end: before the first open transaction, and before the
+static const struct gap_list *gaps_of(const struct log *log, const struct segment *segment)
+{
+    return committed_text_list(&log->committed, segment->place.base_offset);
+}
+
+/* Where the readable batches of a segment end: before the first open transaction, and before its
  * gap with that index. */
 static uint64_t readable_end(const struct log *log, const struct segment *segment, uint32_t gap)
 {
-    const struct committed_text *text = &log->committed;
-    const struct text_run *next = text->undecided_count > 0 ? &text->undecided[0].run : NULL;
-    if (gap < text->gap_count && (next == NULL || text->gaps[gap].run.offset < next->offset))
-        next = &text->gaps[gap].run;
+    const struct text_run *limit = committed_text_limit(&log->committed);
+    const struct gap_list *list = gaps_of(log, segment);
     uint64_t end = log_read_end(log, segment, LOG_READ_VISIBLE);
-    if (next == NULL || next->segment_base != segment->place.base_offset)
-        return end;
-    return next->position < end ? next->position : end;
+    if (limit != NULL && limit->segment_base == segment->place.base_offset)
+        end = MIN(end, limit->position);
+    if (gap < gap_list_count(list))
+        end = MIN(end, gap_list_at(list, gap).run.position);
+    return end;
 }
 
 static enum error slice_end(const struct log *log, struct log_slice *slice, uint32_t gap)
@@ -142,7 +168,8 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
     ret_location->text_position =
         (uint64_t)committed_of_all(log, (int64_t)ret_location->text_position);
     struct log_slice *slice = &ret_location->slice;
-    return slice_end(log, slice, committed_text_gap_from(&log->committed, slice->base_offset + 1));
+    return slice_end(log, slice,
+                     gap_list_from(gaps_of(log, slice->segment), slice->base_offset + 1));
 }
 
 enum error log_view_extend(const struct log *log, enum log_view view, size_t max_bytes,
@@ -154,15 +181,14 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
     if (slice->segment->is_piece)
         log = slice->segment->piece_log;
     ASSERT(log != NULL);
-    const struct committed_text *text = &log->committed;
-    uint64_t end = readable_end(log, slice->segment, text->gap_count);
-    uint32_t first = committed_text_gap_from(text, slice->base_offset + 1);
+    const struct gap_list *list = gaps_of(log, slice->segment);
+    uint64_t end = readable_end(log, slice->segment, gap_list_count(list));
+    uint32_t first = gap_list_from(list, slice->base_offset + 1);
     uint32_t count = 0;
-    for (; count < LOG_HOLES_MAX && first + count < text->gap_count; count++) {
-        const struct text_run *run = &text->gaps[first + count].run;
-        if (run->segment_base != slice->segment->place.base_offset || run->position_end > end ||
-            run->position - slice->position >= max_bytes ||
-            run->position_end - run->position > HOLE_BYTES_MAX)
+    for (; count < LOG_HOLES_MAX && first + count < gap_list_count(list); count++) {
+        struct text_run run = gap_list_at(list, first + count).run;
+        if (run.position_end > end || run.position - slice->position >= max_bytes ||
+            run.position_end - run.position > HOLE_BYTES_MAX)
             break;
     }
     if (count == 0)
@@ -173,12 +199,30 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
         return ERROR_OUT_OF_MEMORY;
     }
     for (uint32_t i = 0; i < count; i++) {
-        const struct text_run *run = &text->gaps[first + i].run;
-        location->holes[i] = (struct log_hole){(uint32_t)(run->position - slice->position),
-                                               (uint32_t)(run->position_end - run->position)};
+        struct text_run run = gap_list_at(list, first + i).run;
+        location->holes[i] = (struct log_hole){(uint32_t)(run.position - slice->position),
+                                               (uint32_t)(run.position_end - run.position)};
     }
     location->hole_count = count;
     return slice_end(log, slice, first + count);
+}
+
+int64_t log_gap_behind(const struct log *log, const struct log_slice *slice)
+{
+    const struct gap_list *list = gaps_of(log, slice->segment);
+    uint32_t behind = gap_list_from_position(list, slice->position + slice->size);
+    return behind < gap_list_count(list) ? gap_list_at(list, behind).run.offset
+                                         : slice->segment->next_offset;
+}
+
+void log_slice_aborts_limit(const struct log *log, struct log_slice *slice)
+{
+    const struct gap_list *list = gaps_of(log, slice->segment);
+    uint32_t last = gap_list_from_position(list, slice->position) + SLICE_GAPS_MAX;
+    if (last < gap_list_count(list))
+        slice->size = MIN(slice->size, gap_list_at(list, last).run.position - slice->position);
+    int64_t end = log_gap_behind(log, slice);
+    slice->end_offset = MIN(slice->end_offset, end);
 }
 
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
@@ -205,22 +249,18 @@ enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offse
 static struct question last_question(const struct log *log, const struct segment *segment,
                                      enum log_view view, int64_t end)
 {
-    const struct committed_text *text = &log->committed;
+    const struct gap_list *list = view == LOG_VIEW_COMMITTED ? gaps_of(log, segment) : NULL;
     int64_t base = segment->place.base_offset;
     struct question question = {.kind = QUESTION_LAST,
                                 .start_offset = base,
                                 .limit = segment->size_bytes,
                                 .limit_offset = end};
-    if (view == LOG_VIEW_COMMITTED && text->gap_count > 0) {
-        uint32_t first = committed_text_gap_from(text, base);
-        uint32_t behind = committed_text_gap_from(text, end);
-        if (behind - first > QUESTION_GAPS_MAX) {
-            first = behind - QUESTION_GAPS_MAX;
-            question.start_offset = text->gaps[first].run.offset;
-        }
-        question.gaps = text->gaps + first;
-        question.gap_count = behind - first;
-    }
+    uint32_t behind = gap_list_from(list, end);
+    question.gaps = list;
+    question.gap_count = MIN(behind, (uint32_t)QUESTION_GAPS_MAX);
+    question.gap_first = behind - question.gap_count;
+    if (question.gap_first > 0)
+        question.start_offset = gap_list_at(list, question.gap_first).run.offset;
     if (question.start_offset < log->start_offset)
         question.start_offset = log->start_offset;
     return question;
@@ -297,7 +337,7 @@ void log_committed_join(struct log *log, const struct batch_facts *facts)
     const struct segment *active = log_active(log);
     if (!batch_is_transactional(header) || batch_is_control(header))
         return;
-    struct undecided_run run = {
+    struct waiting_run run = {
         .run = {.offset = header->base_offset,
                 .segment_base = active->place.base_offset,
                 .position = active->size_bytes,
@@ -310,188 +350,12 @@ void log_committed_join(struct log *log, const struct batch_facts *facts)
     committed_text_add(&log->committed, &run);
 }
 
-/* A transaction that an opened log holds, aborted or still open. */
-struct found_transaction {
-    int64_t producer_id;
-    int64_t first_offset;
-    int64_t marker_offset; /* -1: open. */
-};
-
-static int by_first_offset(const void *left, const void *right)
+void log_committed_compacted(struct log *log, const struct segment *segment)
 {
-    const struct found_transaction *a = left;
-    const struct found_transaction *b = right;
-    return (a->first_offset > b->first_offset) - (a->first_offset < b->first_offset);
-}
-
-/* A gap before the first position would make the positions of committed records negative. */
-static int64_t scan_start(const struct log *log)
-{
-    int64_t base = log->segments[0]->place.base_offset;
-    return log->text_origin > base ? log->text_origin : base;
-}
-
-/* All of them, by first offset. */
-static enum error transactions_find(struct log *log, struct arena *arena,
-                                    struct found_transaction **ret_found, uint32_t *ret_count)
-{
-    struct log_aborted *aborted;
-    uint32_t count;
-    enum error error =
-        log_local_aborted(log, scan_start(log), log->end_offset, arena, &aborted, &count);
-    if (error != ERROR_NONE)
-        return error;
-    struct found_transaction *found =
-        arena_allocate_array(arena, count + log->producers.open_count, sizeof *found);
-    if (found == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    for (uint32_t i = 0; i < count; i++)
-        found[i] = (struct found_transaction){aborted[i].producer_id, aborted[i].first_offset,
-                                              aborted[i].last_offset};
-    for (uint32_t i = 0; i < log->producers.capacity; i++) {
-        const struct producer *producer = &log->producers.table[i];
-        if (producer->id != PRODUCER_ID_NONE && producer->transaction_start_offset >= 0)
-            found[count++] =
-                (struct found_transaction){producer->id, producer->transaction_start_offset, -1};
-    }
-    qsort(found, count, sizeof *found, by_first_offset);
-    *ret_found = found;
-    *ret_count = count;
-    return ERROR_NONE;
-}
-
-static int64_t found_end(const struct found_transaction *found)
-{
-    return found->marker_offset < 0 ? INT64_MAX : found->marker_offset;
-}
-
-/* Going through the batches that lie between the first and last records of transactions. */
-struct transaction_scan {
-    struct log *log;
-    struct found_transaction *found;
-    uint32_t count;
-    uint32_t next;            /* The first that begins behind the last batch. */
-    uint32_t under;           /* Those from here to `next` have not ended. */
-    int64_t end;              /* Where the last of those ends. */
-    struct undecided_run run; /* Being made longer; position_end 0: none. */
-    struct text_cursor text;  /* In the segment that is being scanned. */
-};
-
-/* The run is whole: where its text begins and ends is asked once. */
-static enum error run_finish(struct transaction_scan *scan, struct segment *segment)
-{
-    struct text_run *run = &scan->run.run;
-    if (run->position_end == 0)
-        return ERROR_NONE;
-    enum error error = segment_text_advance(segment, &scan->text, run->position);
-    run->text = scan->text.text;
-    if (error == ERROR_NONE)
-        error = segment_text_advance(segment, &scan->text, run->position_end);
-    run->text_end = scan->text.text;
-    if (error == ERROR_NONE)
-        error = committed_text_reserve(&scan->log->committed, 1);
-    if (error == ERROR_NONE)
-        committed_text_add(&scan->log->committed, &scan->run);
-    run->position_end = 0;
-    return error;
-}
-
-/* The transaction that a batch belongs to; NULL: none that counts. */
-static const struct found_transaction *transaction_of(struct transaction_scan *scan,
-                                                      const struct batch_header *header)
-{
-    for (; scan->next < scan->count &&
-           scan->found[scan->next].first_offset <= batch_last_offset(header);
-         scan->next++) {
-        if (found_end(&scan->found[scan->next]) > scan->end)
-            scan->end = found_end(&scan->found[scan->next]);
-    }
-    for (uint32_t i = scan->under; i < scan->next; i++) {
-        if (found_end(&scan->found[i]) < header->base_offset)
-            scan->found[i] = scan->found[scan->under++];
-    }
-    if (!batch_is_transactional(header) || batch_is_control(header))
-        return NULL;
-    for (uint32_t i = scan->under; i < scan->next; i++) {
-        const struct found_transaction *found = &scan->found[i];
-        if (found->producer_id == header->producer_id && found_end(found) > header->base_offset)
-            return found;
-    }
-    return NULL;
-}
-
-static enum error batch_look(struct transaction_scan *scan, struct segment *segment,
-                             uint64_t position, const struct batch_header *header)
-{
-    const struct found_transaction *found = transaction_of(scan, header);
-    struct undecided_run *run = &scan->run;
-    bool goes_on = found != NULL && position > 0 && run->run.position_end == position &&
-                   run->producer_id == found->producer_id &&
-                   run->marker_offset == found->marker_offset;
-    enum error error = goes_on ? ERROR_NONE : run_finish(scan, segment);
-    if (found == NULL || error != ERROR_NONE)
-        return error;
-    if (!goes_on)
-        *run = (struct undecided_run){.run = {.offset = header->base_offset,
-                                              .segment_base = segment->place.base_offset,
-                                              .position = position},
-                                      .producer_id = found->producer_id,
-                                      .marker_offset = found->marker_offset,
-                                      .is_aborted = found->marker_offset >= 0};
-    run->run.position_end = position + header->size;
-    return ERROR_NONE;
-}
-
-/* From the next transaction on, until a stretch without one. NOT_FOUND at the end of the segment.
- */
-static enum error segment_look(struct transaction_scan *scan, struct segment *segment,
-                               int64_t offset)
-{
-    struct batch_header header;
-    uint64_t position;
-    enum error error =
-        segment_find_offset(segment, offset, segment->size_bytes, &header, &position);
-    if (error != ERROR_NONE)
-        return error;
-    struct segment_scan batches;
-    scan->text = (struct text_cursor){0};
-    segment_scan_init(&batches, segment, position, segment->size_bytes, segment->place.base_offset);
-    while ((error = segment_scan_next(&batches, &header, &position)) == ERROR_NONE) {
-        error = batch_look(scan, segment, position, &header);
-        bool is_near = scan->next < scan->count &&
-                       scan->found[scan->next].first_offset - header.base_offset <= NEAR_OFFSETS;
-        if (error != ERROR_NONE || (header.base_offset > scan->end && !is_near))
-            break;
-    }
-    enum error finished = run_finish(scan, segment);
-    return error == ERROR_NONE || error == ERROR_NOT_FOUND
-               ? (finished != ERROR_NONE ? finished : error)
-               : error;
-}
-
-enum error log_committed_find(struct log *log)
-{
-    struct arena arena;
-    committed_text_rewind(&log->committed);
-    if (log->segments[0]->place.base_offset == log->end_offset)
-        return ERROR_NONE;
-    arena_init(&arena, TRANSACTIONS_ARENA_BYTES);
-    struct found_transaction *found = NULL;
-    struct transaction_scan scan = {.log = log, .end = -1};
-    enum error error = transactions_find(log, &arena, &found, &scan.count);
-    scan.found = found;
-    while (error == ERROR_NONE && scan.next < scan.count) {
-        int64_t offset = scan.found[scan.next].first_offset;
-        if (offset < scan_start(log))
-            offset = scan_start(log);
-        uint32_t i = log_segment_index(log, offset);
-        do
-            error = segment_look(&scan, log->segments[i], offset);
-        while (error == ERROR_NOT_FOUND && ++i < log->segment_count);
-        if (error == ERROR_NOT_FOUND)
-            break;
-    }
-    arena_done(&arena);
-    committed_text_settle(&log->committed, log->visible_offset);
-    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    struct abort_index_mark mark = {.base_offset = segment->place.base_offset};
+    committed_text_drop(&log->committed, mark.base_offset, segment->next_offset);
+    abort_index_save(log, segment, &mark); /* Emptied batches may be left of an abort. */
+    if (log->abort_index.base_offset >= mark.base_offset &&
+        log->abort_index.base_offset < segment->next_offset)
+        log->abort_index = mark;
 }

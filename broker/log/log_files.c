@@ -176,7 +176,8 @@ static enum error orphans_remove(struct log *log, struct file_list *list,
                                  const struct log_listing *listing)
 {
     static const char *const suffixes[] = {OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX,
-                                           LINE_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX};
+                                           LINE_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX,
+                                           ABORT_INDEX_SUFFIX};
     for (uint32_t i = 0; i < list->count; i++) {
         struct file_entry *entry = &list->entries[i];
         bool is_index = false;

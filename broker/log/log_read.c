@@ -144,10 +144,9 @@ static enum error end_offset_find(struct log *log, struct log_slice *slice, uint
                                   struct log_lookup *lookup)
 {
     struct answer answer;
+    log_slice_aborts_limit(log, slice);
     struct question question = {.kind = QUESTION_BATCH_AT,
                                 .value = (int64_t)(slice->position + slice->size)};
-    if (slice->segment->next_offset < slice->end_offset)
-        slice->end_offset = slice->segment->next_offset;
     if (slice->position + slice->size == end || !log_lookup_is_patient(lookup))
         return ERROR_NONE;
     enum error error = log_ask(log, slice->segment, question, lookup, &answer);

@@ -28,13 +28,12 @@ static enum error fresh_open(struct log *log, uint32_t first, uint32_t count,
     if (error != ERROR_NONE)
         return error;
     error = fresh->size_bytes == cleaned->size_bytes
-                ? transaction_index_reserve(&fresh->aborted, cleaned->aborted.count)
+                ? transaction_index_copy(&fresh->aborted, &cleaned->aborted)
                 : ERROR_CORRUPT_MESSAGE;
     if (error != ERROR_NONE) {
         segment_unref(fresh);
         return error;
     }
-    transaction_index_join(&fresh->aborted, &cleaned->aborted);
     fresh->next_offset = log->segments[first + count - 1]->next_offset;
     fresh->text_bytes = cleaned->text_bytes;
     fresh->largest_timestamp = cleaned->largest_timestamp;
@@ -55,6 +54,8 @@ static enum error names_settle(struct log *log, uint32_t first, uint32_t count)
         error = log_segment_retire(log, &log->segments[i]->place);
     if (error == ERROR_NONE)
         error = file_remove(&place, TRANSACTION_INDEX_SUFFIX);
+    if (error == ERROR_NONE)
+        error = file_remove(&place, ABORT_INDEX_SUFFIX);
     return error == ERROR_NONE ? segment_rename_swap(&place) : error;
 }
 
@@ -120,7 +121,7 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     }
     log_segments_drop(log, first + 1, count - 1);
     log_segment_put(log, first, fresh);
-    committed_text_drop(&log->committed, place.base_offset, fresh->next_offset);
+    log_committed_compacted(log, fresh);
     text_close_up(log, first, text_end, text_bytes - fresh->text_bytes);
     (void)log_snapshots_prune(log); /* They are in nobody's way. */
     log_list_store(log);

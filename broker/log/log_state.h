@@ -9,6 +9,7 @@
 #define BROKER_LOG_LOG_STATE_H
 
 #include "base/future_stamps.h"
+#include "log/abort_index.h"
 #include "log/check/damage.h"
 #include "log/check/log_list.h"
 #include "log/committed_text.h"
@@ -139,7 +140,8 @@ struct log {
     struct future_stamps misdated; /* See misdated.h. */
     int64_t misdated_base_offset;  /* The last misdated segment begins here. */
     struct committed_text committed;
-    int64_t *snapshots; /* Offsets of the snapshot files, ascending. */
+    struct abort_index_mark abort_index; /* The files of the segments before it are written. */
+    int64_t *snapshots;                  /* Offsets of the snapshot files, ascending. */
     uint32_t snapshot_count;
     uint32_t snapshot_capacity;
     struct log_removal *removals;
@@ -350,9 +352,10 @@ enum error log_producer_reserve(struct log *log, struct segment *segment,
 /* Room for so many more transactions that end. */
 enum error log_ended_reserve(struct log *log, uint32_t count);
 void log_ended_add(struct log *log, const struct producer_end *end);
-/* Forgets those whose marker is visible, or at `offset` and above. */
-void log_ended_settle(struct log *log);
+/* Forgets those whose marker is at `offset` or above. */
 void log_ended_truncate(struct log *log, int64_t offset);
+/* Decides the transactions whose marker has become visible. */
+void log_transactions_settle(struct log *log);
 /* Finds log->stable, which lies below visible. */
 enum error log_stable_find(struct log *log, struct log_lookup *lookup);
 
@@ -362,11 +365,25 @@ void log_committed_join(struct log *log, const struct batch_facts *facts);
 /* The text of aborted transactions before a position in the text of all records. */
 int64_t log_left_out_at(const struct log *log, int64_t position);
 int64_t log_local_view_start(const struct log *log, enum log_view view);
+/* The offset of the first aborted batch behind a slice, or the end of its segment. */
+int64_t log_gap_behind(const struct log *log, const struct log_slice *slice);
+/* Shortens a slice and its end_offset so that the list of its aborted transactions is bounded. */
+void log_slice_aborts_limit(const struct log *log, struct log_slice *slice);
 /* log_aborted_between, by the segments alone. */
 enum error log_local_aborted(struct log *log, int64_t offset, int64_t end, struct arena *arena,
                              struct log_aborted **ret_aborted, uint32_t *ret_count);
-/* Looks for all batches of aborted and open transactions: after open and truncate. */
+/* The least first offset of the aborted transactions whose marker is at `offset` or above;
+ * INT64_MAX: there is none. */
+int64_t log_aborted_first(const struct log *log, int64_t offset);
+/* The sum (sum.h) of the aborted transactions that overlap the segment below `end`. */
+uint32_t log_aborted_sum(const struct log *log, const struct segment *segment, int64_t end);
+/* Finds the batches of aborted and open transactions, at the opening (blocks). */
 enum error log_committed_find(struct log *log);
+/* The same for the end of a log that was cut. `first_unmarked` is the log_aborted_first of the cut,
+ * from before it. */
+enum error log_committed_truncate(struct log *log, int64_t first_unmarked);
+/* The segment has replaced others, without their aborted records (blocks). */
+void log_committed_compacted(struct log *log, const struct segment *segment);
 
 enum error log_snapshot_take(struct log *log);
 enum error log_snapshot_remember(struct log *log, int64_t offset);

@@ -9,6 +9,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+enum { ENDED_IDLE_MAX = 1024 };
 
 /* ---- transactions whose marker is not visible ---- */
 
@@ -38,7 +41,7 @@ void log_ended_add(struct log *log, const struct producer_end *end)
     log->ended[log->ended_count++] = (struct log_ended){end->first_offset, end->last_offset};
 }
 
-void log_ended_settle(struct log *log)
+static void ended_settle(struct log *log)
 {
     uint32_t visible = 0;
     while (visible < log->ended_count && log->ended[visible].marker_offset < log->visible_offset)
@@ -47,6 +50,20 @@ void log_ended_settle(struct log *log)
         return;
     log->ended_count -= visible;
     memmove(log->ended, log->ended + visible, log->ended_count * sizeof *log->ended);
+}
+
+void log_transactions_settle(struct log *log)
+{
+    ended_settle(log);
+    committed_text_settle(&log->committed, log->visible_offset);
+    if (log->write != NULL) /* It has reserved room. */
+        return;
+    committed_text_shrink(&log->committed);
+    if (log->ended_count == 0 && log->ended_capacity > ENDED_IDLE_MAX) {
+        memory_free(log->ended);
+        log->ended = NULL;
+        log->ended_capacity = 0;
+    }
 }
 
 void log_ended_truncate(struct log *log, int64_t offset)
@@ -75,8 +92,7 @@ enum error log_stable_find(struct log *log, struct log_lookup *lookup)
     if (log->stable.segment != NULL && log->stable.offset == offset)
         return ERROR_NONE;
     /* It moves with every transaction: asking the disk each time, a reader might never catch it. */
-    const struct text_run *run =
-        log->committed.undecided_count > 0 ? &log->committed.undecided[0].run : NULL;
+    const struct text_run *run = committed_text_limit(&log->committed);
     if (run != NULL && run->offset == offset) {
         log->stable = (struct log_point){.offset = offset,
                                          .segment = log->segments[log_segment_index(log, offset)],
@@ -104,27 +120,75 @@ static int first_offset_compare(const void *left, const void *right)
     return a->first_offset < b->first_offset ? -1 : a->first_offset > b->first_offset;
 }
 
-/* Calls for all entries that lie between, until one says that no later one can: what was stable
- * when its marker came holds no record of a transaction that ended later (Kafka:
- * LogSegment.collectAbortedTxns). Fills `aborted` unless it is NULL. */
+/* Goes through the aborted transactions by marker. */
+struct aborted_walk {
+    const struct log *log;
+    uint32_t segment;
+    uint32_t next;
+    struct transaction_entry entry;
+};
+
+/* From the first whose marker is at `offset` or above. */
+static struct aborted_walk walk_from(const struct log *log, int64_t offset)
+{
+    uint32_t i = log_segment_index(log, offset);
+    return (struct aborted_walk){.log = log,
+                                 .segment = i,
+                                 .next = transaction_index_find(&log->segments[i]->aborted, offset),
+                                 .entry.last_stable_offset = -1};
+}
+
+/* False when no later one can begin below `end`: what was stable when a marker came holds no record
+ * of a transaction that ended later (Kafka: LogSegment.collectAbortedTxns). */
+static bool walk_next(struct aborted_walk *walk, int64_t end)
+{
+    const struct log *log = walk->log;
+    if (walk->entry.last_stable_offset >= end)
+        return false;
+    if (walk->next == log->segments[walk->segment]->aborted.count) {
+        walk->segment = log_aborting_segment(log, walk->segment + 1);
+        if (walk->segment == log->segment_count)
+            return false;
+        walk->next = 0;
+    }
+    walk->entry = transaction_index_at(&log->segments[walk->segment]->aborted, walk->next++);
+    return true;
+}
+
+int64_t log_aborted_first(const struct log *log, int64_t offset)
+{
+    int64_t first = INT64_MAX;
+    for (struct aborted_walk walk = walk_from(log, offset); walk_next(&walk, first);)
+        first = MIN(first, walk.entry.first_offset);
+    return first;
+}
+
+uint32_t log_aborted_sum(const struct log *log, const struct segment *segment, int64_t end)
+{
+    const struct transaction_index *index = &segment->aborted;
+    uint32_t sum = index->sum;
+    for (uint32_t i = transaction_index_find(index, end); i < index->count; i++) {
+        struct transaction_entry entry = transaction_index_at(index, i);
+        sum -= transaction_entry_term(&entry);
+    }
+    for (struct aborted_walk walk = walk_from(log, end); walk_next(&walk, end);)
+        sum += walk.entry.first_offset < end ? transaction_entry_term(&walk.entry) : 0;
+    return sum;
+}
+
+/* Fills `aborted` unless it is NULL. */
 static uint32_t aborted_collect(const struct log *log, int64_t offset, int64_t end,
                                 struct log_aborted *aborted)
 {
     uint32_t count = 0;
-    for (uint32_t i = log_aborting_segment(log, log_segment_index(log, offset));
-         i < log->segment_count; i = log_aborting_segment(log, i + 1)) {
-        const struct transaction_index *index = &log->segments[i]->aborted;
-        for (uint32_t j = transaction_index_find(index, offset); j < index->count; j++) {
-            const struct transaction_entry *entry = &index->entries[j];
-            if (entry->first_offset < end) {
-                if (aborted != NULL)
-                    aborted[count] = (struct log_aborted){entry->producer_id, entry->first_offset,
-                                                          entry->last_offset};
-                count++;
-            }
-            if (entry->last_stable_offset >= end)
-                return count;
-        }
+    for (struct aborted_walk walk = walk_from(log, offset); walk_next(&walk, end);) {
+        const struct transaction_entry *entry = &walk.entry;
+        if (entry->first_offset >= end)
+            continue;
+        if (aborted != NULL)
+            aborted[count] =
+                (struct log_aborted){entry->producer_id, entry->first_offset, entry->last_offset};
+        count++;
     }
     return count;
 }

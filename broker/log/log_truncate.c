@@ -181,6 +181,7 @@ enum error log_truncate(struct log *log, int64_t offset)
         if (error != ERROR_NONE)
             return error;
     }
+    int64_t first_unmarked = log_aborted_first(log, offset);
     /* Producer state and epochs must not outlive their batches: they go first. */
     error = log_snapshots_drop_above(log, offset + 1);
     if (error == ERROR_NONE)
@@ -201,7 +202,7 @@ enum error log_truncate(struct log *log, int64_t offset)
         error = log_losses_find(log);
     log_visible_truncate(log);
     if (error == ERROR_NONE)
-        error = log_committed_find(log);
+        error = log_committed_truncate(log, first_unmarked);
     if (error != ERROR_NONE)
         return truncate_fail(log, error);
     log_check(log);
@@ -294,6 +295,7 @@ enum error log_reset(struct log *log, int64_t offset)
     producer_state_clear(&log->producers);
     log_ended_truncate(log, 0);
     committed_text_reset(&log->committed);
+    log->abort_index = (struct abort_index_mark){0};
     error = log_tier_clear(log); /* Last, or a crash would raise the log start. */
     if (error == ERROR_NONE && log->epochs.count > 0) {
         log->epochs.count = 0;

@@ -35,7 +35,7 @@ static enum error indexes_make(struct segment *segment, struct segment *made, in
 
 enum error log_indexes_mend(struct log *log, struct segment *segment)
 {
-    enum error error = segment_indexes_check(segment, LOG_CHECK_SUMS);
+    enum error error = segment_sparse_check(segment, LOG_CHECK_SUMS);
     if (error != ERROR_NONE || !segment_index_has_failed(segment))
         return error;
     struct segment *made = segment_new(&segment->place, 0);

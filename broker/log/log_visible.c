@@ -168,8 +168,7 @@ void log_visible_advance(struct log *log, int64_t offset)
         log_point_normalise(log, &log->visible);
     }
     log->visible_offset = offset;
-    log_ended_settle(log);
-    committed_text_settle(&log->committed, offset);
+    log_transactions_settle(log);
     log_check(log);
 }
 

@@ -40,7 +40,7 @@ struct asked {
     bool borrows_file;
     bool was_growing; /* The segment was not visible to its end. */
     struct question question;
-    struct text_gap *gaps;      /* A copy of the question's, until it is answered. */
+    struct gap_list gaps;       /* A copy of the question's, until it is answered. */
     struct epoch_entry *epochs; /* A copy of the question's. */
     bool is_learned;            /* The segment has the results of the copy's checks. */
     bool is_sharing;            /* The segment knows of `check`. */
@@ -98,7 +98,7 @@ static struct asked *asked_new(struct segment *segment)
     copy->next_offset = segment->next_offset;
     copy->text_bytes = segment->text_bytes;
     copy->aborted = segment->aborted;
-    copy->aborted.entries = NULL;
+    copy->aborted.entries = (struct packed_table){0};
     copy->headers = segment->headers;
     copy->has_gaps = segment->has_gaps;
     copy->holes = segment->holes;
@@ -132,7 +132,7 @@ static void asked_free(struct asked *asked)
     ASSERT(!asked->is_sharing);
     asked_file_close(asked);
     memory_free(asked->epochs);
-    memory_free(asked->gaps);
+    gap_list_done(&asked->gaps);
     memory_free((void *)asked->answer.bytes.data);
     segment_unref(asked->segment);
     memory_free(asked);
@@ -159,8 +159,7 @@ static bool asked_run(struct asked *asked, bool may_wait)
         return false;
     }
     asked->error = error;
-    memory_free(asked->gaps);
-    asked->gaps = NULL;
+    gap_list_done(&asked->gaps);
     return true;
 }
 
@@ -181,13 +180,14 @@ static bool question_copy(struct asked *asked, const struct question *question)
             return false;
         asked->question.epochs.entries = memcpy(asked->epochs, question->epochs.entries, size);
     }
-    if (question->gap_count == 0)
-        return true;
-    asked->gaps = memory_allocate_array(question->gap_count, sizeof *asked->gaps);
-    if (asked->gaps == NULL)
-        return false;
-    asked->question.gaps =
-        memcpy(asked->gaps, question->gaps, question->gap_count * sizeof *asked->gaps);
+    asked->question.gaps = &asked->gaps;
+    asked->question.gap_first = 0;
+    for (uint32_t i = 0; i < question->gap_count; i++) {
+        struct text_gap gap = gap_list_at(question->gaps, question->gap_first + i);
+        asked->gaps.segment_base = gap.run.segment_base;
+        if (gap_list_add(&asked->gaps, &gap.run, gap.marker_offset) != ERROR_NONE)
+            return false;
+    }
     return true;
 }
 

@@ -1,4 +1,5 @@
 log_sources = files(
+    'abort_index.c',
     'backlog.c',
     'batch_check.c',
     'batch_source.c',
@@ -17,6 +18,8 @@ log_sources = files(
     'directory.c',
     'epoch_cache.c',
     'file_name.c',
+    'gap_list.c',
+    'gap_search.c',
     'journal/write.c',
     'journal/disk.c',
     'journal/kept.c',
@@ -58,6 +61,7 @@ log_sources = files(
     'lookup.c',
     'lookup_await.c',
     'misdated.c',
+    'packed_table.c',
     'partition_name.c',
     'piece.c',
     'piece_array.c',

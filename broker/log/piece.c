@@ -169,23 +169,26 @@ static struct log_aborted aborted_entry(const struct piece_parts *parts, uint32_
 static enum error aborted_read(const struct piece_parts *parts, struct transaction_index *index,
                                struct log_aborted *sorted)
 {
-    enum error error = transaction_index_reserve(index, parts->aborted_count);
-    if (error != ERROR_NONE)
-        return error;
-    index->count = parts->aborted_count;
     struct log_aborted later = {.first_offset = INT64_MAX, .last_offset = INT64_MAX};
     for (uint32_t i = parts->aborted_count; i-- > 0;) {
         struct log_aborted one = aborted_entry(parts, i);
         if (one.producer_id < 0 || one.first_offset < 0 || one.last_offset < one.first_offset ||
             one.last_offset >= later.last_offset)
             return ERROR_CORRUPT_MESSAGE;
-        /* A search ends at an entry whose stable offset says that no later one begins earlier. */
-        index->entries[i] = (struct transaction_entry){one.producer_id, one.first_offset,
-                                                       one.last_offset, later.first_offset};
-        sorted[i] = one;
+        sorted[i] = later;
         later.last_offset = one.last_offset;
         if (one.first_offset < later.first_offset)
             later.first_offset = one.first_offset;
+    }
+    for (uint32_t i = 0; i < parts->aborted_count; i++) {
+        struct log_aborted one = aborted_entry(parts, i);
+        /* A search ends at an entry whose stable offset says that no later one begins earlier. */
+        struct transaction_entry entry = {one.producer_id, one.first_offset, one.last_offset,
+                                          sorted[i].first_offset};
+        enum error error = transaction_index_add(index, &entry);
+        if (error != ERROR_NONE)
+            return error;
+        sorted[i] = one;
     }
     piece_aborted_sort(sorted, parts->aborted_count);
     return ERROR_NONE;
@@ -226,11 +229,13 @@ static enum error batch_add(struct piece_file *file, const struct batch_header *
     if (error != ERROR_NONE)
         return error;
     if (is_aborted) {
-        struct undecided_run run = {.run = {header->base_offset, segment->place.base_offset,
-                                            segment->size_bytes, segment->size_bytes + header->size,
-                                            segment->text_bytes, segment->text_bytes + text},
-                                    .is_aborted = true};
+        struct waiting_run run = {.run = {header->base_offset, segment->place.base_offset,
+                                          segment->size_bytes, segment->size_bytes + header->size,
+                                          segment->text_bytes, segment->text_bytes + text},
+                                  .is_aborted = true};
         committed_text_add(&file->log.committed, &run);
+    } else {
+        committed_text_settle(&file->log.committed, INT64_MAX); /* The last run is whole. */
     }
     if (!batch_is_control(header)) {
         file->records[LOG_VIEW_ALL] += header->record_count;
@@ -261,7 +266,7 @@ static enum error batches_read(struct piece_file *file, const struct log_piece *
             return ERROR_CORRUPT_MESSAGE;
     }
     committed_text_settle(committed, INT64_MAX);
-    if (committed->undecided_count > 0)
+    if (committed_text_limit(committed) != NULL)
         return ERROR_OUT_OF_MEMORY;
     bool agrees = segment->size_bytes == piece->batch_bytes &&
                   segment->next_offset == piece->end_offset &&

@@ -83,7 +83,7 @@ static enum error slices_take(struct log_cut *cut, struct log *log, struct log_p
 static enum error aborted_take(struct log_cut *cut, struct log *log, struct log_lookup *lookup)
 {
     const struct log_slice *last = &cut->slices[cut->slice_count - 1];
-    int64_t base = cut->options.base_offset, end = last->segment->next_offset;
+    int64_t base = cut->options.base_offset, end = log_gap_behind(log, last);
     if (end > cut->options.end_offset)
         end = cut->options.end_offset;
     if (last->position + last->size < log_read_end(log, last->segment, LOG_READ_VISIBLE) &&

@@ -245,7 +245,10 @@ static enum error records_count(struct segment *segment, const struct question *
     struct batch_header header;
     struct segment_scan scan;
     uint64_t position = 0;
-    uint32_t gap = 0;
+    uint32_t gap = gap_list_from(question->gaps, count->begin),
+             behind = question->gap_first + question->gap_count;
+    struct text_run run = {0};
+    gap = gap > question->gap_first ? gap - 1 : question->gap_first; /* It may hold `begin`. */
     enum error error =
         segment_find_offset(segment, count->begin, question->limit, &header, &position);
     segment_scan_init(&scan, segment, position, question->limit, segment->place.base_offset);
@@ -253,10 +256,10 @@ static enum error records_count(struct segment *segment, const struct question *
         error = segment_scan_next(&scan, &header, &position);
         if (error != ERROR_NONE || header.base_offset >= count->end)
             break;
-        while (gap < question->gap_count && question->gaps[gap].run.position_end <= position)
-            gap++;
-        if (gap < question->gap_count && question->gaps[gap].run.position <= position)
-            scan.position = question->gaps[gap].run.position_end;
+        while (run.position_end <= position && gap < behind)
+            run = gap_list_at(question->gaps, gap++).run;
+        if (run.position <= position && position < run.position_end)
+            scan.position = run.position_end;
         else if (!batch_is_control(&header))
             error = batch_count(segment, position, &header, count);
     }

@@ -33,7 +33,8 @@ struct question {
     /* Where a search ends. These grow with the log, and the question stays the same. */
     uint64_t limit;
     int64_t limit_offset;
-    const struct text_gap *gaps; /* Borrowed: QUESTION_LAST does not count their records. */
+    const struct gap_list *gaps; /* Borrowed: QUESTION_LAST leaves out so many from the first. */
+    uint32_t gap_first;
     uint32_t gap_count;
     /* The rest is for QUESTION_SOUND. */
     struct epoch_cache epochs; /* Borrowed. */

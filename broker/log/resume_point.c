@@ -163,14 +163,13 @@ enum error resume_point_add_aborted(const struct resume_point *point,
                                     struct transaction_index *index)
 {
     struct input input = {.left = point->aborted.later};
-    enum error error =
-        transaction_index_reserve(index, (uint32_t)(input.left.size / ABORTED_BYTES));
+    enum error error = ERROR_NONE;
     while (error == ERROR_NONE && input.left.size > 0) {
         struct transaction_entry entry = {.producer_id = number_take(&input)};
         entry.first_offset = number_take(&input);
         entry.last_offset = number_take(&input);
         entry.last_stable_offset = number_take(&input);
-        transaction_index_append(index, &entry);
+        error = transaction_index_add(index, &entry);
     }
     return error;
 }
@@ -244,10 +243,11 @@ static void aborted_put(struct output *output, const struct transaction_index *i
     number_put(output, index->file_count);
     number_put(output, index->count - index->file_count);
     for (uint32_t i = index->file_count; i < index->count; i++) {
-        number_put(output, index->entries[i].producer_id);
-        number_put(output, index->entries[i].first_offset);
-        number_put(output, index->entries[i].last_offset);
-        number_put(output, index->entries[i].last_stable_offset);
+        struct transaction_entry entry = transaction_index_at(index, i);
+        number_put(output, entry.producer_id);
+        number_put(output, entry.first_offset);
+        number_put(output, entry.last_offset);
+        number_put(output, entry.last_stable_offset);
     }
 }
 

@@ -8,8 +8,9 @@
 
 #include <stdio.h>
 
-static const char *const segment_suffixes[] = {LOG_SUFFIX, OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX,
-                                               LINE_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX};
+static const char *const segment_suffixes[] = {
+    LOG_SUFFIX,        OFFSET_INDEX_SUFFIX,      TIME_INDEX_SUFFIX,
+    LINE_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX, ABORT_INDEX_SUFFIX};
 enum { SEGMENT_SUFFIXES = sizeof segment_suffixes / sizeof segment_suffixes[0] };
 
 static void segment_check(const struct segment *segment)
@@ -87,6 +88,7 @@ enum error segment_create_cleaned(const struct file_place *place, int64_t now_ms
     segment->offsets.suffix = OFFSET_INDEX_SUFFIX CLEANED_SUFFIX;
     segment->times.suffix = TIME_INDEX_SUFFIX CLEANED_SUFFIX;
     segment->lines.suffix = LINE_INDEX_SUFFIX CLEANED_SUFFIX;
+    segment->aborted.suffix = TRANSACTION_INDEX_SUFFIX CLEANED_SUFFIX;
     enum error error = files_create(segment, LOG_SUFFIX CLEANED_SUFFIX, CLEANED_SUFFIX);
     if (error == ERROR_NONE)
         *ret_segment = segment;
@@ -292,7 +294,8 @@ enum error segment_note(struct segment *segment, const struct batch_header *head
 bool segment_flush_due(const struct segment *segment)
 {
     return sparse_index_flush_due(&segment->offsets) || sparse_index_flush_due(&segment->times) ||
-           sparse_index_flush_due(&segment->lines);
+           sparse_index_flush_due(&segment->lines) ||
+           transaction_flush_is_urgent(&segment->aborted);
 }
 
 void segment_flush_begin(const struct segment *segment, struct segment_flush *ret_flush)

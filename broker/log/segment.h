@@ -26,6 +26,7 @@ enum {
 };
 
 #define LOG_SUFFIX ".log"
+#define ABORT_INDEX_SUFFIX ".abortindex"
 #define DELETED_SUFFIX ".deleted"
 /* Of what compaction writes, and of what then replaces the segments it was made of. */
 #define CLEANED_SUFFIX ".cleaned"

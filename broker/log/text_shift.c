@@ -14,8 +14,9 @@ static int64_t larger(int64_t left, int64_t right)
 static struct text_bounds bounds_of(const struct log *log, enum log_view view)
 {
     int64_t end = (int64_t)log_text_end(log);
-    return (struct text_bounds){(int64_t)log_view_start(log, view),
-                                view == LOG_VIEW_ALL ? end : end - log_left_out_at(log, end)};
+    return (struct text_bounds){
+        (int64_t)log_view_start(log, view),
+        view == LOG_VIEW_ALL ? end : end - committed_text_decided(&log->committed)};
 }
 
 static int64_t damage_end(const struct log *log)
@@ -31,11 +32,9 @@ void log_text_move(struct log *log, int64_t bytes, int64_t left_out)
     log->text_moves++;
     log->start_text += bytes;
     log->visible.text += bytes;
-    log->committed.left_out += left_out;
+    committed_text_shift(&log->committed, left_out);
     for (uint32_t i = 0; i < log->segment_count; i++)
         log->segments[i]->text_position += bytes;
-    for (uint32_t i = 0; i < log->committed.gap_count; i++)
-        log->committed.gaps[i].left_out += left_out;
     for (uint32_t i = 0; i < log->ring.capacity; i++)
         log->ring.points[i].end.text += bytes;
     log_points_forget(log);

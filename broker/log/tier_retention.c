@@ -55,11 +55,9 @@ static uint32_t listed_count(const struct log_tier *tier)
 /* Right after log_open the stable offset does not know of markers that are not visible yet. */
 static int64_t decided_offset(const struct log *log)
 {
-    const struct committed_text *text = &log->committed;
+    const struct text_run *limit = committed_text_limit(&log->committed);
     int64_t stable = log_stable_offset(log);
-    if (text->undecided_count > 0 && text->undecided[0].run.offset < stable)
-        return text->undecided[0].run.offset;
-    return stable;
+    return limit != NULL && limit->offset < stable ? limit->offset : stable;
 }
 
 /* The offered pieces that can join the list. They must be decided and durable here too, or a crash

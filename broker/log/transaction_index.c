@@ -7,13 +7,25 @@
 #include "base/memory.h"
 #include "log/check/sum.h"
 
-#include <string.h>
+#include <sys/param.h>
 
-enum { TRANSACTION_INDEX_BYTES_MAX = 64 << 20 };
+enum {
+    COLUMN_PRODUCER,
+    COLUMN_FIRST,
+    COLUMN_LAST,
+    COLUMN_STABLE,
+    COLUMNS,
+};
+
+enum {
+    CHUNK_ENTRIES = 1 << 15,    /* The file is read and written in such parts. */
+    PENDING_MAX = 1 << 12,      /* Each resume point has a copy of these. */
+    FILE_ENTRIES_MAX = 1 << 26, /* No segment has room for so many markers. */
+};
 
 void transaction_index_done(struct transaction_index *index)
 {
-    memory_free(index->entries);
+    packed_table_done(&index->entries);
     *index = (struct transaction_index){0};
 }
 
@@ -23,13 +35,142 @@ void transaction_index_reset(struct transaction_index *index)
     index->is_stale = true;
 }
 
-static uint32_t entries_sum(const struct transaction_entry *entries, uint32_t count)
+uint32_t transaction_entry_term(const struct transaction_entry *entry)
 {
-    uint32_t sum = 0;
-    for (uint32_t i = 0; i < count; i++)
-        sum += sum_term(sum_term(entries[i].producer_id, entries[i].first_offset, 0),
-                        entries[i].last_offset, entries[i].last_stable_offset);
-    return sum;
+    return sum_term(sum_term(entry->producer_id, entry->first_offset, 0), entry->last_offset,
+                    entry->last_stable_offset);
+}
+
+struct transaction_entry transaction_index_at(const struct transaction_index *index, uint32_t at)
+{
+    return (struct transaction_entry){packed_table_at(&index->entries, at, COLUMN_PRODUCER),
+                                      packed_table_at(&index->entries, at, COLUMN_FIRST),
+                                      packed_table_at(&index->entries, at, COLUMN_LAST),
+                                      packed_table_at(&index->entries, at, COLUMN_STABLE)};
+}
+
+uint32_t transaction_index_find(const struct transaction_index *index, int64_t offset)
+{
+    return packed_table_find(&index->entries, COLUMN_LAST, offset);
+}
+
+enum error transaction_index_reserve(struct transaction_index *index, uint32_t count)
+{
+    return packed_table_reserve(&index->entries, COLUMNS, count);
+}
+
+void transaction_index_append(struct transaction_index *index,
+                              const struct transaction_entry *entry)
+{
+    const int64_t row[COLUMNS] = {entry->producer_id, entry->first_offset, entry->last_offset,
+                                  entry->last_stable_offset};
+    packed_table_append(&index->entries, row);
+    index->count++;
+    index->sum += transaction_entry_term(entry);
+}
+
+enum error transaction_index_add(struct transaction_index *index,
+                                 const struct transaction_entry *entry)
+{
+    enum error error = transaction_index_reserve(index, 1);
+    if (error == ERROR_NONE)
+        transaction_index_append(index, entry);
+    return error;
+}
+
+enum error transaction_index_copy(struct transaction_index *index,
+                                  const struct transaction_index *from)
+{
+    ASSERT(index->count == 0);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < from->count; i++) {
+        struct transaction_entry entry = transaction_index_at(from, i);
+        error = transaction_index_add(index, &entry);
+    }
+    index->file_count = from->file_count;
+    index->is_stale = from->is_stale;
+    return error;
+}
+
+static void entries_keep(struct transaction_index *index, uint32_t count)
+{
+    while (index->count > count) {
+        struct transaction_entry entry = transaction_index_at(index, --index->count);
+        index->sum -= transaction_entry_term(&entry);
+    }
+    packed_table_truncate(&index->entries, count);
+}
+
+/* ---- the file ---- */
+
+static void path_of(const struct transaction_index *index, const struct file_place *place,
+                    char *ret_path)
+{
+    file_path(place, index->suffix != NULL ? index->suffix : TRANSACTION_INDEX_SUFFIX, ret_path);
+}
+
+struct reading {
+    struct transaction_index *index; /* Gets the entries; NULL: they are only summed. */
+    uint32_t most;                   /* The file is not read further. */
+    uint32_t count;
+    uint32_t sum;
+    int64_t end; /* Behind the last marker. */
+};
+
+static enum error entry_take(struct reading *reading, const uint8_t *bytes)
+{
+    struct transaction_entry entry = {(int64_t)load_be64(bytes + 2), (int64_t)load_be64(bytes + 10),
+                                      (int64_t)load_be64(bytes + 18),
+                                      (int64_t)load_be64(bytes + 26)};
+    if (load_be16(bytes) != 0 || entry.producer_id < 0 || entry.first_offset < 0 ||
+        entry.last_offset < entry.first_offset || entry.last_offset < reading->end ||
+        entry.last_offset == INT64_MAX)
+        return ERROR_MALFORMED;
+    reading->end = entry.last_offset + 1;
+    reading->count++;
+    if (reading->index != NULL)
+        return transaction_index_add(reading->index, &entry);
+    reading->sum += transaction_entry_term(&entry);
+    return ERROR_NONE;
+}
+
+static enum error entries_read(struct reading *reading, struct storage_file *file)
+{
+    uint64_t size;
+    enum error error = storage_size(file, &size);
+    if (error != ERROR_NONE || size == 0)
+        return error;
+    if (size % TRANSACTION_ENTRY_BYTES != 0 || size / TRANSACTION_ENTRY_BYTES > FILE_ENTRIES_MAX)
+        return ERROR_MALFORMED;
+    size = MIN(size, (uint64_t)reading->most * TRANSACTION_ENTRY_BYTES);
+    size_t chunk = (size_t)MIN(size, (uint64_t)CHUNK_ENTRIES * TRANSACTION_ENTRY_BYTES);
+    uint8_t *bytes = memory_allocate_raw(chunk);
+    if (bytes == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint64_t at = 0; error == ERROR_NONE && at < size; at += chunk) {
+        size_t wanted = (size_t)MIN(size - at, chunk), read;
+        error = storage_read(file, at, bytes, wanted, &read);
+        if (error == ERROR_NONE && read < wanted)
+            error = ERROR_MALFORMED;
+        for (size_t i = 0; error == ERROR_NONE && i < wanted; i += TRANSACTION_ENTRY_BYTES)
+            error = entry_take(reading, bytes + i);
+    }
+    memory_free(bytes);
+    return error;
+}
+
+/* A file that is not there is empty. */
+static enum error file_read(struct reading *reading, const struct file_place *place)
+{
+    char path[FILE_PATH_BYTES];
+    struct storage_file *file;
+    file_path(place, TRANSACTION_INDEX_SUFFIX, path);
+    enum error error = storage_open(place->storage, path, STORAGE_READ, &file);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    error = entries_read(reading, file);
+    storage_close(file);
+    return error;
 }
 
 enum error transaction_index_check(struct transaction_index *index, const struct file_place *place)
@@ -37,123 +178,23 @@ enum error transaction_index_check(struct transaction_index *index, const struct
     /* The next opening checks a file that is still being written. */
     if (index->is_stale || index->file_count < index->count || index->count == 0)
         return ERROR_NONE;
-    struct transaction_index read = {0};
-    enum error error = transaction_index_load(&read, place);
+    struct reading reading = {.most = index->count};
+    enum error error = file_read(&reading, place);
     if (error != ERROR_NONE && error != ERROR_MALFORMED)
         return error;
     index->has_failed =
-        read.count < index->count || entries_sum(read.entries, index->count) != index->sum;
-    transaction_index_done(&read);
-    return ERROR_NONE;
-}
-
-enum error transaction_index_rewrite(struct transaction_index *index,
-                                     const struct file_place *place)
-{
-    if (!index->has_failed)
-        return ERROR_NONE;
-    index->file_count = 0;
-    enum error error = transaction_index_save(index, place, TRANSACTION_INDEX_SUFFIX);
-    index->has_failed = error != ERROR_NONE;
-    return error;
-}
-
-enum error transaction_index_reserve(struct transaction_index *index, uint32_t count)
-{
-    if (index->capacity - index->count >= count)
-        return ERROR_NONE;
-    uint32_t capacity = index->capacity == 0 ? 4 : index->capacity * 2;
-    if (capacity < index->count + count)
-        capacity = index->count + count;
-    struct transaction_entry *grown = memory_resize(index->entries, capacity * sizeof *grown);
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    index->entries = grown;
-    index->capacity = capacity;
-    return ERROR_NONE;
-}
-
-void transaction_index_append(struct transaction_index *index,
-                              const struct transaction_entry *entry)
-{
-    ASSERT(index->count < index->capacity);
-    index->entries[index->count++] = *entry;
-    index->sum += entries_sum(entry, 1);
-}
-
-void transaction_index_join(struct transaction_index *index, const struct transaction_index *next)
-{
-    ASSERT(index->capacity - index->count >= next->count);
-    if (next->count > 0)
-        memcpy(index->entries + index->count, next->entries, next->count * sizeof *index->entries);
-    index->count += next->count;
-    index->sum += next->sum;
-    index->file_count += next->file_count;
-    index->is_stale = index->is_stale || next->is_stale;
-}
-
-uint32_t transaction_index_find(const struct transaction_index *index, int64_t offset)
-{
-    uint32_t low = 0;
-    uint32_t high = index->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (index->entries[middle].last_offset >= offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
-}
-
-/* ---- the file ---- */
-
-static enum error entries_parse(const uint8_t *bytes, uint32_t count,
-                                struct transaction_entry *ret_entries)
-{
-    int64_t marker = -1;
-    for (uint32_t i = 0; i < count; i++, bytes += TRANSACTION_ENTRY_BYTES) {
-        struct transaction_entry entry = {
-            (int64_t)load_be64(bytes + 2), (int64_t)load_be64(bytes + 10),
-            (int64_t)load_be64(bytes + 18), (int64_t)load_be64(bytes + 26)};
-        if (load_be16(bytes) != 0 || entry.producer_id < 0 || entry.first_offset < 0 ||
-            entry.last_offset < entry.first_offset || entry.last_offset <= marker)
-            return ERROR_MALFORMED;
-        marker = entry.last_offset;
-        ret_entries[i] = entry;
-    }
+        error == ERROR_MALFORMED || reading.count < index->count || reading.sum != index->sum;
     return ERROR_NONE;
 }
 
 enum error transaction_index_load(struct transaction_index *index, const struct file_place *place)
 {
-    char path[FILE_PATH_BYTES];
-    file_path(place, TRANSACTION_INDEX_SUFFIX, path);
-    char *bytes;
-    size_t size;
     transaction_index_done(index);
-    enum error error =
-        storage_read_whole(place->storage, path, TRANSACTION_INDEX_BYTES_MAX, &bytes, &size);
-    if (error == ERROR_NOT_FOUND)
-        return ERROR_NONE;
+    enum error error = file_read(&(struct reading){.index = index, .most = UINT32_MAX}, place);
     if (error != ERROR_NONE)
-        return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
-    uint32_t count = (uint32_t)(size / TRANSACTION_ENTRY_BYTES);
-    if (size % TRANSACTION_ENTRY_BYTES != 0)
-        error = ERROR_MALFORMED;
-    if (error == ERROR_NONE)
-        error = transaction_index_reserve(index, count);
-    if (error == ERROR_NONE)
-        error = entries_parse((const uint8_t *)bytes, count, index->entries);
-    memory_free(bytes);
-    if (error != ERROR_NONE) {
         transaction_index_done(index);
-        return error;
-    }
-    index->count = count;
-    index->file_count = count;
-    index->sum = entries_sum(index->entries, count);
-    return ERROR_NONE;
+    index->file_count = index->count;
+    return error;
 }
 
 enum error transaction_index_resume(struct transaction_index *index, const struct file_place *place,
@@ -164,8 +205,8 @@ enum error transaction_index_resume(struct transaction_index *index, const struc
         return error;
     if (index->count < count)
         return ERROR_MALFORMED;
-    index->count = index->file_count = count;
-    index->sum = entries_sum(index->entries, count);
+    entries_keep(index, count);
+    index->file_count = count;
     index->is_stale = true;
     return ERROR_NONE;
 }
@@ -177,7 +218,7 @@ enum error transaction_index_truncate(struct transaction_index *index,
 {
     uint32_t kept = transaction_index_find(index, offset);
     char path[FILE_PATH_BYTES];
-    file_path(place, TRANSACTION_INDEX_SUFFIX, path);
+    path_of(index, place, path);
     struct storage_file *file;
     uint32_t in_file = kept < index->file_count ? kept : index->file_count;
     enum error error = storage_open(place->storage, path, STORAGE_WRITE, &file);
@@ -189,8 +230,7 @@ enum error transaction_index_truncate(struct transaction_index *index,
     }
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
         return error;
-    index->count = kept;
-    index->sum = entries_sum(index->entries, kept);
+    entries_keep(index, kept);
     index->file_count = in_file;
     index->is_stale = false;
     return ERROR_NONE;
@@ -198,11 +238,16 @@ enum error transaction_index_truncate(struct transaction_index *index,
 
 /* ---- writing it ---- */
 
+bool transaction_flush_is_urgent(const struct transaction_index *index)
+{
+    return index->count - index->file_count >= PENDING_MAX;
+}
+
 void transaction_flush_begin(const struct transaction_index *index,
                              struct transaction_flush *ret_flush)
 {
     *ret_flush =
-        (struct transaction_flush){.entries = index->entries,
+        (struct transaction_flush){.index = index,
                                    .first = index->file_count,
                                    .count = index->count - index->file_count,
                                    .is_due = index->is_stale || index->count > index->file_count};
@@ -221,29 +266,34 @@ static void entry_write(uint8_t *bytes, const struct transaction_entry *entry)
  * leaves names all of them. */
 static enum error entries_write(const struct transaction_flush *flush, struct storage_file *file)
 {
-    uint64_t at = (uint64_t)flush->first * TRANSACTION_ENTRY_BYTES;
-    size_t size = (size_t)flush->count * TRANSACTION_ENTRY_BYTES;
-    uint8_t *bytes = memory_allocate_raw(size);
+    uint32_t chunk = MIN(flush->count, (uint32_t)CHUNK_ENTRIES), end = flush->first + flush->count;
+    uint8_t *bytes = memory_allocate_raw((size_t)chunk * TRANSACTION_ENTRY_BYTES);
     if (bytes == NULL)
         return ERROR_OUT_OF_MEMORY;
-    for (uint32_t i = 0; i < flush->count; i++)
-        entry_write(bytes + (size_t)i * TRANSACTION_ENTRY_BYTES, &flush->entries[flush->first + i]);
-    enum error error = size == 0 ? ERROR_NONE : storage_write(file, at, bytes, size);
+    enum error error = ERROR_NONE;
+    for (uint32_t first = flush->first; error == ERROR_NONE && first < end; first += chunk) {
+        uint32_t count = MIN(end - first, chunk);
+        for (uint32_t i = 0; i < count; i++) {
+            struct transaction_entry entry = transaction_index_at(flush->index, first + i);
+            entry_write(bytes + (size_t)i * TRANSACTION_ENTRY_BYTES, &entry);
+        }
+        error = storage_write(file, (uint64_t)first * TRANSACTION_ENTRY_BYTES, bytes,
+                              (size_t)count * TRANSACTION_ENTRY_BYTES);
+    }
     if (error == ERROR_NONE)
-        error = storage_truncate(file, at + size);
+        error = storage_truncate(file, (uint64_t)end * TRANSACTION_ENTRY_BYTES);
     if (error == ERROR_NONE)
         error = storage_sync(file);
     memory_free(bytes);
     return error;
 }
 
-static enum error flush_to(struct transaction_flush *flush, const struct file_place *place,
-                           const char *suffix)
+enum error transaction_flush_run(struct transaction_flush *flush, const struct file_place *place)
 {
     if (!flush->is_due)
         return ERROR_NONE;
     char path[FILE_PATH_BYTES];
-    file_path(place, suffix, path);
+    path_of(flush->index, place, path);
     struct storage_file *file;
     unsigned flags = flush->count > 0 ? STORAGE_WRITE | STORAGE_CREATE : STORAGE_WRITE;
     enum error error = storage_open(place->storage, path, flags, &file);
@@ -259,22 +309,6 @@ static enum error flush_to(struct transaction_flush *flush, const struct file_pl
     return error;
 }
 
-enum error transaction_flush_run(struct transaction_flush *flush, const struct file_place *place)
-{
-    return flush_to(flush, place, TRANSACTION_INDEX_SUFFIX);
-}
-
-enum error transaction_index_save(struct transaction_index *index, const struct file_place *place,
-                                  const char *suffix)
-{
-    struct transaction_flush flush;
-    transaction_flush_begin(index, &flush);
-    enum error error = flush_to(&flush, place, suffix);
-    if (error == ERROR_NONE)
-        transaction_flush_end(index, &flush);
-    return error;
-}
-
 void transaction_flush_end(struct transaction_index *index, const struct transaction_flush *flush)
 {
     if (!flush->is_due)
@@ -282,4 +316,18 @@ void transaction_flush_end(struct transaction_index *index, const struct transac
     ASSERT(flush->first == index->file_count);
     index->file_count += flush->count;
     index->is_stale = false;
+}
+
+enum error transaction_index_rewrite(struct transaction_index *index,
+                                     const struct file_place *place)
+{
+    if (!index->has_failed)
+        return ERROR_NONE;
+    struct transaction_flush flush;
+    index->file_count = 0;
+    transaction_flush_begin(index, &flush);
+    enum error error = transaction_flush_run(&flush, place);
+    transaction_flush_end(index, &flush);
+    index->has_failed = error != ERROR_NONE;
+    return error;
 }

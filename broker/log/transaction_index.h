@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The aborted transactions whose marker lies in a segment, in marker order (Kafka:
  * TransactionIndex, AbortedTxn). They go to the file before entries of the line index do, and when
- * the segment is sealed. They stay in memory, so the file is read only at the opening.
+ * the segment is sealed. They stay in memory, packed, so the file is read only at the opening.
  *
  *   .txnindex  | int16 version 0 | int64 producer id | int64 first offset | int64 last offset
  *              | int64 last stable offset |  = 34 bytes an entry
  *
- * Inside the monitor, but for transaction_flush_run, transaction_index_save. */
+ * Inside the monitor, but for transaction_flush_run. */
 #ifndef BROKER_LOG_TRANSACTION_INDEX_H
 #define BROKER_LOG_TRANSACTION_INDEX_H
 
 #include "log/file_name.h"
+#include "log/packed_table.h"
 
 enum { TRANSACTION_ENTRY_BYTES = 34 };
 
@@ -24,9 +25,9 @@ struct transaction_entry {
 };
 
 struct transaction_index {
-    struct transaction_entry *entries; /* By last_offset; NULL while there are none. */
+    struct packed_table entries; /* By last_offset. A look-up's copy has only their count. */
+    const char *suffix;          /* Of the file; NULL: TRANSACTION_INDEX_SUFFIX. */
     uint32_t count;
-    uint32_t capacity;
     uint32_t file_count; /* So many of them are in the file. */
     uint32_t sum;        /* Of all entries: see sum.h. */
     bool is_stale;       /* The file may hold others, and is written anew. */
@@ -59,8 +60,18 @@ enum error transaction_index_reserve(struct transaction_index *index, uint32_t c
 void transaction_index_append(struct transaction_index *index,
                               const struct transaction_entry *entry);
 
-/* Adds all of another segment's, which lies behind. Room is reserved. */
-void transaction_index_join(struct transaction_index *index, const struct transaction_index *next);
+/* Both at once. */
+enum error transaction_index_add(struct transaction_index *index,
+                                 const struct transaction_entry *entry);
+
+/* Makes an empty index a copy of one whose file becomes its own. */
+enum error transaction_index_copy(struct transaction_index *index,
+                                  const struct transaction_index *from);
+
+struct transaction_entry transaction_index_at(const struct transaction_index *index, uint32_t at);
+
+/* An entry's part of the sum. */
+uint32_t transaction_entry_term(const struct transaction_entry *entry);
 
 /* The first entry whose marker is at `offset` or above; count: none. */
 uint32_t transaction_index_find(const struct transaction_index *index, int64_t offset);
@@ -73,19 +84,16 @@ enum error transaction_index_truncate(struct transaction_index *index,
  * until the third the index is only looked at. A segment whose line index ends where its .log file
  * does is trusted without a scan, so this file must be on stable storage before any entry there. */
 struct transaction_flush {
-    const struct transaction_entry *entries; /* Borrowed from the index. */
+    const struct transaction_index *index; /* Borrowed. */
     uint32_t first;
     uint32_t count;
     bool is_due; /* False also when it could not be written. */
 };
+/* Whether so many entries wait that they are written without waiting for the line index. */
+bool transaction_flush_is_urgent(const struct transaction_index *index);
 void transaction_flush_begin(const struct transaction_index *index,
                              struct transaction_flush *ret_flush);
 enum error transaction_flush_run(struct transaction_flush *flush, const struct file_place *place);
 void transaction_flush_end(struct transaction_index *index, const struct transaction_flush *flush);
-
-/* All three at once into a file with another suffix, in any thread that has the index for itself.
- * Makes none where there is nothing. */
-enum error transaction_index_save(struct transaction_index *index, const struct file_place *place,
-                                  const char *suffix);
 
 #endif

@@ -286,10 +286,10 @@ static void the_file_follows_the_segment(void **state)
         assert_int_equal(log_roll(fixture.log), ERROR_NONE);
         assert_int_equal(transaction_index_load(&index, &place), ERROR_NONE);
         assert_int_equal(index.count, 4);
-        assert_int_equal(index.entries[0].producer_id, 1);
-        assert_int_equal(index.entries[0].first_offset, 2);
-        assert_int_equal(index.entries[0].last_offset, 3);
-        assert_int_equal(index.entries[0].last_stable_offset, 4);
+        assert_int_equal(transaction_index_at(&index, 0).producer_id, 1);
+        assert_int_equal(transaction_index_at(&index, 0).first_offset, 2);
+        assert_int_equal(transaction_index_at(&index, 0).last_offset, 3);
+        assert_int_equal(transaction_index_at(&index, 0).last_stable_offset, 4);
         transaction_index_done(&index);
         fixture_close(&fixture, false);
         assert_int_equal(file_remove(&place, TRANSACTION_INDEX_SUFFIX), ERROR_NONE);

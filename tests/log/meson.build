@@ -6,6 +6,7 @@ log_fixture = static_library('log_fixture',
 log_fixture_dep = declare_dependency(link_with: log_fixture, include_directories: log_test_include,
     dependencies: [log_dep, simulation_dep])
 foreach name : [
+    'abort_index_test',
     'batch_check_test',
     'batch_source_test',
     'checkpoint_file_test',
@@ -29,6 +30,7 @@ foreach name : [
     'journal_search_test',
     'journal_test',
     'key_map_test',
+    'packed_table_test',
     'page_sizes_test',
     'log_append_run_test',
     'log_committed_test',

@@ -49,8 +49,8 @@ static uint32_t count_of(struct indexed *indexed)
     assert_int_equal(transaction_index_load(&read, &indexed->place), ERROR_NONE);
     assert_int_equal(read.count, indexed->index.count);
     for (uint32_t i = 0; i < read.count; i++) {
-        assert_int_equal(read.entries[i].last_stable_offset, 10 * i + 6);
-        assert_int_equal(indexed->index.entries[i].last_stable_offset, 10 * i + 6);
+        assert_int_equal(transaction_index_at(&read, i).last_stable_offset, 10 * i + 6);
+        assert_int_equal(transaction_index_at(&indexed->index, i).last_stable_offset, 10 * i + 6);
     }
     uint32_t count = read.count;
     transaction_index_done(&read);

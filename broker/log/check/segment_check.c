@@ -225,13 +225,19 @@ static enum error index_check(struct sparse_index *index, const struct file_plac
     return sparse_index_check(index, place);
 }
 
-enum error segment_indexes_check(struct segment *segment, enum log_check_depth depth)
+enum error segment_sparse_check(struct segment *segment, enum log_check_depth depth)
 {
     enum error error = index_check(&segment->offsets, &segment->place, depth);
     if (error == ERROR_NONE)
         error = index_check(&segment->times, &segment->place, depth);
     if (error == ERROR_NONE)
         error = index_check(&segment->lines, &segment->place, depth);
+    return error;
+}
+
+enum error segment_indexes_check(struct segment *segment, enum log_check_depth depth)
+{
+    enum error error = segment_sparse_check(segment, depth);
     if (error == ERROR_NONE && depth == LOG_CHECK_SUMS)
         error = transaction_index_check(&segment->aborted, &segment->place);
     return error;

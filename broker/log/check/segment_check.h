@@ -69,6 +69,8 @@ enum error segment_stored_size(const struct segment *segment, int64_t *ret_size)
 
 /* Checks the four indexes. A bad one is no error: see segment_index_has_failed. */
 enum error segment_indexes_check(struct segment *segment, enum log_check_depth depth);
+/* The same without the file of aborted transactions, which only an opening believes. */
+enum error segment_sparse_check(struct segment *segment, enum log_check_depth depth);
 
 /* For log_segment_check. */
 enum error segment_files_check(struct segment *segment, enum log_check_depth depth);

@@ -283,6 +283,8 @@ static enum error segment_patch(struct patching *patching, struct segment *segme
         error = storage_sync(patching->output);
     storage_close(patching->output);
     if (error == ERROR_NONE)
+        error = file_remove(&segment->place, ABORT_INDEX_SUFFIX);
+    if (error == ERROR_NONE)
         error = seal_replace(patching, segment);
     if (error == ERROR_NONE)
         error = log_list_sync(log);

@@ -27,7 +27,7 @@ def named(name: str, is_vital: bool = False, is_rewritten: bool = True) -> Kind:
 
 
 CHECKPOINTS = [f"{name}-offset-checkpoint" for name in ("recovery-point", "replication", "log-start", "cleaner")]
-OF_SEGMENT = [Kind(suffix, rf"{PARTITION}\d{{20}}\.{suffix}") for suffix in ("log", "index", "timeindex", "lineindex", "txnindex", "snapshot")]
+OF_SEGMENT = [Kind(suffix, rf"{PARTITION}\d{{20}}\.{suffix}") for suffix in ("log", "index", "timeindex", "lineindex", "txnindex", "abortindex", "snapshot")]
 OF_PARTITION = [
     Kind("epochs", PARTITION + "leader-epoch-checkpoint"),
     Kind("metadata", PARTITION + r"partition\.metadata", is_rewritten=False),
