@@ -459,6 +459,24 @@ static void isolation_decides_about_aborted_transactions(void **state)
     }
 }
 
+/* As after lists of a million aborted transactions. More of them would fail the request. */
+static void an_answer_ends_before_its_memory_does(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct fetching fetching;
+    fill(f, 2, 1);
+    fetching_begin(f, &fetching, 12);
+    fetching_add(&fetching, "orders", 0, 0);
+    fetching_add(&fetching, "orders", 1, 0);
+    park(&fetching, 100, 1 << 20);
+    assert_non_null(arena_allocate(&fetching.exchange.request.arena, REQUEST_ARENA_BYTES_MAX / 2));
+    simulated_executor_run_for(f->executor, 100);
+    collect(&fetching);
+    assert_int_equal(record_count(fetching_find(&fetching, "orders", 0)), 10);
+    assert_int_equal(record_count(fetching_find(&fetching, "orders", 1)), 0);
+    fetching_done(&fetching);
+}
+
 /* No client may call itself a replica (CVE-2018-1288). */
 static void a_client_that_calls_itself_a_replica_is_refused(void **state)
 {
@@ -549,6 +567,7 @@ int main(void)
         WITH_BROKER(a_wrong_leader_epoch_is_refused),
         WITH_BROKER(a_diverging_log_is_told_where),
         WITH_BROKER(isolation_decides_about_aborted_transactions),
+        WITH_BROKER(an_answer_ends_before_its_memory_does),
         WITH_BROKER(a_client_that_calls_itself_a_replica_is_refused),
         WITH_BROKER(an_empty_fetch_is_answered_at_once),
         WITH_BROKER(an_answer_nobody_takes_lets_go_of_its_records),
