@@ -255,23 +255,43 @@ static enum error exactly_read(struct storage_file *file, uint64_t at, uint8_t *
     return error == ERROR_NONE && read < size ? ERROR_MALFORMED : error;
 }
 
-static enum error gaps_read(struct storage_file *file, const struct header *header,
-                            struct gap_list *list)
+/* The text begins with the batch of the log start, which is the visible point during the opening. A
+ * gap before it would make positions negative. False: nothing is left of the run. */
+static bool run_clip(const struct log *log, struct text_run *run)
+{
+    const struct log_point *start = &log->visible;
+    if (run->segment_base != start->segment->place.base_offset)
+        return run->segment_base > start->segment->place.base_offset;
+    if (run->position < start->position) {
+        run->offset = start->offset;
+        run->position = start->position;
+        run->text = start->text - start->segment->text_position;
+    }
+    return run->position < run->position_end;
+}
+
+static enum error gaps_read(const struct log *log, struct storage_file *file,
+                            const struct header *header, struct gap_list *list)
 {
     struct text_gap gap = {.run = {.offset = -1, .segment_base = header->base_offset}};
+    uint32_t sum = 0;
     uint8_t *bytes = memory_allocate_raw((size_t)MIN(header->count, CHUNK_GAPS) * GAP_BYTES);
     enum error error = bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    while (error == ERROR_NONE && gap_list_count(list) < header->count) {
-        uint32_t first = gap_list_count(list);
+    for (uint64_t first = 0; error == ERROR_NONE && first < header->count; first += CHUNK_GAPS) {
         size_t size = (size_t)MIN(header->count - first, CHUNK_GAPS) * GAP_BYTES;
-        error = exactly_read(file, HEADER_BYTES + (uint64_t)first * GAP_BYTES, bytes, size);
-        for (size_t at = 0; error == ERROR_NONE && at < size; at += GAP_BYTES)
-            error = gap_decode(bytes + at, header, &gap)
-                        ? gap_list_add(list, &gap.run, gap.marker_offset)
-                        : ERROR_MALFORMED;
+        error = exactly_read(file, HEADER_BYTES + first * GAP_BYTES, bytes, size);
+        for (size_t at = 0; error == ERROR_NONE && at < size; at += GAP_BYTES) {
+            bool follows = gap_decode(bytes + at, header, &gap);
+            struct text_run run = gap.run;
+            sum += gap_term(&run, gap.marker_offset);
+            if (!follows)
+                error = ERROR_MALFORMED;
+            else if (run_clip(log, &run))
+                error = gap_list_add(list, &run, gap.marker_offset);
+        }
     }
     memory_free(bytes);
-    return error == ERROR_NONE && list->sum != header->sum ? ERROR_MALFORMED : error;
+    return error == ERROR_NONE && sum != header->sum ? ERROR_MALFORMED : error;
 }
 
 static enum error file_read(const struct log *log, const struct segment *segment,
@@ -289,7 +309,7 @@ static enum error file_read(const struct log *log, const struct segment *segment
                                 !fits_transactions(log, segment, ret_header)))
         error = ERROR_MALFORMED;
     if (error == ERROR_NONE)
-        error = gaps_read(file, ret_header, list);
+        error = gaps_read(log, file, ret_header, list);
     storage_close(file);
     return error;
 }
@@ -308,12 +328,14 @@ enum error abort_index_load(struct log *log, struct segment *segment,
         error = segment_compare(segment, &header, &fits);
     else if (!error_is_shortage(error))
         error = ERROR_NONE;
-    if (fits && header.count > 0)
+    if (fits && gap_list_count(&list) > 0)
         error = committed_text_add_list(&log->committed, &list);
-    if (fits && error == ERROR_NONE)
-        *ret_mark = (struct abort_index_mark){list.segment_base, header.end_offset, header.size,
-                                              header.count};
-    else
+    if (!fits || error != ERROR_NONE) {
         gap_list_done(&list);
-    return error;
+        return error;
+    }
+    bool is_clipped = list.sum != header.sum || gap_list_count(&list) != header.count;
+    *ret_mark = (struct abort_index_mark){list.segment_base, header.end_offset, header.size,
+                                          is_clipped ? 0 : header.count};
+    return ERROR_NONE;
 }

@@ -22,7 +22,7 @@ struct abort_index_mark {
     int64_t base_offset;
     int64_t end_offset; /* All gaps below it are listed; 0: the header is due. */
     uint64_t size;      /* Of the segment then. */
-    uint32_t count;
+    uint32_t count;     /* The next write keeps so many gaps. */
 };
 
 /* One write of a file. Zero-initialised: there is nothing to write. */

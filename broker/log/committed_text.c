@@ -236,9 +236,15 @@ int64_t committed_text_listed_end(const struct committed_text *text)
 int64_t committed_text_decided(const struct committed_text *text)
 {
     int64_t bytes = text->left_out;
-    for (struct text_run run = text->held; run.offset < INT64_MAX;
-         run = held_from(text, run.offset + 1))
-        bytes -= run.text_end - run.text;
+    for (uint32_t i = 0; i < text->list_count && text->held.offset < INT64_MAX; i++) {
+        const struct gap_list *list = &text->lists[i];
+        for (uint32_t at = gap_list_from(list, text->held.offset);
+             (at = gap_list_marked_from(list, at, text->visible_offset)) < gap_list_count(list);
+             at++) {
+            struct text_run run = gap_list_at(list, at).run;
+            bytes -= run.text_end - run.text;
+        }
+    }
     for (uint32_t i = text->queue_first; i < text->queue_end; i++) {
         const struct waiting_run *run = &text->queue[i];
         if (run->is_aborted && is_decided(text, run))

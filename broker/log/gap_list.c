@@ -17,7 +17,7 @@ enum {
     COLUMNS,
 };
 
-static uint32_t gap_term(const struct text_run *run, int64_t marker_offset)
+uint32_t gap_term(const struct text_run *run, int64_t marker_offset)
 {
     return sum_term(sum_term(run->offset, marker_offset, run->position),
                     sum_term(run->position_end, run->text, 0), run->text_end);

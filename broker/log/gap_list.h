@@ -32,6 +32,9 @@ struct gap_list {
     struct packed_table gaps;
 };
 
+/* A gap's part of the sum. */
+uint32_t gap_term(const struct text_run *run, int64_t marker_offset);
+
 void gap_list_done(struct gap_list *list);
 
 /* The run lies behind all others. OUT_OF_MEMORY. */

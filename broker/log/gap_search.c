@@ -240,7 +240,7 @@ static enum error segments_visit(struct log *log, int64_t offset,
     return ERROR_NONE;
 }
 
-/* Nobody reads the records below it, and they may be damaged. */
+/* A gap before the first position would make the positions of committed records negative. */
 static int64_t search_start(const struct log *log)
 {
     return MAX(log->text_origin, log->segments[0]->place.base_offset);
@@ -248,16 +248,12 @@ static int64_t search_start(const struct log *log)
 
 enum error log_committed_find(struct log *log)
 {
-    int64_t left_out = log->committed.left_out;
     /* Its gaps may have been found among changed headers. If this fails, a patch removes it. */
     for (uint32_t i = 0; i < log->segment_count; i++) {
         if (segment_has_holes(log->segments[i]))
             (void)file_remove(&log->segments[i]->place, ABORT_INDEX_SUFFIX);
     }
-    enum error error = segments_visit(log, search_start(log), segment_load);
-    /* A file may have gaps below the log start, which would make positions negative. */
-    committed_text_shift(&log->committed, left_out - log_left_out_at(log, log->visible.text));
-    return error;
+    return segments_visit(log, search_start(log), segment_load);
 }
 
 enum error log_committed_truncate(struct log *log, int64_t first_unmarked)

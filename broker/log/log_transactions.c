@@ -138,8 +138,9 @@ static struct aborted_walk walk_from(const struct log *log, int64_t offset)
                                  .entry.last_stable_offset = -1};
 }
 
-/* False when no later one can begin below `end`: what was stable when a marker came holds no record
- * of a transaction that ended later (Kafka: LogSegment.collectAbortedTxns). */
+/* May skip those that begin at `end` or above. False when no later one can begin below `end`: what
+ * was stable when a marker came holds no record of a transaction that ended later (Kafka:
+ * LogSegment.collectAbortedTxns). */
 static bool walk_next(struct aborted_walk *walk, int64_t end)
 {
     const struct log *log = walk->log;
@@ -151,7 +152,10 @@ static bool walk_next(struct aborted_walk *walk, int64_t end)
             return false;
         walk->next = 0;
     }
-    walk->entry = transaction_index_at(&log->segments[walk->segment]->aborted, walk->next++);
+    /* One long transaction keeps the stable offset low for all that end meanwhile. */
+    const struct transaction_index *index = &log->segments[walk->segment]->aborted;
+    walk->next = transaction_index_skip(index, walk->next, end);
+    walk->entry = transaction_index_at(index, walk->next++);
     return true;
 }
 

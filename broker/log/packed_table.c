@@ -171,6 +171,14 @@ uint32_t packed_table_find(const struct packed_table *table, uint32_t column, in
     return low;
 }
 
+uint32_t packed_table_skip(const struct packed_table *table, uint32_t index, uint32_t column,
+                           int64_t value)
+{
+    uint32_t block = index / PACKED_BLOCK_ROWS;
+    bool skips = block < table->block_count && table->blocks[block]->least[column] >= value;
+    return skips ? (block + 1) * PACKED_BLOCK_ROWS - 1 : index;
+}
+
 size_t packed_table_bytes(const struct packed_table *table)
 {
     size_t bytes = table->block_capacity * sizeof *table->blocks +

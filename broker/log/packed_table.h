@@ -43,6 +43,11 @@ int64_t packed_table_at(const struct packed_table *table, uint32_t index, uint32
 /* The first row with `value` or more in a column that never falls; count: none. */
 uint32_t packed_table_find(const struct packed_table *table, uint32_t column, int64_t value);
 
+/* The last row of the block of `index`, if none of its rows has less than `value` in the column.
+ * Otherwise `index`. */
+uint32_t packed_table_skip(const struct packed_table *table, uint32_t index, uint32_t column,
+                           int64_t value);
+
 /* The memory that it has allocated. */
 size_t packed_table_bytes(const struct packed_table *table);
 

@@ -54,6 +54,11 @@ uint32_t transaction_index_find(const struct transaction_index *index, int64_t o
     return packed_table_find(&index->entries, COLUMN_LAST, offset);
 }
 
+uint32_t transaction_index_skip(const struct transaction_index *index, uint32_t at, int64_t offset)
+{
+    return packed_table_skip(&index->entries, at, COLUMN_FIRST, offset);
+}
+
 enum error transaction_index_reserve(struct transaction_index *index, uint32_t count)
 {
     return packed_table_reserve(&index->entries, COLUMNS, count);

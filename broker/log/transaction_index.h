@@ -76,6 +76,9 @@ uint32_t transaction_entry_term(const struct transaction_entry *entry);
 /* The first entry whose marker is at `offset` or above; count: none. */
 uint32_t transaction_index_find(const struct transaction_index *index, int64_t offset);
 
+/* An entry at or behind `at`. None of those that it skips begins below `offset`. */
+uint32_t transaction_index_skip(const struct transaction_index *index, uint32_t at, int64_t offset);
+
 /* Drops the entries whose marker is at `offset` or above, from the file too (blocks). */
 enum error transaction_index_truncate(struct transaction_index *index,
                                       const struct file_place *place, int64_t offset);

@@ -293,7 +293,7 @@ static void commits_in_the_next_segment(struct log *log)
     end_append(log, (LATER / 3 - 1) % PRODUCERS, true);
 }
 
-/* The same transactions are aborted, but one has gained the record behind its first. */
+/* The last transaction gains the record behind its first. Only the leader epoch tells. */
 static void has_other_batches(struct log *log)
 {
     assert_int_equal(log_truncate(log, LATER - 2), ERROR_NONE);
@@ -306,7 +306,8 @@ static void has_other_batches(struct log *log)
     options.base_sequence = 0;
     options.is_transactional = true;
     batch_builder_init(&builder, &options);
-    assert_int_equal(batch_builder_append_next(&builder, 1, slice_of("key-19"), slice_of("VALUE")),
+    assert_int_equal(batch_builder_append_next(&builder, 1, slice_of("key-19"),
+                                               slice_of("of the very same size")),
                      ERROR_NONE);
     assert_int_equal(batch_builder_finish(&builder, NULL, &batches[0]), ERROR_NONE);
     batch_builder_done(&builder);
@@ -449,6 +450,60 @@ static void an_abort_counts_when_its_marker_is_visible(void **state)
     fixture_done(&fixture);
 }
 
+/* The file has gaps below the log start, and a truncation takes their marker. */
+static void positions_count_from_the_log_start(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    keyed_append_transactional(fixture.log, 9, 0, 1);
+    aborts_append(fixture.log, 1);
+    for (int i = 0; i < 3; i++)
+        keyed_append_transactional(fixture.log, 9, 0, 1);
+    aborts_append(fixture.log, 300);
+    end_append(fixture.log, 9, false);
+    assert_int_equal(log_start_advance(fixture.log, 5), ERROR_NONE);
+    uint32_t sum = positions_sum(fixture.log);
+    for (int round = 0; round < 2; round++) {
+        assert_in_range(reopen(&fixture), 1, 200);
+        assert_int_equal(log_view_start(fixture.log, LOG_VIEW_COMMITTED), 0);
+        assert_int_equal(positions_sum(fixture.log), sum);
+        loses_a_marker(fixture.log);
+        assert_int_equal(log_view_end(fixture.log, LOG_VIEW_COMMITTED), 0);
+        end_append(fixture.log, 9, false);
+        assert_int_equal(log_view_start(fixture.log, LOG_VIEW_COMMITTED), 0);
+        assert_int_equal(positions_sum(fixture.log), sum);
+    }
+    fixture_done(&fixture);
+}
+
+/* It is listed with the short ones that end inside it, however far its marker is. */
+static void a_long_abort_is_found_among_short_ones(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct arena arena;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    keyed_append_transactional(fixture.log, 9, 0, 1);
+    aborts_append(fixture.log, 300);
+    end_append(fixture.log, 9, false);
+    aborts_append(fixture.log, 100);
+    arena_init(&arena, SIZE_MAX);
+    for (int64_t offset = 1; offset < 900; offset += 3) {
+        struct log_aborted *aborted;
+        uint32_t count;
+        assert_int_equal(
+            log_aborted_between(fixture.log, offset, offset + 1, &arena, &aborted, &count), 0);
+        assert_int_equal(count, 2);
+        assert_int_equal(aborted[0].producer_id, 9);
+        assert_int_equal(aborted[1].first_offset, offset);
+    }
+    arena_done(&arena);
+    fixture_done(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -460,6 +515,8 @@ int main(void)
         cmocka_unit_test(the_file_leaves_with_its_segment),
         cmocka_unit_test(compaction_writes_files_of_its_own),
         cmocka_unit_test(an_abort_counts_when_its_marker_is_visible),
+        cmocka_unit_test(positions_count_from_the_log_start),
+        cmocka_unit_test(a_long_abort_is_found_among_short_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
