@@ -22,7 +22,7 @@ check 'a Kafka client has all records when the writer has ended' cmp "$TEST_DIR/
 for i in $(seq 2000); do echo "$i"; done >> "$MOUNT/small/.buffered/0"
 check 'a loop of echo keeps its order' cmp "$MOUNT/small/0" <(seq 2000)
 check 'and its lines share commits' test "$(batches small)" -lt 2000
-check_equal 'the directory is not listed' '.config 0' "$(ls -A "$MOUNT/one" | xargs)"
+check_equal 'the directory is not listed' '.config 0' "$(find "$MOUNT/one" -mindepth 1 -maxdepth 1 -printf '%f\n' | xargs)"
 check 'cp may set the size that it has written' python3 -c '
 import os, sys
 file = os.open(sys.argv[1], os.O_WRONLY)
@@ -48,8 +48,8 @@ check 'a killed writer leaves whole lines, and the next one comes behind them' \
 
 echo '{"type":"string"}' > "$MOUNT/.schemas/refusing-value/new"
 echo true > "$MOUNT/refusing/.config/confluent.value.schema.validation"
-check_error 'a refusal that comes after the last write fails the close' 'Invalid argument' \
-    sh -c 'echo plain | grep . >> "$0"' "$MOUNT/refusing/.buffered/0"
+append_plain() { echo plain | grep . >> "$MOUNT/refusing/.buffered/0"; }
+check_error 'a refusal that comes after the last write fails the close' 'Invalid argument' append_plain
 check '.errors says how many records are stored' grep -q 'stopped after 0 stored records' "$MOUNT/.errors"
 
 # Prints how many lines its writes have taken, and whether its close has succeeded.

@@ -151,9 +151,7 @@ static void sync_start(struct sync_op *sync)
     struct tree *tree = sync->op.tree;
     struct appender *appender = appender_of(sync->file);
     sync->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    if (sync->only_commits) {
-        records_commit(sync);
-    } else if (appender->tail_error != ERROR_NONE) {
+    if (appender->tail_error != ERROR_NONE) {
         tail_ended(&sync->tail, appender->tail_error,
                    "an earlier append of the last record failed, and that record may be stored: "
                    "read the topic before you write again");
@@ -188,7 +186,10 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
     sync->only_commits = only_commits;
     monitor_enter(tree->monitor);
     op_enter(&sync->op);
-    sync_start(sync);
+    if (only_commits)
+        records_commit(sync);
+    else
+        sync_start(sync);
     monitor_leave(tree->monitor);
     op_settle(&sync->op);
 }
