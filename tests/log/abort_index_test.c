@@ -8,6 +8,7 @@
 enum { FEW = 1000, MANY = 30000, SEGMENTS = 3, PRODUCERS = 3, FILE_BYTES_MAX = 1 << 14 };
 
 #define FIRST_FILE FIXTURE_DIRECTORY "/00000000000000000000" ABORT_INDEX_SUFFIX
+#define LIST_FILE FIXTURE_DIRECTORY "/" SEGMENT_LIST_FILE_NAME
 
 static void end_append(struct log *log, int64_t producer_id, bool commits)
 {
@@ -48,6 +49,21 @@ static uint64_t open_counted(struct fixture *fixture, bool clean, int64_t recove
 {
     uint64_t reads = reads_so_far(fixture);
     fixture_open(fixture, clean, recovery_point);
+    log_visible_advance(fixture->log, log_end_offset(fixture->log));
+    return reads_so_far(fixture) - reads;
+}
+
+static uint64_t open_as(struct fixture *fixture, uint64_t era, int64_t start_offset)
+{
+    uint64_t reads = reads_so_far(fixture);
+    struct log_open_options options = {.storage = fixture->storage,
+                                       .executor = fixture->executor,
+                                       .directory = FIXTURE_DIRECTORY,
+                                       .config = fixture->config,
+                                       .clean = true,
+                                       .log_start_offset = start_offset,
+                                       .era = era};
+    assert_int_equal(log_open(&options, &fixture->log, NULL), ERROR_NONE);
     log_visible_advance(fixture->log, log_end_offset(fixture->log));
     return reads_so_far(fixture) - reads;
 }
@@ -371,15 +387,64 @@ static void an_outdated_file_is_not_believed(void **state)
         fixture_close(&fixture, true);
         copy_put(&fixture, &old, old.size);
         if (i % 2 == 1 && changes[i / 2] != moves_its_start) /* Apache Kafka keeps no seals. */
-            assert_int_equal(
-                storage_remove(fixture.storage, FIXTURE_DIRECTORY "/" SEGMENT_LIST_FILE_NAME),
-                ERROR_NONE);
+            assert_int_equal(storage_remove(fixture.storage, LIST_FILE), ERROR_NONE);
         (void)open_counted(&fixture, true, -1);
         assert_int_equal(log_view_start(fixture.log, LOG_VIEW_COMMITTED), 0);
         assert_int_equal(positions_sum(fixture.log), sum);
         assert_int_equal(fixture.log->rebuilt_count, 0);
         fixture_done(&fixture);
     }
+}
+
+/* Only the next segment changes: it loses the marker of a commit. */
+static void a_file_does_not_hide_an_open_transaction(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct copy old;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    keyed_append_transactional(fixture.log, 9, 0, 1);
+    aborts_append(fixture.log, 3);
+    assert_int_equal(log_roll(fixture.log), ERROR_NONE);
+    end_append(fixture.log, 9, true);
+    (void)reopen(&fixture);
+    copy_take(&fixture, &old);
+    loses_a_marker(fixture.log);
+    copy_put(&fixture, &old, old.size);
+    (void)reopen(&fixture);
+    assert_int_equal(log_view_end(fixture.log, LOG_VIEW_COMMITTED), 0);
+    fixture_done(&fixture);
+}
+
+static void a_file_counts_only_from_where_it_was_made(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    history_make(&fixture, LATER);
+    uint32_t sum = positions_sum(fixture.log);
+    for (int64_t start = KEPT; start >= 0; start -= KEPT) {
+        fixture_close(&fixture, true);
+        assert_int_equal(storage_remove(fixture.storage, LIST_FILE), ERROR_NONE);
+        (void)open_as(&fixture, 0, start);
+    }
+    assert_int_equal(positions_sum(fixture.log), sum);
+    fixture_done(&fixture);
+}
+
+/* After another program has run, no sum of headers is known that could tell of a change. */
+static void a_file_counts_only_in_its_era(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    history_make(&fixture, FEW);
+    for (uint64_t era = 1; era < 3; era++) {
+        fixture_close(&fixture, true);
+        assert_true(open_as(&fixture, era, 0) > FEW);
+        fixture_close(&fixture, true);
+        assert_true(open_as(&fixture, era, 0) < FEW / 4);
+    }
+    fixture_done(&fixture);
 }
 
 /* ---- with the segment ---- */
@@ -512,6 +577,9 @@ int main(void)
         cmocka_unit_test(a_read_gets_a_bounded_list),
         cmocka_unit_test(a_damaged_file_is_made_anew),
         cmocka_unit_test(an_outdated_file_is_not_believed),
+        cmocka_unit_test(a_file_does_not_hide_an_open_transaction),
+        cmocka_unit_test(a_file_counts_only_from_where_it_was_made),
+        cmocka_unit_test(a_file_counts_only_in_its_era),
         cmocka_unit_test(the_file_leaves_with_its_segment),
         cmocka_unit_test(compaction_writes_files_of_its_own),
         cmocka_unit_test(an_abort_counts_when_its_marker_is_visible),
