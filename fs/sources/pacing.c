@@ -19,25 +19,39 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
     return value < least ? least : value > most ? most : value;
 }
 
+/* A seek that has much to pass over is paced like a reader that goes straight on. */
+static bool is_short_seek(const struct source_read *read)
+{
+    return read->is_seek && read->wanted_bytes <= FETCH_BYTES_MAX;
+}
+
+/* A batch that is cut off at the end is sent twice. Batches are often alike in size. */
+static int64_t whole_batches(const struct source_cursor *cursor, int64_t wanted, int64_t most)
+{
+    int64_t batch = cursor->batch_bytes;
+    if (batch == 0 || batch > FETCH_BYTES_MAX)
+        return wanted < most ? wanted : most;
+    int64_t count = clamp((wanted + batch - 1) / batch, 1, most < batch ? 1 : most / batch);
+    return count * batch + batch / 32;
+}
+
 int32_t pacing_fetch_bytes(const struct source_read *read)
 {
     struct source_cursor *cursor = read->cursor;
-    if (tree_can(read->tree)->has_fast_link) {
-        cursor->fetch_bytes =
-            (int32_t)clamp(2 * cursor->fetch_bytes, FETCH_BYTES_FIRST, FETCH_BYTES_MAX);
-        return cursor->fetch_bytes;
-    }
-    /* A file that streams holds two fetches, and they may be compressed. */
+    bool is_fast = tree_can(read->tree)->has_fast_link, seeks = is_short_seek(read);
+    int64_t wanted = (int64_t)read->wanted_bytes;
+    if (cursor->fetch_bytes == 0 || (cursor->has_sought && !seeks))
+        cursor->fetch_bytes = (int32_t)clamp(wanted, FETCH_BYTES_MIN, FETCH_BYTES_FIRST);
+    else if (is_fast)
+        cursor->fetch_bytes = (int32_t)clamp(2 * cursor->fetch_bytes, 0, FETCH_BYTES_MAX);
+    cursor->has_sought = seeks;
+    /* A file that streams over a slow link holds two fetches, and they may be compressed. */
     int64_t share = SOURCE_HELD_BYTES_MAX / 3 / (read->tree->sources->streaming_count + 1);
-    if (cursor->fetch_bytes == 0)
-        cursor->fetch_bytes =
-            (int32_t)clamp((int64_t)read->wanted_bytes, FETCH_BYTES_MIN, FETCH_BYTES_FIRST);
-    int64_t size = clamp(share, FETCH_BYTES_MIN, cursor->fetch_bytes);
-    /* A batch that is cut off at the end is sent twice. Batches are often alike in size. */
-    int64_t batch = cursor->batch_bytes;
-    if (batch > 0 && batch <= FETCH_BYTES_MAX)
-        size = (size < batch ? batch : size / batch * batch) + batch / 32;
-    return (int32_t)size;
+    int64_t most =
+        is_fast && seeks ? FETCH_BYTES_MAX : clamp(share, FETCH_BYTES_MIN, cursor->fetch_bytes);
+    /* Records have more bytes than their text, and the first batch begins before the point. */
+    wanted = seeks ? clamp(wanted + wanted / 8, FETCH_BYTES_MIN, most) : most;
+    return (int32_t)whole_batches(cursor, wanted, most);
 }
 
 /* Fetches grow until the link needs about FETCH_MS for one. */
@@ -63,13 +77,14 @@ bool pacing_arrived(const struct source_read *read, const struct batch_run *run)
 {
     struct source_cursor *cursor = read->cursor;
     int64_t from = read->at.anchor.offset, to = run->end_offset;
+    bool goes_on = cursor->next_offset > 0 && cursor->next_offset == from;
+    cursor->batch_bytes = (int32_t)run->first_size;
     if (tree_can(read->tree)->has_fast_link)
         return false;
-    pacing_streaming_set(cursor, cursor->next_offset > 0 && cursor->next_offset == from);
-    if (!cursor->is_streaming && cursor->next_offset > 0)
-        cursor->fetch_bytes = FETCH_BYTES_MIN; /* The program seeks. */
+    pacing_streaming_set(cursor, goes_on && !is_short_seek(read));
+    if (!goes_on && cursor->next_offset > 0 && !is_short_seek(read))
+        cursor->fetch_bytes = FETCH_BYTES_MIN; /* It begins elsewhere, and may not read far. */
     cursor->next_offset = to;
-    cursor->batch_bytes = (int32_t)run->first_size;
     size_adapt(cursor, run->size);
     /* Batches that end before the reader's place would be fetched ahead again and again. */
     return cursor->is_streaming && to > from && to < read->batches.end_offset &&

@@ -323,7 +323,7 @@ static bool leader_has_spare(const struct source_read *read, enum error error)
 bool source_read_repeats(struct source_read *read, enum error error)
 {
     const struct source *source = read->cursor->source;
-    if (!source_has_spare(source, error) && !leader_has_spare(read, error))
+    if (read->is_optional || (!source_has_spare(source, error) && !leader_has_spare(read, error)))
         return false;
     int64_t now_ms = sources_now_ms(source->tree);
     if (read->repeats_until_ms == 0)

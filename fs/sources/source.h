@@ -125,6 +125,7 @@ struct source_cursor {
     int64_t next_offset;   /* Behind the last fetch; 0: there was none. */
     int64_t round_trip_ms; /* The duration of the last fetch. */
     bool is_streaming;     /* The last fetch followed the one before. */
+    bool has_sought;       /* The last fetch was for a seek. */
     struct fetch *ahead;   /* The fetch behind the last one. May be NULL. */
 };
 
@@ -156,6 +157,8 @@ struct source_read {
     struct source_cursor *cursor;
     struct source_point at;
     size_t wanted_bytes;            /* A hint for the size of a reader's first fetch. */
+    bool is_seek;                   /* The reader may need no more than `wanted_bytes`. */
+    bool is_optional;               /* The reader can do without, so damage is not waited out. */
     int64_t limit_offset;           /* Batches before it may be fetched ahead. */
     const struct principal *caller; /* NULL: no rights are checked. */
     /* How old the knowledge may be that the partition ends at the point. */

@@ -3,6 +3,7 @@
 #include "elsewhere_fixture.h"
 
 #include "base/memory.h"
+#include "wire/api_text_read.h"
 
 #include <cmocka.h>
 
@@ -34,6 +35,15 @@ static void passage_end(struct passage *passage, enum error error)
     passage->call = NULL;
     call->implementation = NULL;
     call_complete(executor_of(e), call, error);
+}
+
+static void read_note(struct elsewhere *e, struct text_read_response *answer)
+{
+    e->reads++;
+    e->read_bytes += answer->records.data.size;
+    if (e->read_refusal != ERROR_NONE)
+        answer->error_code = error_to_kafka(e->read_refusal);
+    e->read_refusal = ERROR_NONE;
 }
 
 static void passage_poll(struct timer *timer)
@@ -85,6 +95,8 @@ static void passage_poll(struct timer *timer)
         passage_end(passage, ERROR_NETWORK);
         return;
     }
+    if (passage->call->api->key == API_TEXT_READ)
+        read_note(e, answer);
     passage->call->response = answer;
     countdown = memory_fault_pause();
     passage->call->frame = buffer_new(1);

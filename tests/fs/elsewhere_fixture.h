@@ -28,6 +28,9 @@ struct elsewhere {
     /* Calls that begin now are carried out at once, and answered so much later. */
     int answer_delay_ms;
     int calls;
+    int reads;               /* The calls of TextRead that were answered, */
+    size_t read_bytes;       /* and the size of their answers. */
+    enum error read_refusal; /* The next answer to a TextRead has this error. */
     struct list under_way;
     struct list over; /* Answers stay until the end. */
 };

@@ -42,12 +42,26 @@ static void a_step_back_takes_what_lies_before_it(void **state)
     struct fixture *f = *state;
     assert_false(reads(f, 1000, 8, NOWHERE)); /* The first read says nothing yet. */
     assert_true(reads(f, 992, 8, 1008));
-    assert_int_equal(f->begin, 1000 - BLOCK);
-    assert_int_equal(f->size, BLOCK);
+    assert_int_equal(f->begin, 1000 - BLOCK / 2);
+    assert_int_equal(f->size, BLOCK / 2);
     assert_true(reads(f, 2, 8, 1000) == false); /* Far away. */
     assert_true(reads(f, 0, 8, 10));
     assert_int_equal(f->begin, 0);
     assert_int_equal(f->size, 8);
+}
+
+static void blocks_grow_while_the_direction_stays(void **state)
+{
+    struct fixture *f = *state;
+    static const struct {
+        uint64_t position;
+        size_t block;
+    } steps[] = {{999, 4}, {995, 16}, {979, BLOCK}, {915, BLOCK}, {930, 4}, {940, 16}, {920, 4}};
+    assert_false(reads(f, 1000, 1, NOWHERE));
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        assert_true(reads(f, steps[i].position, 1, NOWHERE));
+        assert_int_equal(f->size, steps[i].block);
+    }
 }
 
 /* A shell's `read` takes too much and goes back to behind the line end. */
@@ -120,6 +134,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_step_back_takes_what_lies_before_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(blocks_grow_while_the_direction_stays, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_read_that_overlaps_the_last_takes_what_follows, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(reading_straight_on_and_large_reads_take_nothing, set_up,

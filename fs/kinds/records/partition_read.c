@@ -147,37 +147,87 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file)
         feed->text.format = &values_format;
 }
 
-/* Under the file's lock. A failure is told by the read that wants those bytes. */
-static void cache_fill(struct feed *feed, uint64_t position, size_t size)
+/* The reader starves `size` bytes before the end of its read. */
+static void seek_note(struct feed *feed, size_t size)
 {
-    size_t got = 0;
-    struct partition_file *state = partition_file_of(feed->file);
-    uint8_t *room = text_cache_room(&state->cache, feed->text.pool, position);
-    if (room != NULL &&
-        text_reader_read(&state->reader, &feed->text, position, room, size, &got) == ERROR_NONE)
-        state->cache.size = got;
-    feed->starved = false;
-    feed->stale_reason = NULL;
+    const struct text_reader *reader = &partition_file_of(feed->file)->reader;
+    uint64_t dropped = feed->text.format == NULL
+                           ? 0
+                           : text_between(reader->output_position, reader->next_position);
+    feed->seek_bytes = (dropped + size) / (reader->packing > 0 ? reader->packing : 1) + 1;
 }
 
-/* Reads a block of text around the position, if that saves look-ups. */
-static void cache_fill_around(struct feed *feed, uint64_t position, size_t size)
+/* Chooses a block of text around the position, if that saves look-ups. */
+static void fill_plan(struct feed *feed, uint64_t position, size_t size)
 {
-    uint64_t begin;
-    size_t wanted;
+    struct fill *fill = &feed->fill;
     struct partition_file *state = partition_file_of(feed->file);
     uint64_t next = state->reader.sequential ? state->reader.next_position : 0;
     if (text_trail_has(&state->reader.trail, position))
         next = position; /* The reader goes straight on. */
-    if (text_cache_wanted(&state->cache, feed->text.pool, position, size, next, &begin, &wanted) &&
-        source_reads_direct(state->cursor.source)) {
-        bool needs_position = feed->text.needs_position;
-        /* The block must not pass removed records before the position. */
-        feed->text.needs_position = needs_position || begin < position;
-        cache_fill(feed, begin, wanted);
-        feed->text.needs_position = needs_position;
-        state->cache.is_around = true;
+    if (!text_cache_wanted(&state->cache, feed->text.pool, position, size, next, &fill->begin,
+                           &fill->size))
+        return;
+    if (feed->text.format != NULL && fill->begin < position) {
+        /* The reader has to begin at a mark anyway, and the text before that mark costs another. */
+        struct mark mark = {0};
+        uint64_t end = position + size, most = feed->text.pool->block_size;
+        marks_find(feed->text.marks, feed->text.base, position, &mark);
+        fill->begin = end - mark.position > most ? end - most : mark.position;
+        fill->size = (size_t)(end - fill->begin);
     }
+    fill->state = FILL_UNDER_WAY;
+    fill->is_optional = fill->begin < position;
+}
+
+/* False: the block needs more batches to reach the position. A failure is told by the read that
+ * wants those bytes. */
+static bool fill_go_on(struct feed *feed, uint64_t position)
+{
+    size_t got = 0;
+    struct fill *fill = &feed->fill;
+    struct partition_file *state = partition_file_of(feed->file);
+    struct text_cache *cache = &state->cache;
+    fill->state = FILL_OVER;
+    if (fill->filled == 0)
+        (void)text_cache_room(cache, feed->text.pool, fill->begin);
+    if (cache->block == NULL || cache->begin != fill->begin || cache->size != fill->filled)
+        return true; /* There is no block, or another read of the file has taken it. */
+    bool needs_position = feed->text.needs_position;
+    /* The block must not pass removed records before the position. */
+    feed->text.needs_position = needs_position || fill->is_optional;
+    enum error error =
+        text_reader_read(&state->reader, &feed->text, fill->begin + fill->filled,
+                         cache->block + fill->filled, fill->size - fill->filled, &got);
+    feed->text.needs_position = needs_position;
+    feed->stale_reason = NULL;
+    fill->filled += error == ERROR_NONE ? got : 0;
+    bool has_slipped =
+        fill->is_optional && text_reader_has_own_positions(&state->reader, &feed->text);
+    cache->size = has_slipped ? 0 : fill->filled;
+    cache->is_around = true;
+    bool has_position = fill->begin + cache->size > position;
+    feed->starved = feed->starved && !has_position && !has_slipped;
+    if (feed->starved) {
+        fill->state = FILL_UNDER_WAY;
+        seek_note(feed, fill->size - fill->filled);
+    } else if (!has_position) {
+        fill->state = FILL_FAILED;
+    }
+    return !feed->starved;
+}
+
+/* False: the read waits for batches, which its block of text needs. */
+static bool cache_prepare(struct feed *feed, uint64_t position, size_t size)
+{
+    struct text_cache *cache = &partition_file_of(feed->file)->cache;
+    if (feed->fill.state == FILL_NONE && !text_cache_has(cache, position))
+        fill_plan(feed, position, size);
+    if (feed->fill.state == FILL_UNDER_WAY && !fill_go_on(feed, position))
+        return false;
+    if (feed->fill.state == FILL_FAILED)
+        cache->span = 0;
+    return true;
 }
 
 /* False: another read of this open file waits for the disk, and the lock is not taken. */
@@ -246,16 +296,12 @@ static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out
     enum error error = ERROR_NONE;
     struct partition_file *state = partition_file_of(feed->file);
     size_t got = 0;
-    bool goes_on = leaves_cache(feed, position);
-    if (goes_on)
+    if (feed->fill.state == FILL_NONE && leaves_cache(feed, position))
         state->cache.size = 0;
+    else if (!cache_prepare(feed, position, size))
+        return ERROR_NONE;
+    state->cache.last = position;
     size_t kept = text_cache_copy(&state->cache, position, out, size);
-    if (kept == 0 && !goes_on) {
-        cache_fill_around(feed, position, size);
-        kept = text_cache_copy(&state->cache, position, out, size);
-    } else {
-        state->cache.last = position;
-    }
     if (kept == size && feed->text.is_cold) /* Only the bytes behind these are not cached. */
         feed->text.paused = feed->text.is_cold = false;
     feed->text.failure = ERROR_NONE;
@@ -263,6 +309,8 @@ static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out
         error = text_reader_read(&state->reader, &feed->text, position + kept, out + kept,
                                  size - kept, &got);
     *ret_size = kept + (error == ERROR_NONE ? got : 0);
+    if (feed->starved && (feed->seek_bytes > 0 || (state->reader.is_seeking && position > 0)))
+        seek_note(feed, size - *ret_size);
     if (kept > 0 && !feed->starved)
         error = ERROR_NONE;
     if (feed->needs_all && error == ERROR_NONE)
@@ -331,6 +379,20 @@ uint8_t *read_ahead_take(struct tree *tree, struct open_file *file, uint64_t pos
     return block;
 }
 
+/* Under the file's lock. A failure is told by the read that wants those bytes. */
+static void cache_fill_ahead(struct tree *tree, struct open_file *file, uint64_t position,
+                             size_t size)
+{
+    size_t got = 0;
+    struct feed feed;
+    struct partition_file *state = partition_file_of(file);
+    feed_init(&feed, tree, file);
+    uint8_t *room = text_cache_room(&state->cache, &tree->blocks, position);
+    if (room != NULL &&
+        text_reader_read(&state->reader, &feed.text, position, room, size, &got) == ERROR_NONE)
+        state->cache.size = got;
+}
+
 void read_ahead(struct tree *tree, struct open_file *file, uint64_t position, size_t size)
 {
     if (pthread_mutex_trylock(&partition_file_of(file)->reading) != 0)
@@ -339,11 +401,8 @@ void read_ahead(struct tree *tree, struct open_file *file, uint64_t position, si
     if (reader->sequential && reader->next_position == position) { /* or over. */
         bool goes_on = partition_file_of(file)->cache.answered_to == position - size;
         partition_file_of(file)->cache.answered_to = position;
-        if (goes_on) {
-            struct feed feed;
-            feed_init(&feed, tree, file);
-            cache_fill(&feed, position, size);
-        }
+        if (goes_on)
+            cache_fill_ahead(tree, file, position, size);
     }
     (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
 }

@@ -15,6 +15,14 @@
 
 #include "fs/kinds/records/partition_file.h"
 
+/* The block of text that a read puts into the file's cache. The read waits for its batches. */
+struct fill {
+    enum { FILL_NONE, FILL_UNDER_WAY, FILL_FAILED, FILL_OVER } state;
+    uint64_t begin;
+    size_t size, filled;
+    bool is_optional; /* It begins before the bytes of the read. */
+};
+
 /* Feeds an open file's text_reader with batches during one read. */
 struct feed {
     struct text_source text;
@@ -22,8 +30,12 @@ struct feed {
     struct open_file *file;
     struct source_point wanted; /* Where the reader has last asked for batches. */
     bool starved;               /* Result: it needs source_read_start for them. */
-    bool needs_all;             /* The caller takes fewer bytes for the end of the file. */
-    bool is_read;               /* It serves a read(2), which begins at `read_from`. */
+    /* With `starved`: about so many bytes of batches end a read that has sought. 0: it goes
+     * straight on. */
+    uint64_t seek_bytes;
+    struct fill fill;
+    bool needs_all; /* The caller takes fewer bytes for the end of the file. */
+    bool is_read;   /* It serves a read(2), which begins at `read_from`. */
     uint64_t read_from;
     bool has_batches;
     struct source_batches
@@ -34,6 +46,12 @@ struct feed {
 
 /* Whether the read has to fail if the record at `wanted` was deleted. */
 bool feed_needs_wanted(const struct feed *feed);
+
+/* Whether the read can do without the batches at `wanted`. If they fail, set FILL_FAILED. */
+static inline bool feed_wanted_is_optional(const struct feed *feed)
+{
+    return feed->fill.state == FILL_UNDER_WAY && feed->fill.is_optional;
+}
 
 void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
 

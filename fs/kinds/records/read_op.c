@@ -37,7 +37,8 @@ struct read_op {
     struct work work;
     enum error error; /* The result of the last walk. */
     struct source_read source;
-    bool has_asked; /* The reader should get past source.at. */
+    bool has_asked;      /* The reader should get past source.at. */
+    uint32_t seek_count; /* How often it has asked for a seek. */
     struct source_wait wait;
     int32_t wait_epoch; /* A later leader may not reach wait.end_offset yet. */
     uint32_t poll_count;
@@ -147,9 +148,25 @@ static void source_failed(struct read_op *read, enum error error)
     }
 }
 
+/* Records before the position may be gone or damaged. A silent leader and a cut log would fail the
+ * read itself too. */
+static bool fails_only_fill(const struct source_read *source)
+{
+    bool is_silent = source->error == ERROR_REQUEST_TIMED_OUT && source->miss.code == ERROR_NONE;
+    return source->is_optional && !is_silent && source->cut_offset < 0 &&
+           (source->error != ERROR_NONE || source->has_skipped);
+}
+
 static void source_answered(struct source_read *source)
 {
     struct read_op *read = container_of(source, struct read_op, source);
+    if (fails_only_fill(source)) {
+        batch_window_close(&source->batches.window);
+        read->feed.fill.state = FILL_FAILED;
+        read->has_asked = false;
+        read_walk(read);
+        return;
+    }
     if (source->error != ERROR_NONE) {
         source_failed(read, source->error);
         return;
@@ -185,6 +202,15 @@ static void block_give(struct read_op *read)
     read->block = NULL;
 }
 
+/* Keys and headers can make batches far larger than their text, so each further guess is doubled.
+ */
+static size_t seek_bytes_next(struct read_op *read)
+{
+    enum { DOUBLINGS_MAX = 6, BYTES_MAX = 1 << 24 };
+    size_t bytes = read->feed.seek_bytes < BYTES_MAX ? (size_t)read->feed.seek_bytes : BYTES_MAX;
+    return bytes << (read->seek_count < DOUBLINGS_MAX ? read->seek_count++ : DOUBLINGS_MAX);
+}
+
 static void read_ask(struct read_op *read)
 {
     bool follows = open_file_follows(read->file);
@@ -195,7 +221,9 @@ static void read_ask(struct read_op *read)
     }
     block_give(read);
     read->source.at = read->feed.wanted;
-    read->source.wanted_bytes = read->size;
+    read->source.is_seek = read->feed.seek_bytes > 0 && read->count == NULL;
+    read->source.wanted_bytes = read->source.is_seek ? seek_bytes_next(read) : read->size;
+    read->source.is_optional = feed_wanted_is_optional(&read->feed);
     read->source.limit_offset = read->feed.text.limit_offset;
     read->source.caller = read->op.caller;
     read->source.end = follows ? END_OF_NOW : read->count != NULL ? END_AS_FOUND : END_RECENT;
@@ -359,6 +387,7 @@ static void walk_done(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
     open_file_release(read->op.tree, read->file);
+    read->source.is_optional = false; /* The walk reports only failures of the read itself. */
     bool needs_disk = read->feed.text.is_cold && !read->op.complete;
     if (needs_disk)
         read_walk(read);
@@ -444,6 +473,8 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->block = block;
     read->used = used;
     read->feed.wanted = feed->wanted;
+    read->feed.seek_bytes = feed->seek_bytes;
+    read->feed.fill = feed->fill;
     read->feed.is_read = feed->is_read;
     read->feed.read_from = feed->read_from;
     read->feed.text.needs_position = feed->text.needs_position;

@@ -7,11 +7,14 @@
 enum {
     /* Of the block, what one read may ask for at most: larger ones gain nothing. */
     READ_SHARE = 4,
+    /* A program that takes only a few steps should not wait for a whole block. */
+    FIRST_SHARE = 16,
+    GROWTH = 4,
 };
 
 size_t text_cache_copy(const struct text_cache *cache, uint64_t position, uint8_t *out, size_t size)
 {
-    if (position < cache->begin || position - cache->begin >= cache->size)
+    if (!text_cache_has(cache, position))
         return 0;
     size_t at = (size_t)(position - cache->begin);
     if (size > cache->size - at)
@@ -40,14 +43,21 @@ bool text_cache_wanted(struct text_cache *cache, struct block_pool *pool, uint64
     bool is_first = !cache->was_read;
     cache->was_read = true;
     cache->last = position;
-    if (is_first || position == next || size > pool->block_size / READ_SHARE ||
-        position + pool->block_size < last || position > last + pool->block_size)
+    bool is_far = position + pool->block_size < last || position > last + pool->block_size;
+    if (is_far || (position != next && cache->goes_back != (position < last)))
+        cache->span = 0;
+    if (is_first || is_far || position == next || size > pool->block_size / READ_SHARE)
         return false;
+    size_t span = cache->span > 0 ? GROWTH * cache->span : pool->block_size / FIRST_SHARE;
+    if (span < READ_SHARE * size)
+        span = READ_SHARE * size;
+    cache->span = span < pool->block_size ? span : pool->block_size;
+    cache->goes_back = position < last;
     *ret_begin = position;
-    *ret_size = pool->block_size;
-    if (position < last) {
+    *ret_size = cache->span;
+    if (cache->goes_back) {
         uint64_t end = position + size;
-        *ret_begin = end > pool->block_size ? end - pool->block_size : 0;
+        *ret_begin = end > cache->span ? end - cache->span : 0;
         *ret_size = (size_t)(end - *ret_begin);
     }
     return true;

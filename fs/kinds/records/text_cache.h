@@ -21,9 +21,16 @@ struct text_cache {
     size_t size;
     bool is_around; /* It was filled for a seek, and not read ahead. */
     bool was_read;
+    bool goes_back;       /* The last block was wanted for a step back. */
+    size_t span;          /* Its size. 0: the next one is small again. */
     uint64_t last;        /* Where the last read began. */
     uint64_t answered_to; /* Where the last one ended that was answered in full. */
 };
+
+static inline bool text_cache_has(const struct text_cache *cache, uint64_t position)
+{
+    return position >= cache->begin && position - cache->begin < cache->size;
+}
 
 /* Copies what is there of the `size` bytes at `position`, from the first on; gives how many. */
 size_t text_cache_copy(const struct text_cache *cache, uint64_t position, uint8_t *out,
@@ -35,7 +42,7 @@ uint8_t *text_cache_take(struct text_cache *cache, struct block_pool *pool, uint
 
 /* Called for each read. True when it is small, near the last one and not behind it: the block is
  * worth filling with the *ret_size bytes from *ret_begin on, which hold it. `next` is where a read
- * that goes straight on begins. */
+ * that goes straight on begins. Blocks grow while the program keeps its direction. */
 bool text_cache_wanted(struct text_cache *cache, struct block_pool *pool, uint64_t position,
                        size_t size, uint64_t next, uint64_t *ret_begin, size_t *ret_size);
 

@@ -24,6 +24,7 @@ void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool)
     reader->next_offset = -1;
     reader->value = SLICE_EMPTY;
     reader->skip_bytes = 0;
+    reader->batch_bytes = 0;
     text_done(&reader->line);
 }
 
@@ -204,6 +205,17 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
     return ERROR_NONE;
 }
 
+/* The new batch shows how well it is compressed, and the one before how much a format adds. */
+static void packing_note(struct text_reader *reader, size_t batch_bytes)
+{
+    uint64_t shown = text_between(reader->batch_position, reader->output_position);
+    reader->packing = (size_t)(reader->walk.end - reader->walk.next) / batch_bytes;
+    if (reader->batch_bytes > 0 && shown / reader->batch_bytes > reader->packing)
+        reader->packing = shown / reader->batch_bytes;
+    reader->batch_position = reader->output_position;
+    reader->batch_bytes = batch_bytes;
+}
+
 /* Starts the next batch of the slice, or lets go of a slice that is used up. NOT_FOUND: the batch
  * lies behind the end of the selection. */
 static enum error batch_start(struct text_reader *reader, struct text_source *source)
@@ -229,8 +241,9 @@ static enum error batch_start(struct text_reader *reader, struct text_source *so
         return ERROR_NONE; /* No line; the next round takes the next batch. */
     }
     error = record_walk_init(&reader->walk, &header, source->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
-    if (error == ERROR_NONE)
-        reader->walking = true;
+    reader->walking = error == ERROR_NONE;
+    if (reader->walking)
+        packing_note(reader, header.size);
     else
         record_walk_done(&reader->walk);
     if (error == ERROR_NONE && format_is_stored(source->format))

@@ -45,6 +45,10 @@ struct text_reader {
     uint64_t line_bytes; /* Of its line, given out or dropped. */
     bool newline_due;    /* Its '\n' was not given out yet. */
     struct text_trail trail;
+    /* The file has about so many bytes for each byte of its batches, or more. 0: as many. */
+    uint64_t packing;
+    uint64_t batch_position; /* The output_position at the start of the batch that is walked, */
+    size_t batch_bytes;      /* and its size. 0: there is none. */
 
     /* Of a format; text_position is then that of the next record to be begun. */
     struct text line;         /* The record's; `value` is what is left of it. */
