@@ -187,7 +187,7 @@ static enum error holes_skip(struct batch_window *window, struct block_pool *poo
     return ERROR_NONE;
 }
 
-/* A response lies in memory that only this reader has, so its batches need no copy. */
+/* A response lies in memory already, so its batches need no copy. */
 static enum error held_next(struct batch_window *window, struct batch_header *ret_header)
 {
     const uint8_t *bytes = window->held + window->slice.position;

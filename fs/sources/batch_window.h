@@ -50,9 +50,10 @@ enum error batch_window_hold(struct batch_window *window, struct buffer *frame, 
 /* Moves the batches of `from`, which is unread, into a closed window. That saves it new memory. */
 void batch_window_take(struct batch_window *window, struct batch_window *from);
 
-/* The next batch, with a valid CRC. The caller may change its bytes, which stay until the next
- * call. NOT_FOUND: the slice is used up. CORRUPT_MESSAGE, OUT_OF_MEMORY, the disk's errors.
- * PENDING: the batch is not cached, and the call is to be repeated with `may_wait`. */
+/* The next batch, with a valid CRC. Its bytes stay until the next call, and the caller may change
+ * them unless it has set source_read.only_reads_batches. NOT_FOUND: the slice is used up.
+ * CORRUPT_MESSAGE, OUT_OF_MEMORY, the disk's errors. PENDING: the batch is not cached, and the call
+ * is to be repeated with `may_wait`. */
 enum error batch_window_next(struct batch_window *window, struct block_pool *pool, bool may_wait,
                              struct batch_header *ret_header);
 

@@ -5,10 +5,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "client/fetch.h"
 #include "client/stats.h"
 #include "fs/sources/rows.h"
-#include "wire/api_fetch.h"
 
 enum {
     QUICK_REST_MS = 20,
@@ -26,15 +24,7 @@ enum {
     ASK_MS = 2000,
 };
 
-/* These two outlive a watch that is stopped. The tree waits for them as for operations. */
-struct end_fetch {
-    struct tree *tree;
-    struct end_watch *watch;     /* NULL: it was stopped. */
-    struct foreign_watch shared; /* In place of the request, where the client merges such waits. */
-    struct client_request request;
-    struct client_fetch fetch;
-};
-
+/* It outlives a watch that is stopped. The tree waits for it as for an operation. */
 struct asking {
     struct tree *tree;
     struct list watches;
@@ -73,14 +63,6 @@ static bool end_note(struct end_watch *watch, int64_t offset)
     return has_moved;
 }
 
-static void fetch_free(struct end_fetch *fetch)
-{
-    struct tree *tree = fetch->tree;
-    client_request_done(&fetch->request);
-    memory_free(fetch);
-    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
-}
-
 static void state_leave(struct end_watch *watch)
 {
     struct tree *tree = watch->ends->tree;
@@ -94,14 +76,7 @@ static void state_leave(struct end_watch *watch)
     if (watch->asking != NULL && list_empty(&watch->asking->watches))
         client_stats_cancel(&watch->asking->stats);
     watch->asking = NULL;
-    if (watch->fetch != NULL && watch->fetch->request.is_running) {
-        watch->fetch->watch = NULL;
-        client_request_cancel(&watch->fetch->request);
-    } else if (watch->fetch != NULL) {
-        client_backend(tree->broker)->watch_stop(&watch->fetch->shared);
-        fetch_free(watch->fetch);
-    }
-    watch->fetch = NULL;
+    leader_watch_stop(tree, &watch->at_leader);
 }
 
 /* ---- asking leaders ---- */
@@ -212,91 +187,24 @@ static void poll_due(struct timer *timer)
 
 /* ---- waiting at a leader ---- */
 
-/* `offset` is -1 after a failure. The log may have been cut, so the leader is asked for its end. */
-static void fetch_end(struct end_fetch *fetch, int64_t offset)
+/* The end is -1 after a failure. The log may have been cut, so the leader is asked for its end. */
+static void leader_woken(struct foreign_watch *wanted)
 {
-    struct end_watch *watch = fetch->watch;
-    if (watch != NULL) {
-        watch->fetch = NULL;
-        if (offset < 0)
-            ask_again(watch);
-        else if (!end_note(watch, offset))
-            look_after(watch, QUICK_REST_MS);
-    }
-    fetch_free(fetch);
+    struct end_watch *watch = container_of(wanted, struct end_watch, at_leader.wanted);
+    if (wanted->end_offset < 0)
+        ask_again(watch);
+    else if (!end_note(watch, wanted->end_offset))
+        look_after(watch, QUICK_REST_MS);
 }
 
-static void shared_woken(struct foreign_watch *shared)
+static void leader_watch_begin(struct end_watch *watch)
 {
-    fetch_end(container_of(shared, struct end_fetch, shared), shared->end_offset);
-}
-
-static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
-{
-    struct end_fetch *fetch = container_of(request, struct end_fetch, request);
-    fetch->fetch.wait_ms = wait_ms;
-    return client_fetch_prepare(&fetch->fetch, request);
-}
-
-static enum error fetch_error(struct client_request *request)
-{
-    return client_fetch_answered(&container_of(request, struct end_fetch, request)->fetch, request);
-}
-
-static void fetch_answered(struct client_request *request)
-{
-    struct end_fetch *fetch = container_of(request, struct end_fetch, request);
-    const struct fetch_response_partition_data *data =
-        request->error == ERROR_NONE ? client_fetch_data(request) : NULL;
-    fetch_end(fetch, data == NULL ? -1
-                                  : tree_end_offset(fetch->tree, data->high_watermark,
-                                                    data->last_stable_offset));
-}
-
-static enum error fetch_send(struct end_fetch *fetch, const struct end_watch *watch)
-{
-    struct broker *broker = fetch->tree->broker;
-    struct client_request *request = &fetch->request;
-    bool read_uncommitted = fetch->tree->options.read_uncommitted;
-    if (tree_can(fetch->tree)->has_watches) {
-        fetch->shared = (struct foreign_watch){.topic_id = watch->topic_id,
-                                               .partition = watch->index,
-                                               .offset = watch->offset,
-                                               .read_uncommitted = read_uncommitted,
-                                               .woken = shared_woken,
-                                               .end_offset = -1};
-        return client_backend(broker)->watch_start(broker, &fetch->shared);
-    }
-    enum error error =
-        client_request_init(request, broker, SLICE_NULL, API_FETCH, CLIENT_FETCH_VERSION);
-    if (error != ERROR_NONE)
-        return error;
-    fetch->fetch = (struct client_fetch){.offset = watch->offset,
-                                         .max_bytes = 1,
-                                         .leader_epoch = -1,
-                                         .read_uncommitted = read_uncommitted};
-    request->target = client_to_leader(watch->topic_id, watch->index);
-    request->channel = CALL_READ;
-    request->grace_ms = client_backend(broker)->fetch_grace_ms;
-    request->prepare = fetch_prepare;
-    request->error_of = fetch_error;
-    request->done = fetch_answered;
-    client_request_start(request, FETCH_WAIT_MS);
-    return ERROR_NONE;
-}
-
-static void fetch_start(struct end_watch *watch)
-{
-    struct end_fetch *fetch = watch->fetch = memory_allocate(sizeof *fetch);
-    if (fetch == NULL) {
-        look_after(watch, RETRY_MS);
-        return;
-    }
-    fetch->tree = watch->ends->tree;
-    fetch->watch = watch;
-    atomic_fetch_add_explicit(&fetch->tree->operations, 1, memory_order_relaxed);
-    if (fetch_send(fetch, watch) != ERROR_NONE)
-        fetch_end(fetch, -1);
+    watch->at_leader.wanted = (struct foreign_watch){.topic_id = watch->topic_id,
+                                                     .partition = watch->index,
+                                                     .offset = watch->offset,
+                                                     .woken = leader_woken};
+    if (leader_watch_start(watch->ends->tree, &watch->at_leader, FETCH_WAIT_MS) != ERROR_NONE)
+        ask_again(watch);
 }
 
 /* ---- a replica here ---- */
@@ -374,7 +282,7 @@ static void look_due(struct timer *timer)
     else if (watch->offset < 0)
         ask_now(timer);
     else if (watch->pace == PACE_QUICK)
-        fetch_start(watch);
+        leader_watch_begin(watch);
     else
         ask_in_turn(watch);
 }

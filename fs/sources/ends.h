@@ -10,6 +10,7 @@
 #ifndef FS_ENDS_H
 #define FS_ENDS_H
 
+#include "fs/sources/leader_watch.h"
 #include "partition/partition.h"
 
 struct tree;
@@ -42,7 +43,7 @@ struct end_watch {
     struct timer timer;
     struct partition *replica; /* Counted, while it is waited for. */
     struct partition_wait wait;
-    struct end_fetch *fetch;
+    struct leader_watch at_leader;
     struct list link;      /* In a list of `ends`, or in that of `asking`. */
     struct asking *asking; /* The request that it waits for, and its place there. */
     uint32_t asked_at;

@@ -2,14 +2,23 @@
 /* The operations of the rows that ask a partition's leader. Such a row supplies only the request
  * that fetches batches. Private to fs/sources. Inside the monitor.
  *
+ *     .-- the same fetch is under way --.
  *   read --> its turn --> fetch --> batches --> over a slow link: the next fetch starts at once
  *                          '-- a new leader: its positions first (remote.h), and the reader's place
  */
 #ifndef FS_LEADER_H
 #define FS_LEADER_H
 
+#include "base/table.h"
 #include "client/fetch.h"
 #include "fs/sources/rows.h"
+
+/* What a fetch asks for. A hash key, so it has no padding. */
+struct fetch_key {
+    struct uuid topic_id;
+    int64_t index, offset;
+    uint64_t text;
+};
 
 /* A request for a reader. It outlives a read that is stopped. */
 struct fetch {
@@ -23,6 +32,13 @@ struct fetch {
     int32_t max_bytes;
     struct remote_partition known; /* At the last attempt. */
     int64_t asked_ms, took_ms;
+    uint64_t number; /* Of the last attempt, in sources.fetch_count. 0: none was sent. */
+    uint32_t references;
+
+    /* See shared_fetch.c. */
+    struct fetch_key key;
+    UT_hash_handle hh;  /* In sources.offered, while reads may join. */
+    struct list joined; /* struct source_read.joined_link. */
 
     /* Set by the protocol. Positions are the file's. */
     struct slice records; /* In the request's frame. The last batch may be cut short. */
@@ -70,6 +86,20 @@ void leader_wait(struct source_wait *wait, struct source *source, int64_t offset
     .extent = leader_extent, .figure = leader_figure, .is_settled = leader_is_settled,             \
     .find = leader_find, .refresh = source_find_start, .read = leader_read, .wait = leader_wait,   \
     .supply = leader_supply
+
+/* ---- shared_fetch.c ---- */
+
+/* Other reads may join the fetch of this one, until it is withdrawn. That may be repeated. */
+void shared_fetch_offer(struct fetch *fetch, const struct source_read *read);
+void shared_fetch_withdraw(struct fetch *fetch);
+
+/* False: the read has to fetch for itself. Otherwise it gets another attempt at its deadline. */
+bool shared_fetch_join(struct source_read *read);
+void shared_fetch_leave(struct source_read *read); /* Accepts one that has not joined. */
+
+/* Whether a successful fetch answers a read that has joined it. Records do. An end does only if it
+ * was asked for after the read began, since a record may have been acknowledged in between. */
+bool shared_fetch_answers(const struct fetch *fetch, const struct source_read *read);
 
 /* ---- pacing.c ---- */
 

@@ -5,7 +5,12 @@
 #include "base/backoff.h"
 #include "catalog/restoring.h"
 
-enum { DELAY_MS_MIN = 5, WATCH_DELAY_MS_MAX = 1000 };
+enum {
+    DELAY_MS_MIN = 5,
+    DELAY_MS_MAX = 50,
+    SLOW_LINK_DELAY_MS_MAX = 1000,
+    WATCH_MS = 1000, /* A node's reader asks this often, and so notices a leader that is away. */
+};
 
 static const struct remote_partition *known_of(const struct source *source)
 {
@@ -97,18 +102,19 @@ void leader_find(struct source_find *find)
 
 static void watch_woken(struct foreign_watch *watch)
 {
-    struct source_wait *wait = container_of(watch, struct source_wait, watch);
+    struct source_wait *wait = container_of(watch, struct source_wait, watch.wanted);
     wait->was_woken = true;
     source_wait_finish(wait, watch->end_offset);
 }
 
 static void pause_over(struct timer *timer)
 {
-    watch_woken(&container_of(timer, struct source_wait, timer)->watch);
+    watch_woken(&container_of(timer, struct source_wait, timer)->watch.wanted);
 }
 
-static void pause_start(struct source_wait *wait, int64_t most_ms, void (*fire)(struct timer *))
+static void pause_start(struct source_wait *wait, void (*fire)(struct timer *))
 {
+    int64_t most_ms = tree_can(wait->tree)->has_fast_link ? DELAY_MS_MAX : SLOW_LINK_DELAY_MS_MAX;
     wait->delay_ms = backoff_next(wait->delay_ms, DELAY_MS_MIN, most_ms);
     wait->timer.fire = fire;
     executor_timer_start(tree_executor(wait->tree), &wait->timer, wait->delay_ms);
@@ -117,38 +123,37 @@ static void pause_start(struct source_wait *wait, int64_t most_ms, void (*fire)(
 static void watch_begin(struct timer *timer)
 {
     struct source_wait *wait = container_of(timer, struct source_wait, timer);
-    struct broker *broker = wait->tree->broker;
-    if (client_backend(broker)->watch_start(broker, &wait->watch) != ERROR_NONE)
-        pause_start(wait, WATCH_DELAY_MS_MAX, pause_over);
+    wait->watched_ms = sources_now_ms(wait->tree);
+    if (leader_watch_start(wait->tree, &wait->watch, WATCH_MS) != ERROR_NONE)
+        pause_start(wait, pause_over);
 }
 
 static void wait_stop(struct source_wait *wait)
 {
-    struct broker *broker = wait->tree->broker;
     executor_timer_stop(tree_executor(wait->tree), &wait->timer);
-    if (tree_can(wait->tree)->has_watches)
-        client_backend(broker)->watch_stop(&wait->watch);
+    leader_watch_stop(wait->tree, &wait->watch);
 }
 
 /* A watch may wake its owner for nothing, again and again. So the next one at the same offset
- * begins later and later, like the next poll of a leader that cannot be watched. */
+ * begins later and later, unless the last one has lasted. */
 void leader_wait(struct source_wait *wait, struct source *source, int64_t offset)
 {
-    bool is_repeated = wait->was_woken && offset == wait->watch.offset;
-    wait->watch = (struct foreign_watch){.topic_id = source->topic_id,
-                                         .partition = source->index,
-                                         .offset = offset,
-                                         .read_uncommitted = wait->tree->options.read_uncommitted,
-                                         .woken = watch_woken,
-                                         .end_offset = -1};
+    /* Markers and aborted records lie before the end that woke it. A node looks again in any case,
+     * so it needs no proof that this end still holds. */
+    if (wait->was_woken && !tree_can(wait->tree)->has_watches && offset < wait->end_offset)
+        offset = wait->end_offset;
+    bool is_repeated = wait->was_woken && offset == wait->watch.wanted.offset &&
+                       sources_now_ms(wait->tree) - wait->watched_ms < WATCH_MS / 2;
+    wait->watch = (struct leader_watch){.wanted = {.topic_id = source->topic_id,
+                                                   .partition = source->index,
+                                                   .offset = offset,
+                                                   .woken = watch_woken}};
     wait->stop = wait_stop;
     wait->was_woken = false;
-    if (!is_repeated)
+    if (is_repeated) {
+        pause_start(wait, watch_begin);
+    } else {
         wait->delay_ms = 0;
-    if (!tree_can(wait->tree)->has_watches)
-        pause_start(wait, wait->poll_ms_max, pause_over);
-    else if (is_repeated)
-        pause_start(wait, WATCH_DELAY_MS_MAX, watch_begin);
-    else
         watch_begin(&wait->timer);
+    }
 }

@@ -6,12 +6,6 @@
 
 enum { BATCH_BYTES_MAX = 128 << 20, CALL_TIMEOUT_MS = 5000 };
 
-static int64_t time_left_ms(const struct source_read *read)
-{
-    int64_t left_ms = read->deadline_ms - sources_now_ms(read->tree);
-    return left_ms < 0 ? 0 : left_ms;
-}
-
 static void look_done(struct remote_look *look)
 {
     struct source_read *read = container_of(look, struct source_read, look);
@@ -31,7 +25,7 @@ static void read_go_on(struct source_read *read, enum error error)
         read->look = (struct remote_look){.topic_id = read->cursor->source->topic_id,
                                           .index = read->cursor->source->index,
                                           .source = read->cursor->source,
-                                          .timeout_ms = time_left_ms(read),
+                                          .timeout_ms = source_read_left_ms(read),
                                           .done = look_done};
         remote_look_start(read->tree, &read->look);
     } else {
@@ -44,9 +38,9 @@ static void read_go_on(struct source_read *read, enum error error)
 static void fetch_answered(struct source_read *read, struct fetch *fetch, enum error error);
 static void check_answered(struct source_read *read, struct fetch *check, enum error error);
 
-static void fetch_free(struct fetch *fetch)
+static void fetch_release(struct fetch *fetch)
 {
-    if (fetch == NULL)
+    if (fetch == NULL || --fetch->references > 0)
         return;
     fetch->source->tree->sources->ahead_count -= fetch->is_ahead;
     client_request_done(&fetch->request);
@@ -61,6 +55,8 @@ static struct fetch *fetch_new(struct source_cursor *cursor)
         return NULL;
     fetch->source = cursor->source;
     fetch->cursor = cursor;
+    fetch->references = 1;
+    list_init(&fetch->joined);
     (void)inode_ref(cursor->source->inode);
     return fetch;
 }
@@ -68,10 +64,11 @@ static struct fetch *fetch_new(struct source_cursor *cursor)
 static void fetch_drop(struct fetch *fetch)
 {
     fetch->cursor = NULL;
+    shared_fetch_withdraw(fetch);
     if (fetch->request.is_running)
         client_request_cancel(&fetch->request);
     else
-        fetch_free(fetch);
+        fetch_release(fetch);
 }
 
 /* A replica has come to this node, or the topic is deleted. */
@@ -89,6 +86,24 @@ static bool request_should_retry(struct client_request *request, enum error erro
            error_is_retriable(error) && !is_needless(fetch);
 }
 
+/* A failure may be due to the user, the place or the deadline of the fetch's own read. So the
+ * others then ask for themselves, and all at once. */
+static void joined_answer(struct fetch *fetch, enum error error)
+{
+    while (!list_empty(&fetch->joined)) {
+        struct source_read *read =
+            container_of(fetch->joined.next, struct source_read, joined_link);
+        shared_fetch_leave(read);
+        read->fetches_alone = error != ERROR_NONE && error != ERROR_INTERRUPTED;
+        if (error == ERROR_NONE && shared_fetch_answers(fetch, read)) {
+            fetch->references++;
+            fetch_answered(read, fetch, ERROR_NONE);
+        } else {
+            source_read_attempt(read);
+        }
+    }
+}
+
 static void request_ended(struct client_request *request)
 {
     struct fetch *fetch = fetch_of(request);
@@ -97,6 +112,8 @@ static void request_ended(struct client_request *request)
     enum error error = request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error;
     fetch->took_ms = sources_now_ms(tree) - fetch->asked_ms;
     fetch->read = NULL;
+    fetch->references++;
+    shared_fetch_withdraw(fetch);
     if (read != NULL) {
         read->fetch = NULL;
         if (fetch->is_ahead)
@@ -106,8 +123,10 @@ static void request_ended(struct client_request *request)
         else
             check_answered(read, fetch, error);
     } else if (fetch->cursor == NULL) {
-        fetch_free(fetch);
+        fetch_release(fetch);
     }
+    joined_answer(fetch, error);
+    fetch_release(fetch);
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
 
@@ -123,7 +142,7 @@ static void request_send(struct fetch *fetch, struct source_read *read)
     /* The tree waits for it as for an operation. */
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
     client_request_start(&fetch->request,
-                         read != NULL ? time_left_ms(read) : tree->options.write_timeout_ms);
+                         read != NULL ? source_read_left_ms(read) : tree->options.write_timeout_ms);
 }
 
 /* False: the text positions of this leader are not known yet. */
@@ -155,7 +174,7 @@ static void check_answered(struct source_read *read, struct fetch *check, enum e
 {
     if (!check->request.timed_out)
         error = client_place_check_end(&check->request, read->cursor->place, &read->cut_offset);
-    fetch_free(check);
+    fetch_release(check);
     read_go_on(read, read->cut_offset >= 0 ? ERROR_OFFSET_OUT_OF_RANGE : error);
 }
 
@@ -167,7 +186,7 @@ void leader_place_check(struct source_read *read)
         client_place_check_init(&check->request, read->tree->broker, source->topic_id,
                                 inode_name(topic_around(source->inode)),
                                 source->index) != ERROR_NONE) {
-        fetch_free(check);
+        fetch_release(check);
         source_read_finish(read, ERROR_OUT_OF_MEMORY);
         return;
     }
@@ -201,6 +220,7 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     if (!leader_note(fetch) || source_cursor_is_due(fetch->cursor))
         return ERROR_PENDING;
     fetch->asked_ms = sources_now_ms(fetch->source->tree);
+    fetch->number = ++fetch->source->tree->sources->fetch_count;
     return fetch->protocol->fill(fetch);
 }
 
@@ -214,7 +234,7 @@ static struct fetch *fetch_make(const struct source_read *read, struct source_po
     struct fetch *fetch = fetch_new(read->cursor);
     if (fetch == NULL || client_request_init(&fetch->request, tree->broker, user, protocol->api_key,
                                              protocol->version) != ERROR_NONE) {
-        fetch_free(fetch);
+        fetch_release(fetch);
         return NULL;
     }
     struct client_request *request = &fetch->request;
@@ -299,7 +319,7 @@ static bool ends_too_early(const struct source_read *read, const struct fetch *f
 
 static void end_ask_again(struct source_read *read)
 {
-    if (time_left_ms(read) > 0) {
+    if (source_read_left_ms(read) > 0) {
         read->must_look = true;
         source_read_pause(read);
     } else {
@@ -322,7 +342,7 @@ static void fetch_answered(struct source_read *read, struct fetch *fetch, enum e
     if (fetch->request.timed_out)
         cursor->fetch_bytes = 0; /* The link may have become slower. */
     if (error == ERROR_NONE && ends_too_early(read, fetch)) {
-        fetch_free(fetch);
+        fetch_release(fetch);
         end_ask_again(read);
         return;
     }
@@ -331,7 +351,7 @@ static void fetch_answered(struct source_read *read, struct fetch *fetch, enum e
     if (error == ERROR_NONE && run.needed == 0 && place_note(cursor, &run, read->epoch)) {
         read->asked_bytes = fetch->max_bytes;
         cursor->round_trip_ms = fetch->took_ms;
-        fetch_free(fetch);
+        fetch_release(fetch);
         if (run.size > 0 && pacing_arrived(read, &run))
             ahead_start(read, run.end_offset);
         source_read_finish(read, ERROR_NONE);
@@ -339,15 +359,16 @@ static void fetch_answered(struct source_read *read, struct fetch *fetch, enum e
     }
     if (error == ERROR_NONE && run.needed > 0)
         read->least_bytes = (int32_t)run.needed;
-    if (error == ERROR_NONE && time_left_ms(read) == 0)
+    if (error == ERROR_NONE && source_read_left_ms(read) == 0)
         error = ERROR_REQUEST_TIMED_OUT; /* A leader may cut every answer short. */
     if (is_needless(fetch))
         error = ERROR_NONE;
     read->has_skipped = false;
     batch_window_close(&read->batches.window);
-    fetch_free(fetch);
+    fetch_release(fetch);
     if ((error == ERROR_STORAGE || read->damage.kind == CLIENT_DAMAGE_RECEIVED) &&
-        read->miss.code == ERROR_NONE && time_left_ms(read) > 0 && source_read_repeats(read, error))
+        read->miss.code == ERROR_NONE && source_read_left_ms(read) > 0 &&
+        source_read_repeats(read, error))
         source_read_pause(read);
     else
         read_go_on(read, error);
@@ -410,7 +431,7 @@ void leader_read(struct source_read *read)
         source_read_finish(read, ERROR_NONE);
         return;
     }
-    if (ahead_take(read) || !pacing_turn_take(read))
+    if (ahead_take(read) || shared_fetch_join(read) || !pacing_turn_take(read))
         return;
     struct fetch *fetch = fetch_make(read, read->at);
     if (fetch == NULL) {
@@ -419,6 +440,7 @@ void leader_read(struct source_read *read)
     }
     if (fetch->max_bytes < read->least_bytes)
         fetch->max_bytes = read->least_bytes;
+    shared_fetch_offer(fetch, read);
     request_send(fetch, read);
 }
 
@@ -426,6 +448,7 @@ void leader_read_stop(struct source_read *read)
 {
     struct fetch *fetch = read->fetch;
     pacing_turn_leave(read);
+    shared_fetch_leave(read);
     remote_look_stop(&read->look);
     if (fetch == NULL)
         return;

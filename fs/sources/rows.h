@@ -23,11 +23,20 @@ struct sources {
     struct list queued;
     uint32_t streaming_count;
     uint32_t ahead_count;
+    struct fetch *offered;         /* See shared_fetch.c. */
+    uint64_t fetch_count;          /* The attempts of all fetches so far. */
+    struct waiting_fetch *waiting; /* See leader_watch.c. */
 };
 
 static inline int64_t sources_now_ms(struct tree *tree)
 {
     return executor_monotonic_ms(tree_executor(tree));
+}
+
+static inline int64_t source_read_left_ms(const struct source_read *read)
+{
+    int64_t left_ms = read->deadline_ms - sources_now_ms(read->tree);
+    return left_ms < 0 ? 0 : left_ms;
 }
 
 const struct source_ops *source_choose(struct source *source);

@@ -350,7 +350,8 @@ void source_read_start(struct source_read *read)
     read->miss.code = ERROR_NONE;
     read->asked_bytes = 0;
     read->lag_reason = NULL;
-    read->must_look = false;
+    read->must_look = read->fetches_alone = false;
+    read->fetches_before = read->tree->sources->fetch_count;
     if (read->is_repeated)
         source_read_pause(read);
     else

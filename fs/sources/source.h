@@ -17,6 +17,7 @@
 #include "client/place.h"
 #include "fs/sources/batch_window.h"
 #include "fs/sources/lag.h"
+#include "fs/sources/leader_watch.h"
 #include "fs/sources/remote.h"
 #include "fs/tree/tree.h"
 #include "handle/ask/backend.h"
@@ -156,10 +157,11 @@ struct source_batches {
 struct source_read {
     struct source_cursor *cursor;
     struct source_point at;
-    size_t wanted_bytes;            /* A hint for the size of a reader's first fetch. */
-    bool is_seek;                   /* The reader may need no more than `wanted_bytes`. */
-    bool is_optional;               /* The reader can do without, so damage is not waited out. */
-    int64_t limit_offset;           /* Batches before it may be fetched ahead. */
+    size_t wanted_bytes;     /* A hint for the size of a reader's first fetch. */
+    bool is_seek;            /* The reader may need no more than `wanted_bytes`. */
+    bool is_optional;        /* The reader can do without, so damage is not waited out. */
+    bool only_reads_batches; /* It changes none of their bytes, so others may have them too. */
+    int64_t limit_offset;    /* Batches before it may be fetched ahead. */
     const struct principal *caller; /* NULL: no rights are checked. */
     /* How old the knowledge may be that the partition ends at the point. */
     enum { END_OF_NOW, END_RECENT, END_AS_FOUND } end;
@@ -189,6 +191,10 @@ struct source_read {
     struct log_lookup lookup;
     struct remote_look look;
     struct fetch *fetch; /* It waits for this one. */
+    bool has_joined;     /* It waits for the fetch of another read. */
+    struct list joined_link;
+    bool fetches_alone;      /* Such a fetch has failed. */
+    uint64_t fetches_before; /* sources.fetch_count at the start. */
     enum { TURN_NONE, TURN_QUEUED, TURN_TAKEN } turn;
     struct list turn_link;
     struct timer turn_timer;
@@ -197,7 +203,6 @@ struct source_read {
 
 /* Waits at the end of a partition. Zero-initialised. */
 struct source_wait {
-    int64_t poll_ms_max; /* The longest pause, where the source has to be polled. */
     void (*woken)(struct source_wait *wait); /* Once, never from inside. There may be more now. */
     bool is_waiting;
     int64_t end_offset; /* Result: the partition reaches so far. -1: not known. */
@@ -207,9 +212,10 @@ struct source_wait {
     void (*stop)(struct source_wait *wait); /* Set by the row. */
     struct partition *replica;              /* Counted, while it is waited for. */
     struct partition_wait growth;
-    struct foreign_watch watch;
+    struct leader_watch watch;
     struct timer timer;
     int64_t delay_ms;
+    int64_t watched_ms; /* Monotonic: when the watch began. */
     bool was_woken;
 };
 

@@ -58,6 +58,7 @@ foreach name : [
     'ops_memory_test',
     'own_replica_test',
     'raw_test',
+    'remote_follow_test',
     'remote_read_test',
     'remote_test',
     'request_buffers_test',

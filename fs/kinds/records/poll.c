@@ -5,10 +5,7 @@
 #include "base/memory.h"
 #include "fs/kinds/records/counted.h"
 
-enum {
-    LOOK_MS = 20, /* How often a leader elsewhere is asked. */
-    LOOK_WAIT_MS = 3000,
-};
+enum { LOOK_WAIT_MS = 3000 };
 
 /* One for each open file that was polled with nothing to read. */
 struct polled {
@@ -85,7 +82,6 @@ static struct polled *polled_new(struct tree *tree, struct open_file *file)
         return NULL;
     polled->tree = tree;
     polled->file = file;
-    polled->wait.poll_ms_max = LOOK_MS;
     polled->wait.woken = woken;
     return polled;
 }

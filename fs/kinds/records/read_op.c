@@ -20,7 +20,7 @@
 
 #include <errno.h>
 
-enum { FOLLOW_POLL_MS = 50, POLLS_PER_REFRESH = 40, REFRESH_MS = 1000 };
+enum { REFRESH_MS = 1000 };
 
 struct read_op {
     struct op op;
@@ -41,7 +41,7 @@ struct read_op {
     uint32_t seek_count; /* How often it has asked for a seek. */
     struct source_wait wait;
     int32_t wait_epoch; /* A later leader may not reach wait.end_offset yet. */
-    uint32_t poll_count;
+    bool was_woken;
     struct source_find refresh;
     struct schema_fetch fetch;
 };
@@ -225,6 +225,7 @@ static void read_ask(struct read_op *read)
     read->source.wanted_bytes = read->source.is_seek ? seek_bytes_next(read) : read->size;
     read->source.is_optional = feed_wanted_is_optional(&read->feed);
     read->source.limit_offset = read->feed.text.limit_offset;
+    read->source.only_reads_batches = !format_is_stored(read->feed.text.format);
     read->source.caller = read->op.caller;
     read->source.end = follows ? END_OF_NOW : read->count != NULL ? END_AS_FOUND : END_RECENT;
     read->source.done = source_answered;
@@ -242,12 +243,14 @@ static void extent_refreshed(struct source_find *find)
 /* A leader's answer to a read does not say where its log ends, and passed.h needs that. */
 static void leader_poll(struct read_op *read)
 {
-    if (!partition_file_of(read->file)->must_miss_nothing ||
-        ++read->poll_count % POLLS_PER_REFRESH != 0) {
+    bool was_woken_in_vain = read->was_woken;
+    read->was_woken = true;
+    if (!partition_file_of(read->file)->must_miss_nothing || !was_woken_in_vain) {
         read_ask(read);
         return;
     }
     read->refresh = (struct source_find){.source = source_of(read->op.tree, read->op.inode),
+                                         .age_ms = REFRESH_MS,
                                          .timeout_ms = REFRESH_MS,
                                          .done = extent_refreshed};
     source_find_start(&read->refresh);
@@ -273,7 +276,6 @@ static void read_wait(struct read_op *read)
         read_walk(read); /* It has grown since the walk. */
     } else {
         block_give(read);
-        read->wait.poll_ms_max = FOLLOW_POLL_MS;
         read->wait.woken = follower_woken;
         read->wait_epoch = read->source.epoch;
         source_wait_start(
