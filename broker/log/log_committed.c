@@ -309,10 +309,10 @@ enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64
     int64_t start = log_start_offset(log);
     struct log_last last = {.offset = end > start ? end : start};
     while (last.count < count && has_stretch_below(log, last.offset)) {
-        int64_t left = count - last.count, walked = end - last.offset;
+        int64_t left = count - last.count, missed = end - last.offset - last.count;
         const struct segment *segment = log->segments[log_segment_index(log, last.offset - 1)];
-        /* Where records are sparse, the reach doubles with each attempt. */
-        int64_t floor = last.offset - (left > walked ? left : walked) + 1;
+        /* Where offsets have no records, the reach doubles with each attempt. */
+        int64_t floor = last.offset - (left > missed ? left : missed) + 1;
         bool is_whole = last_question(log, segment, view, last.offset).start_offset >= floor;
         struct log_last part;
         enum error error =

@@ -362,6 +362,24 @@ static void a_long_way_back_takes_few_attempts(void **state)
     fixture_done(&fixture);
 }
 
+static void the_way_back_ends_at_its_record(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct log_last last;
+    uint64_t reads[2];
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    for (uint32_t i = 0; i < 2; i++) {
+        fill(&fixture, 52 * (i + 1));
+        reads[i] = simulated_storage_counters(fixture.disk).reads;
+        assert_int_equal(last_attempts(fixture.log, LOG_VIEW_ALL, 149, &last), 3);
+        reads[i] = simulated_storage_counters(fixture.disk).reads - reads[i];
+    }
+    assert_in_range(reads[1], 1, reads[0]);
+    fixture_done(&fixture);
+}
+
 /* ---- pieces ---- */
 
 static void offer(struct log *log, struct piece_array *array, uint32_t first, uint32_t end)
@@ -421,6 +439,7 @@ int main(void)
         cmocka_unit_test(a_long_list_follows_each_change),
         cmocka_unit_test(times_in_any_order_are_found),
         cmocka_unit_test(a_long_way_back_takes_few_attempts),
+        cmocka_unit_test(the_way_back_ends_at_its_record),
         cmocka_unit_test(no_work_walks_all_pieces),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
