@@ -256,6 +256,7 @@ void log_cleaning_run_paced(struct log_cleaning *cleaning, uint64_t bytes)
 {
     uint64_t most = cleaning->options.piece_bytes, share = READ_PER_WRITTEN * bytes;
     uint64_t end = cleaning->bytes_read + (share < most ? share : most);
+    cleaning_transactions_sort(cleaning);
     while (cleaning->phase < CLEANING_REPLACE || cleaning->phase == CLEANING_SETTLE) {
         bool writes_back = has_unwritten(cleaning, bytes);
         if (atomic_load_explicit(&cleaning->cancelled, memory_order_relaxed))

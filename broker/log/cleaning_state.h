@@ -80,6 +80,7 @@ struct log_cleaning {
     uint32_t producer_count;
     struct transaction_entry *aborted; /* By producer and first offset. */
     uint32_t aborted_count;
+    bool has_sorted_aborts;
     struct producer_state open; /* Transactions that still have batches and whose marker is to come.
                                  */
 
@@ -125,6 +126,8 @@ enum error cleaning_map(struct log_cleaning *cleaning);
 
 /* Takes what the log knows of producers and aborted transactions. False when memory is refused. */
 bool cleaning_transactions_copy(struct log_cleaning *cleaning, const struct log *log);
+/* Before each run. There may be millions, so the monitor does not sort them. */
+void cleaning_transactions_sort(struct log_cleaning *cleaning);
 void cleaning_transactions_done(struct log_cleaning *cleaning);
 /* Of a transaction that was aborted: nobody reads it. */
 bool cleaning_is_aborted(const struct log_cleaning *cleaning, const struct batch_header *header);

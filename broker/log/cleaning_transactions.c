@@ -4,6 +4,7 @@
  * emptied or not: without it the transaction would be open for ever. */
 #include "log/cleaning_state.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "log/log_state.h"
 
@@ -62,13 +63,20 @@ static bool aborted_copy(struct log_cleaning *cleaning, const struct log *log)
                 cleaning->aborted[cleaning->aborted_count++] = entry;
         }
     }
-    qsort(cleaning->aborted, cleaning->aborted_count, sizeof *cleaning->aborted, aborted_compare);
     return true;
 }
 
 bool cleaning_transactions_copy(struct log_cleaning *cleaning, const struct log *log)
 {
     return producers_copy(cleaning, &log->producers) && aborted_copy(cleaning, log);
+}
+
+void cleaning_transactions_sort(struct log_cleaning *cleaning)
+{
+    if (!cleaning->has_sorted_aborts && cleaning->aborted_count > 0)
+        qsort(cleaning->aborted, cleaning->aborted_count, sizeof *cleaning->aborted,
+              aborted_compare);
+    cleaning->has_sorted_aborts = true;
 }
 
 void cleaning_transactions_done(struct log_cleaning *cleaning)
@@ -81,6 +89,7 @@ void cleaning_transactions_done(struct log_cleaning *cleaning)
 /* A producer's transactions follow each other: the last one that begins at or before the batch. */
 bool cleaning_is_aborted(const struct log_cleaning *cleaning, const struct batch_header *header)
 {
+    ASSERT(cleaning->has_sorted_aborts);
     if (!batch_is_transactional(header))
         return false;
     uint32_t low = 0;
