@@ -42,6 +42,17 @@ enum error log_backlog_bytes(struct log *log, struct log_anchor *anchor, struct 
     return ERROR_NONE;
 }
 
+int64_t log_readable_guess(const struct log *log, int64_t offset)
+{
+    if (offset < log->start_offset || offset < log->segments[0]->place.base_offset)
+        return 0;
+    const struct segment *segment = log->segments[log_segment_index(log, offset)];
+    if (offset >= segment->next_offset)
+        return 0;
+    return (int64_t)((double)segment->size_bytes * (double)(segment->next_offset - offset) /
+                     (double)(segment->next_offset - segment->place.base_offset));
+}
+
 int64_t log_sealed_offset(const struct log *log, int64_t limit)
 {
     if (limit < log->segments[0]->place.base_offset)

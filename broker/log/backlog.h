@@ -20,6 +20,10 @@ struct log_anchor {
 enum error log_backlog_bytes(struct log *log, struct log_anchor *anchor, struct log_lookup *lookup,
                              int64_t *ret_bytes);
 
+/* About how many bytes one read from `offset` on could get, without the disk. 0 for an offset that
+ * no segment has. */
+int64_t log_readable_guess(const struct log *log, int64_t offset);
+
 /* The last offset at or below `limit` at which a sealed segment ends. -1: there is none. */
 int64_t log_sealed_offset(const struct log *log, int64_t limit);
 

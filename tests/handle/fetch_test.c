@@ -534,13 +534,17 @@ static void old_records_are_checked_only_as_far_as_they_are_sent(void **state)
     simulated_executor_run_for(f->executor, 11000);
     fetching_begin(f, &fetching, 12);
     fetching.body->max_bytes = 100000;
+    fetching.body->min_bytes = 1;
+    fetching.body->max_wait_ms = 500;
     for (int i = 0; i < FETCH_PARTS_MAX; i++)
         fetching_add(&fetching, "orders", i, 0);
     uint64_t before = simulated_storage_counters(f->storage).bytes_read;
     fetching_run(&fetching);
     size_t sent = fetching_find(&fetching, "orders", 0)->records.data.size;
     assert_true(sent > 50000);
-    assert_in_range(simulated_storage_counters(f->storage).bytes_read - before, 2 * sent, 3 * sent);
+    /* The check and the sending, and the search in one partition. */
+    assert_in_range(simulated_storage_counters(f->storage).bytes_read - before, 2 * sent,
+                    sent + 100000 + 8192);
     fetching_done(&fetching);
 }
 

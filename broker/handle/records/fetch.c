@@ -123,12 +123,17 @@ static bool fetch_ready(struct fetch *fetch)
     if (body->max_wait_ms <= 0 || min_bytes <= 0 || list_empty(&fetch->set->parts) ||
         fetch->request->broker->stopping)
         return true;
-    int64_t bytes = 0;
+    int64_t bytes = 0, guessed = 0;
     fetch_set_check_basis(fetch->set);
     list_for_each_safe(link, &fetch->set->due)
     {
-        if (part_ready(fetch, fetch_part_due_at(link), min_bytes, &bytes) || bytes >= min_bytes)
+        struct fetch_part *part = fetch_part_due_at(link);
+        int64_t before = bytes;
+        if (part_ready(fetch, part, min_bytes, &bytes) || bytes >= min_bytes)
             return true;
+        guessed += bytes == before ? fetch_part_guess(part) : 0;
+        if (bytes + guessed >= max_bytes)
+            break; /* The answer will be full. The lookup is pending, so another attempt follows. */
     }
     return false;
 }

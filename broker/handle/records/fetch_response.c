@@ -6,6 +6,7 @@
 #include "handle/records/leader_hint.h"
 #include "handle/records/read_replica.h"
 #include "handle/security/quotas.h"
+#include "log/backlog.h"
 #include "log/check/damage.h"
 #include "partition/unchecked_read.h"
 
@@ -29,6 +30,18 @@ enum error fetch_check_last_epoch(struct fetch_part *part,
 int64_t fetch_max_bytes(const struct fetch *fetch)
 {
     return quotas_fetch_bytes(fetch->request, fetch->max_bytes);
+}
+
+int64_t fetch_part_guess(const struct fetch_part *part)
+{
+    enum { GUESSING_ROUNDS = 4 };
+    const struct log_lookup *lookup = &part->set->request->lookup;
+    struct log *log;
+    if (lookup->rounds >= GUESSING_ROUNDS || !log_lookup_is_pending(lookup) ||
+        part->max_bytes <= 0 || partition_log(part->partition, &log) != ERROR_NONE)
+        return 0;
+    int64_t bytes = log_readable_guess(log, part->fetch_offset);
+    return bytes < part->max_bytes ? bytes : part->max_bytes;
 }
 
 static void release_segment(void *holder)
@@ -77,8 +90,14 @@ struct room {
     bool is_untouched; /* The first batch comes whatever its size (KIP-74). */
 };
 
-/* Records take their room while their check is still pending. Otherwise each later partition would
- * have records checked that do not fit. */
+static void room_take(struct room *room, int64_t bytes)
+{
+    room->bytes -= bytes;
+    room->is_untouched = room->is_untouched && bytes == 0;
+}
+
+/* Records take their room before their check. Otherwise each later partition would have records
+ * checked that do not fit. The room stays taken if the check drops a batch that is cut short. */
 static enum error records_read(struct fetch_part *part, struct room *room,
                                struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
 {
@@ -88,16 +107,17 @@ static enum error records_read(struct fetch_part *part, struct room *room,
     enum error error = partition_slice_find(
         part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit, room->is_untouched,
         fetch_part_isolation(part), lookup, ret_slice, ret_offsets);
+    if (error == ERROR_PENDING)
+        room_take(room, fetch_part_guess(part));
     if (error != ERROR_NONE || ret_slice->size == 0)
         return error;
-    size_t found = ret_slice->size;
+    int64_t found = (int64_t)ret_slice->size;
     error = partition_log(part->partition, &log);
     ASSERT(error == ERROR_NONE);
     error = partition_read_failed(part->partition, part->fetch_offset,
                                   log_slice_check(log, lookup, ret_slice));
     if (error == ERROR_NONE || error == ERROR_PENDING)
-        *room = (struct room){.bytes = room->bytes -
-                                       (int64_t)(error == ERROR_NONE ? ret_slice->size : found)};
+        room_take(room, found);
     return error;
 }
 

@@ -33,6 +33,11 @@ enum error fetch_check_last_epoch(struct fetch_part *part,
 /* max_bytes of the request, within what the node and the client's quota allow. */
 int64_t fetch_max_bytes(const struct fetch *fetch);
 
+/* While the request's lookup is pending: the bytes that the part will probably give. They keep an
+ * attempt from searching the offsets of partitions that the answer has no room for. It is 0 after
+ * a few attempts, so wrong guesses cost few more. */
+int64_t fetch_part_guess(const struct fetch_part *part);
+
 /* The response was never encoded: its records give back their segments here. */
 void fetch_drop(struct request *request);
 
