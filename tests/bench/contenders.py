@@ -37,6 +37,11 @@ def cpu_seconds(pid):
     return total / 1e9
 
 
+def process_cpu_seconds(pid: int) -> float:
+    """The same with the threads that have ended. The clock's id is that of clock_getcpuclockid(3), which Python lacks."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 def memory_bytes(pid):
     """Resident memory that is the process's own share (PSS)."""
     for line in pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines():

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the README's figures beside Apache Kafka, prints them as its table, and draws its plot.
 
-    tests/bench/headline.py --build build-release --write    # about 10 minutes
+    tests/bench/headline.py --build build-release --write    # about 12 minutes
+    tests/bench/headline.py --build build-release --write --only replay    # about 3 minutes
     tests/bench/headline.py --build build-release --trial    # about 2 minutes
 
 With --write each measured row goes into README.md and figures.md at once, and the plot replaces
@@ -13,12 +14,14 @@ latency.svg. Otherwise the plot goes into the build directory. figures.md has th
   librdkafka   librdkafka's producer
   bursts       300 MiB into 6 and into 200 partitions
   sustained    10 s of the same load, into 6 partitions
+  replay       a consumer of records that are more than ten seconds old
   memory       of a new, idle broker
   mount        `cat >>` beside `dd`; without Kafka
   small        the CPU time of small requests beside bare_node; without Kafka
 """
 
 import argparse
+import contextlib
 import functools
 import json
 import pathlib
@@ -35,6 +38,7 @@ import latency
 import like_for_like
 import pages
 import plot
+import replay
 import table
 from figures import cpu_per_gib, mib_rate
 from like_for_like import Side
@@ -48,6 +52,7 @@ WARM_SECONDS, LATENCY_SECONDS, CLIENT_SECONDS, SUSTAINED_SECONDS = 50, 15, 2.5, 
 LATENCY_WARM_SECONDS = 45
 MOUNT_MIB = 128
 SMALL_REQUESTS = 4096
+REPLAY_FETCHES, REPLAY_WARM_SECONDS = 512, 20
 
 
 class Row(typing.NamedTuple):
@@ -165,6 +170,29 @@ def measure_sustained(bench: Bench, sides: list[Side]) -> Rows:
         lambda side, topic: defaults.produce(side.broker, topic, PARTITIONS, 5, 1000 * SUSTAINED_SECONDS * bench.scale)))
 
 
+def measure_replay(bench: Bench, sides: list[Side]) -> Rows:
+    def measure(side: Side) -> Result:
+        with topics[side.name].aged(), side.awake():
+            return like_for_like.turn(bench, side, topics[side.name].name, lambda *_: topics[side.name].fetch(), 0)
+
+    with contextlib.ExitStack() as stack:
+        for side in sides:
+            stack.enter_context(side.awake())
+        topics = {side.name: replay.OldTopic(side.broker, side.create("replay", 1), 1, REPLAY_FETCHES * bench.scale) for side in sides}
+        replay.fill(list(topics.values()))
+    for topic in topics.values():
+        end = time.monotonic() + REPLAY_WARM_SECONDS * bench.scale
+        while isinstance(topic.broker, contenders.Kafka) and time.monotonic() < end:
+            topic.broker.drive("fetch", "--topic", topic.name, "--milliseconds", 1000, "--fetch-bytes", 1)
+            topic.fetch()
+    results = bench.take_turns(sides, measure)
+    yield Row(cells_of("replay, MiB/s", results, mib_rate), True)
+    yield Row(cells_of("replay, broker CPU s/GiB", results, cpu_per_gib), True)
+    for side in sides:
+        with side.awake():
+            side.delete(topics[side.name].name)
+
+
 def measure_mount(bench: Bench) -> Rows:
     ours = contenders.Topicfs(bench, port=bench.arguments.port)
     lines, mib = bench.folder / "lines", max(1, int(MOUNT_MIB * bench.scale))
@@ -205,7 +233,8 @@ def measure_small(bench: Bench) -> Rows:
 
 
 BESIDE_BARE = {"mount": measure_mount, "small": measure_small}
-BESIDE_KAFKA = ("latency", "java", "librdkafka", "bursts", "sustained", "memory")
+PRODUCERS = ("latency", "java", "librdkafka", "bursts", "sustained")
+BESIDE_KAFKA = (*PRODUCERS, "replay", "memory")
 
 
 def report(bench: Bench, table_name: str, head: list[str], figures: typing.Mapping[str, typing.Iterable[Row]]) -> None:
@@ -227,13 +256,15 @@ def measure_beside_kafka(bench: Bench) -> None:
     with bench.attempt("the brokers"), like_for_like.running(bench) as sides:
         memory = [pages.number(side.idle_bytes / (1 << 20)) for side in sides]
         with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
-            warm_kafka(bench, sides, java)
+            if set(PRODUCERS).intersection(bench.arguments.names):
+                warm_kafka(bench, sides, java)
             report(bench, "headline", ["work", *(side.name for side in sides)], {
                 "latency": measure_latency(bench, sides),
                 "java": measure_client(bench, sides, "Java", functools.partial(run_java, bench, java)),
                 "librdkafka": measure_client(bench, sides, "librdkafka", functools.partial(run_librdkafka, bench)),
                 "bursts": measure_bursts(bench, sides),
                 "sustained": measure_sustained(bench, sides),
+                "replay": measure_replay(bench, sides),
                 "memory": [Row(["idle memory, MiB", *memory], True)]})
 
 

@@ -4,7 +4,6 @@
 import contextlib
 import dataclasses
 import os
-import pathlib
 import signal
 import typing
 
@@ -56,11 +55,6 @@ class Side:
         contenders.wait_for(f"{self.name} to delete {topic}",
                             lambda: not any(self.broker.folder.glob(f"*/{topic}-[0-9]*")), pause_s=0.05)
 
-    def cpu_seconds(self) -> float:
-        """Includes the threads that have ended."""
-        fields = pathlib.Path(f"/proc/{self.broker.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
 
 def start_node(node: Contender, durability: str | None) -> None:
     node.start(durability, mount=True, extra=[DELETE_SOON, "topicfs.trash.retention.ms=0", bursts.metrics_setting(node.port),
@@ -92,8 +86,8 @@ def turn(bench: Bench, side: Side, topic: str, load: Load, touch_bytes: int) -> 
     bench.settle(0)
     bursts.wait_for_idle_disk(bench, bursts.IDLE_SECONDS if side.has_journal else QUIET_SECONDS)
     bench.settle(touch_bytes)
-    before = side.cpu_seconds()
-    return {**load(side, topic), "cpu_seconds": side.cpu_seconds() - before}
+    before = contenders.process_cpu_seconds(side.broker.pid)
+    return {**load(side, topic), "cpu_seconds": contenders.process_cpu_seconds(side.broker.pid) - before}
 
 
 def turns_on_one_topic(bench: Bench, sides: list[Side], work: str, partitions: int, warm: Load, load: Load,
