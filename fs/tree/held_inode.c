@@ -32,10 +32,13 @@ const struct open_file *held_file_find(const struct node_op *op, const struct in
     if (inode->parent->held_files == 0 || op->op.fuse == NULL)
         return NULL;
     pid_t thread = request_thread(tree, op->op.fuse);
+    /* Hundreds may follow the file, and a first thread needs no system call for each of them. */
+    bool is_first = process_has_thread(thread, thread);
     list_for_each(link, &tree->open_files)
     {
         const struct open_file *file = container_of(link, struct open_file, link);
-        if (holds_name(file, inode) && process_has_thread(file->process, thread))
+        if (is_first ? file->process == thread && holds_name(file, inode)
+                     : holds_name(file, inode) && process_has_thread(file->process, thread))
             return file;
     }
     return NULL;

@@ -54,6 +54,7 @@ foreach name : [
     'group_list_test',
     'group_request_test',
     'guard_test',
+    'held_inode_test',
     'leader_stats_test',
     'ops_memory_test',
     'own_replica_test',
