@@ -37,6 +37,8 @@ struct remote_call {
     struct tree *tree;
     struct remote_look *look; /* NULL: it was stopped. */
     uint64_t number;          /* Of its last attempt, in remotes.request_count. */
+    int32_t index;            /* The look's partition. */
+    struct list joined;       /* struct remote_look.joined: they end with its answer too. */
     struct text_stat_request_topic topic;
     uint32_t partitions_max;
     struct text_stat_request_place *places;
@@ -296,11 +298,30 @@ static void call_free(struct remote_call *call)
     memory_free(call);
 }
 
+static void look_ask(struct timer *timer);
+
+/* After a failure each look asks for itself, within its own time. */
+static void joined_end(struct remote_call *call, bool is_answered)
+{
+    for (struct list *link; (link = list_take(&call->joined)) != NULL;) {
+        struct remote_look *look = container_of(link, struct remote_look, joined);
+        executor_timer_stop(tree_executor(call->tree), &look->start);
+        look->error = ERROR_NONE;
+        if (is_answered)
+            look->done(look);
+        else
+            look_ask(&look->start);
+    }
+}
+
 static void call_ended(struct client_request *request)
 {
     struct remote_call *call = container_of(request, struct remote_call, request);
     struct remote_look *look = call->look;
     struct tree *tree = call->tree;
+    struct remote_partition *asked = remote_find(tree, &call->topic.topic_id, call->index);
+    if (asked != NULL && asked->latest == call)
+        asked->latest = NULL;
     if (look != NULL) {
         look->call = NULL;
         look->error = request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error;
@@ -313,6 +334,7 @@ static void call_ended(struct client_request *request)
         }
         look->done(look);
     }
+    joined_end(call, request->error == ERROR_NONE);
     call_free(call);
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
@@ -393,6 +415,8 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     uint32_t most = look->place_count > 0 ? 1 : topic->partition_count;
     call->tree = tree;
     call->look = look;
+    call->index = look->index;
+    list_init(&call->joined);
     call->partitions_max = most < CALL_PARTITIONS_MAX ? most : CALL_PARTITIONS_MAX;
     text_stat_request_topic_init(&call->topic);
     call->topic.topic_id = look->topic_id;
@@ -419,9 +443,16 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     return is_made ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }
 
-static void look_begin(struct timer *timer)
+static int64_t time_left_ms(const struct remote_look *look)
+{
+    int64_t left_ms = look->deadline_ms - executor_monotonic_ms(tree_executor(look->tree));
+    return left_ms > 0 ? left_ms : 0;
+}
+
+static void look_ask(struct timer *timer)
 {
     struct remote_look *look = container_of(timer, struct remote_look, start);
+    list_remove(&look->joined);
     struct remote_call *call = memory_allocate(sizeof *call);
     look->error = call == NULL ? ERROR_OUT_OF_MEMORY : call_init_for(call, look);
     if (look->error != ERROR_NONE) {
@@ -433,12 +464,34 @@ static void look_begin(struct timer *timer)
     look->call = call;
     /* The tree waits for it as for an operation. */
     atomic_fetch_add_explicit(&look->tree->operations, 1, memory_order_relaxed);
-    client_request_start(&call->request, look->timeout_ms);
+    client_request_start(&call->request, time_left_ms(look));
+    struct remote_partition *known = remote_find(look->tree, &look->topic_id, look->index);
+    if (known != NULL)
+        known->latest = call;
+}
+
+/* Programs that one record has woken all ask for the end. A look that has joined a request asks for
+ * itself at its deadline. */
+static void look_begin(struct timer *timer)
+{
+    struct remote_look *look = container_of(timer, struct remote_look, start);
+    const struct remote_partition *known = remote_find(look->tree, &look->topic_id, look->index);
+    struct remote_call *call = known == NULL || look->place_count > 0 ? NULL : known->latest;
+    if (call == NULL || call->number <= look->requests_before) {
+        look_ask(timer);
+        return;
+    }
+    list_push(&call->joined, &look->joined);
+    timer->fire = look_ask;
+    executor_timer_start(tree_executor(look->tree), timer, time_left_ms(look));
 }
 
 void remote_look_start(struct tree *tree, struct remote_look *look)
 {
     look->tree = tree;
+    look->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + look->timeout_ms;
+    look->requests_before = tree->sources->remotes.request_count;
+    list_init(&look->joined);
     look->start.fire = look_begin;
     executor_timer_start(tree_executor(tree), &look->start, 0);
 }
@@ -446,8 +499,10 @@ void remote_look_start(struct tree *tree, struct remote_look *look)
 void remote_look_stop(struct remote_look *look)
 {
     struct remote_call *call = look->call;
-    if (look->tree != NULL)
-        executor_timer_stop(tree_executor(look->tree), &look->start);
+    if (look->tree == NULL)
+        return;
+    executor_timer_stop(tree_executor(look->tree), &look->start);
+    list_remove(&look->joined);
     if (call == NULL)
         return;
     look->call = NULL;

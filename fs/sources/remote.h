@@ -3,6 +3,8 @@
  *
  *   remote_look --> request to the leader, also for its other partitions of the topic --> done
  *
+ * Looks without places share a request, if it is sent after their start.
+ *
  * Text positions count in each leader's own log. Here they are kept in one text of the tree's that
  * goes on when the leader changes: `shift` is the difference, found anew in each leader epoch and
  * era from a place known in both (the anchor: an offset and where it is in the tree's text). Inside
@@ -41,9 +43,10 @@ struct remote_partition {
     int64_t high_watermark;
     int64_t last_stable_offset;
     int64_t log_end_offset;
-    int64_t log_size_bytes; /* -1: not known. */
-    int64_t max_timestamp;  /* -1: no record. */
-    int64_t compacted_to;   /* See partition_compacted_to. */
+    int64_t log_size_bytes;     /* -1: not known. */
+    int64_t max_timestamp;      /* -1: no record. */
+    int64_t compacted_to;       /* See partition_compacted_to. */
+    struct remote_call *latest; /* The last request for it, while that is under way. Or NULL. */
     /* A replica that came to this node, counted, and its text positions less ours. They are
      * measured once: retention may remove the anchor afterwards. */
     struct partition *replica;
@@ -72,7 +75,10 @@ struct remote_look {
     /* Its own. */
     struct tree *tree;
     struct timer start;
-    struct remote_call *call; /* NULL: no request is under way. */
+    struct remote_call *call; /* NULL: it has no request under way. */
+    int64_t deadline_ms;
+    uint64_t requests_before; /* remotes.request_count at the start. */
+    struct list joined;       /* Its link in the request of another look. */
 };
 
 void remotes_init(struct tree *tree);

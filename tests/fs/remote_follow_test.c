@@ -196,6 +196,55 @@ static void all_fail_in_time_when_the_leader_is_silent(void **state)
     crowd_close(&c);
 }
 
+static void stat_start(struct crowd *c, struct program *reader)
+{
+    reader->request = request_new(&c->e.kernel);
+    c->e.kernel.ops.getattr(reader->request, reader->node, NULL);
+}
+
+static void assert_has_size(struct program *reader, off_t size)
+{
+    assert_int_equal(request_finish(reader->request), 0);
+    assert_int_equal(reader->request->attributes.st_size, size);
+    request_free(reader->request);
+}
+
+static void callers_of_stat_share_a_request_that_is_sent_after_their_start(void **state)
+{
+    struct crowd c;
+    crowd_open(&c, *state, "orders/0");
+    assert_int_equal(kernel_append(&c.e.kernel, "orders/0", "two\n"), 0);
+    c.e.answer_delay_ms = 1000;
+    stat_start(&c, &c.readers[0]);
+    run_for(&c, SOON_MS);
+    c.e.answer_delay_ms = 0;
+    assert_int_equal(kernel_append(&c.e.kernel, "orders/0", "six\n"), 0);
+    c.e.calls = 0;
+    for (int i = 1; i < READERS; i++)
+        stat_start(&c, &c.readers[i]);
+    for (int i = 1; i < READERS; i++)
+        assert_has_size(&c.readers[i], 12);
+    assert_int_equal(c.e.calls, 1);
+    assert_fails(&c.readers[0], 0);
+    crowd_close(&c);
+}
+
+static void callers_of_stat_go_on_when_the_first_is_interrupted(void **state)
+{
+    struct crowd c;
+    crowd_open(&c, *state, "orders/0");
+    assert_int_equal(kernel_append(&c.e.kernel, "orders/0", "two\n"), 0);
+    c.e.mode = CALLS_HANG;
+    for_each_reader(reader, &c) stat_start(&c, reader);
+    run_for(&c, SOON_MS);
+    interrupt(&c.readers[1]);
+    interrupt(&c.readers[0]);
+    c.e.mode = CALLS_WORK;
+    for (int i = 2; i < READERS; i++)
+        assert_has_size(&c.readers[i], 8);
+    crowd_close(&c);
+}
+
 /* A reader of stored batches changes their bytes, and does so outside the monitor. */
 static void readers_of_stored_batches_share_no_answer(void **state)
 {
@@ -218,6 +267,8 @@ int main(void)
         WITH_BROKER(the_others_go_on_when_the_first_is_interrupted),
         WITH_BROKER(the_others_go_on_when_the_first_is_refused),
         WITH_BROKER(all_fail_in_time_when_the_leader_is_silent),
+        WITH_BROKER(callers_of_stat_share_a_request_that_is_sent_after_their_start),
+        WITH_BROKER(callers_of_stat_go_on_when_the_first_is_interrupted),
         WITH_BROKER(readers_of_stored_batches_share_no_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
