@@ -71,6 +71,12 @@ struct text_gap gap_list_at(const struct gap_list *list, uint32_t index)
                              list->left_out + before};
 }
 
+uint32_t gap_list_place(const struct gap_list *list, uint32_t index, uint32_t *ret_size)
+{
+    *ret_size = (uint32_t)packed_table_at(&list->gaps, index, COLUMN_SIZE);
+    return (uint32_t)packed_table_at(&list->gaps, index, COLUMN_POSITION);
+}
+
 uint32_t gap_list_from(const struct gap_list *list, int64_t offset)
 {
     return list == NULL ? 0 : packed_table_find(&list->gaps, COLUMN_OFFSET, offset);

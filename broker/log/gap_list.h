@@ -49,6 +49,8 @@ static inline uint32_t gap_list_count(const struct gap_list *list)
 }
 
 struct text_gap gap_list_at(const struct gap_list *list, uint32_t index);
+/* Only where it lies in the file, which costs less. Returns its position. */
+uint32_t gap_list_place(const struct gap_list *list, uint32_t index, uint32_t *ret_size);
 
 /* The first gap that begins at `offset` or above, or at `position` or behind it; the count: none.
  * Both accept NULL. */

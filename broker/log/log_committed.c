@@ -184,26 +184,27 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
     const struct gap_list *list = gaps_of(log, slice->segment);
     uint64_t end = readable_end(log, slice->segment, gap_list_count(list));
     uint32_t first = gap_list_from(list, slice->base_offset + 1);
-    uint32_t count = 0;
-    for (; count < LOG_HOLES_MAX && first + count < gap_list_count(list); count++) {
-        struct text_run run = gap_list_at(list, first + count).run;
-        if (run.position_end > end || run.position - slice->position >= max_bytes ||
-            run.position_end - run.position > HOLE_BYTES_MAX)
-            break;
-    }
-    if (count == 0)
+    uint64_t reach = MIN(end, slice->position + MIN(max_bytes, (size_t)SEGMENT_FILES_MAX_BYTES));
+    uint32_t behind = gap_list_from_position(list, reach);
+    if (behind <= first)
         return ERROR_NONE;
-    location->holes = memory_allocate_array(count, sizeof *location->holes);
+    uint32_t most = MIN(behind - first, (uint32_t)LOG_HOLES_MAX), count = 0;
+    location->holes = memory_allocate_raw(most * sizeof *location->holes);
     if (location->holes == NULL) {
         log_slice_release(slice);
         return ERROR_OUT_OF_MEMORY;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        struct text_run run = gap_list_at(list, first + i).run;
-        location->holes[i] = (struct log_hole){(uint32_t)(run.position - slice->position),
-                                               (uint32_t)(run.position_end - run.position)};
+    for (; count < most; count++) {
+        uint32_t size, position = gap_list_place(list, first + count, &size);
+        if ((uint64_t)position + size > end || size > HOLE_BYTES_MAX)
+            break;
+        location->holes[count] = (struct log_hole){position - (uint32_t)slice->position, size};
     }
     location->hole_count = count;
+    if (count == 0) {
+        memory_free(location->holes);
+        location->holes = NULL;
+    }
     return slice_end(log, slice, first + count);
 }
 
