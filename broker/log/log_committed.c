@@ -351,6 +351,21 @@ void log_committed_join(struct log *log, const struct batch_facts *facts)
     committed_text_add(&log->committed, &run);
 }
 
+bool log_committed_has_open(const struct log *log, int64_t producer_id)
+{
+    const struct committed_text *text = &log->committed;
+    for (uint32_t i = text->queue_first; i < text->queue_end; i++) {
+        const struct waiting_run *waiting = &text->queue[i];
+        const struct text_run *run = &waiting->run;
+        /* A run has no end offset, but every record has at least a newline of text. */
+        if (waiting->producer_id == producer_id && waiting->marker_offset < 0 &&
+            (run->offset >= log->start_offset ||
+             run_text(log, run) + run->text_end - run->text > log->start_text))
+            return true;
+    }
+    return false;
+}
+
 void log_committed_compacted(struct log *log, const struct segment *segment)
 {
     struct abort_index_mark mark = {.base_offset = segment->place.base_offset};

@@ -20,6 +20,7 @@ static void start_set(struct log *log, int64_t offset, int64_t text)
     if (text > log->start_text)
         log->start_text = text;
     log_visible_advance(log, offset);
+    log_transactions_forget(log);
     log_check(log);
     if (epoch_cache_truncate_start(&log->epochs, offset))
         log->epochs_trimmed = true;

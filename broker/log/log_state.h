@@ -356,6 +356,10 @@ void log_ended_add(struct log *log, const struct producer_end *end);
 void log_ended_truncate(struct log *log, int64_t offset);
 /* Decides the transactions whose marker has become visible. */
 void log_transactions_settle(struct log *log);
+/* Ends the open transactions that began below log->forgotten_offset and have no record left. */
+void log_transactions_forget(struct log *log);
+/* Whether the producer's open transaction has a record at or above the local start. */
+bool log_committed_has_open(const struct log *log, int64_t producer_id);
 /* Finds log->stable, which lies below visible. */
 enum error log_stable_find(struct log *log, struct log_lookup *lookup);
 

@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/producer_budget.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -70,6 +71,35 @@ void log_ended_truncate(struct log *log, int64_t offset)
 {
     while (log->ended_count > 0 && log->ended[log->ended_count - 1].marker_offset >= offset)
         log->ended_count--;
+}
+
+/* ---- transactions that no marker will end ---- */
+
+/* A mirror's leader aborts the transactions that it knows. It may not know one whose records are
+ * all deleted, because it began its log behind them. A marker that comes all the same ends nothing,
+ * and a later batch opens the transaction again: both as on that leader. */
+void log_transactions_forget(struct log *log)
+{
+    struct producer_state *state = &log->producers;
+    int64_t below = MIN(log->forgotten_offset, log_start_offset(log));
+    int64_t oldest = producer_state_oldest_transaction(state);
+    if (oldest < 0 || oldest >= below || log_damaged(log)) /* A hole may hide its records. */
+        return;
+    for (uint32_t place = 0; place < state->capacity; place++) {
+        const struct producer *producer = &state->table[place];
+        int64_t first = producer->transaction_start_offset;
+        if (producer->id == PRODUCER_ID_NONE || first < 0 || first >= below ||
+            log_committed_has_open(log, producer->id))
+            continue;
+        /* Its runs leave no gaps, since nobody can read them. */
+        struct producer_end end = {
+            .producer_id = producer->id, .first_offset = first, .last_offset = first};
+        committed_text_end(&log->committed, &end);
+        producer_state_close(state, producer->id);
+    }
+    committed_text_settle(&log->committed, log->visible_offset);
+    producer_state_forget_below(state, log->forgotten_offset);
+    producer_budget_count(state, state->count);
 }
 
 /* ---- the stable offset ---- */

@@ -196,6 +196,14 @@ void producer_state_forget(struct producer_state *state, int64_t id)
         table_remove(state, (uint32_t)(producer - state->table));
 }
 
+void producer_state_close(struct producer_state *state, int64_t id)
+{
+    struct producer *producer = table_slot(state, id);
+    ASSERT(producer->id == id);
+    open_remove(state, producer->transaction_start_offset);
+    producer->transaction_start_offset = -1;
+}
+
 /* ---- batches ---- */
 
 static const struct producer_batch *batch_latest(const struct producer *producer)

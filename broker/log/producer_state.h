@@ -113,9 +113,14 @@ int64_t producer_state_expire(struct producer_state *state, int64_t wall_clock_m
 /* Forgets one, which has no open transaction. */
 void producer_state_forget(struct producer_state *state, int64_t id);
 
+/* Ends a producer's open transaction without a marker. */
+void producer_state_close(struct producer_state *state, int64_t id);
+
 /* Forgets the batches and markers below `offset`, and the producers that have no others. Open
  * transactions stay. */
 void producer_state_forget_below(struct producer_state *state, int64_t offset);
+/* The same for a log. From now on it also forgets each open transaction that began below `offset`,
+ * as soon as the log start has passed all its records. */
 void log_producers_forget_below(struct log *log, int64_t offset);
 
 const struct producer *producer_state_find(const struct producer_state *state, int64_t id);

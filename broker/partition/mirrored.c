@@ -27,8 +27,10 @@ void partition_set_mirroring(struct partition *partition, struct partition_mirro
     /* Producers and the copy must not write at the same offsets. */
     if (before.is_closed != mirroring.is_closed && partition->role == PARTITION_LEADER)
         queue_revoke(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
-    if (before.sealed_epoch != mirroring.sealed_epoch)
+    if (before.sealed_epoch != mirroring.sealed_epoch) {
         mirrored_forget_producers(partition);
+        partition_wake_waits(partition); /* The last stable offset may have moved. */
+    }
     if (before.is_rewinding != mirroring.is_rewinding)
         tiering_consider(partition);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A follower keeps no producer state from records that its leader never had, also when the records
- * that would show the divergence are deleted. */
+ * that would show the divergence are deleted. Nor does it keep a transaction open for good that its
+ * leader has never seen. */
+#include "partition/mirrored.h"
 #include "record/build.h"
 #include "replicate/replicas_fixture.h"
 #include "sim/settled.h"
@@ -183,6 +185,119 @@ static void a_crash_at_any_step_keeps_the_end(void **state)
     }
 }
 
+/* ---- a transaction that the leader has never seen ---- */
+
+enum { SEALED_OFFSET = 4 };
+
+/* Offsets 1 and 2 are an open transaction. Node 1 was down, and begins its log at `start`. */
+static void begin_behind(struct replicas *c, int64_t start)
+{
+    c->config.min_insync_replicas = 1;
+    replicas_make(c, 1, 0);
+    replicas_stop(c, 1, true, false);
+    replicas_elect(c, 0, 0, "02");
+    produce(c, IDEMPOTENT, 0);
+    produce(c, TRANSACTIONAL, 0);
+    produce(c, TRANSACTIONAL, 1);
+    produce(c, IDEMPOTENT, 1);
+    replicas_stop(c, 2, true, false); /* Its log start stays 0. */
+    replicas_elect(c, 0, 0, "0");
+    delete_below(c, 0, start);
+    replicas_start(c, 1);
+    replicas_run_for(c, 8000);
+    replicas_elect(c, 0, 1, "01");
+    replicas_run_for(c, 500);
+    assert_int_equal(replicas_high_watermark(c, 0, 0), SEALED_OFFSET);
+}
+
+static void seal(struct replicas *c, int32_t node)
+{
+    struct partition_mirroring sealed = {.sealed_epoch = c->agreed[0].leader_epoch,
+                                         .sealed_offset = SEALED_OFFSET};
+    partition_set_mirroring(replicas_at(c, node, 0), sealed);
+}
+
+static bool is_open(struct replicas *c, int32_t node)
+{
+    struct log_producer producer;
+    return log_oldest_transaction(log_of(c, node), &producer);
+}
+
+static void expect_all_stable(struct replicas *c, int32_t node)
+{
+    struct log *log = log_of(c, node);
+    assert_false(is_open(c, node));
+    assert_int_equal(log_stable_offset(log), log_end_offset(log));
+    assert_int_equal(log_view_end(log, LOG_VIEW_COMMITTED) -
+                         log_view_start(log, LOG_VIEW_COMMITTED),
+                     log_view_end(log, LOG_VIEW_ALL) - log_view_start(log, LOG_VIEW_ALL));
+}
+
+static void a_seal_ends_a_transaction_without_records(void **state)
+{
+    struct replicas *c = *state;
+    struct log_producer producer;
+    begin_behind(c, 3);
+    assert_true(is_open(c, 0) && !is_open(c, 1));
+
+    seal(c, 0);
+
+    expect_all_stable(c, 0);
+    assert_false(log_producer_find(log_of(c, 0), TRANSACTIONAL, &producer));
+    replicas_stop(c, 0, false, true); /* The opening finds the transaction again. */
+    replicas_start(c, 0);
+    seal(c, 0);
+    replicas_run_for(c, 2000);
+    expect_all_stable(c, 0);
+}
+
+static void a_replica_that_missed_the_seal_ends_it_when_its_start_moves(void **state)
+{
+    struct replicas *c = *state;
+    begin_behind(c, 3);
+    c->cut[2][1] = true;
+    replicas_start(c, 2);
+    seal(c, 2);
+    assert_true(is_open(c, 2));
+
+    c->cut[2][1] = false;
+    replicas_run_for(c, 60000);
+
+    expect_all_stable(c, 2);
+}
+
+/* The leader knows it too, and its marker must hide the record that is left. */
+static void a_seal_keeps_a_transaction_with_a_record(void **state)
+{
+    struct replicas *c = *state;
+    begin_behind(c, 2);
+
+    seal(c, 0);
+
+    assert_true(is_open(c, 0) && is_open(c, 1));
+    assert_int_equal(log_stable_offset(log_of(c, 0)), 2);
+}
+
+static void marked(struct partition_marker *marker)
+{
+    assert_int_equal(marker->error, ERROR_NONE);
+}
+
+/* An ordinary partition needs no such rule: a leader also writes a marker that ends nothing. */
+static void a_coordinator_ends_a_transaction_that_the_leader_never_saw(void **state)
+{
+    struct replicas *c = *state;
+    struct partition_marker marker = {.producer_id = TRANSACTIONAL, .done = marked};
+    begin_behind(c, 3);
+    assert_true(is_open(c, 0) && !is_open(c, 1));
+
+    partition_marker_write(replicas_at(c, 1, 0), &marker);
+    replicas_run_for(c, 2000);
+
+    assert_false(is_open(c, 0));
+    assert_int_equal(log_stable_offset(log_of(c, 0)), SEALED_OFFSET + 1);
+}
+
 #define STALE_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
 int main(void)
@@ -194,6 +309,10 @@ int main(void)
         STALE_TEST(the_leader_starts_inside_an_uncommitted_tail),
         STALE_TEST(an_empty_log_keeps_its_producers_over_a_clean_election),
         STALE_TEST(a_crash_at_any_step_keeps_the_end),
+        STALE_TEST(a_seal_ends_a_transaction_without_records),
+        STALE_TEST(a_replica_that_missed_the_seal_ends_it_when_its_start_moves),
+        STALE_TEST(a_seal_keeps_a_transaction_with_a_record),
+        STALE_TEST(a_coordinator_ends_a_transaction_that_the_leader_never_saw),
     };
     return cmocka_run_group_tests_name("stale_producers", tests, NULL, NULL);
 }
