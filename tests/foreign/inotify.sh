@@ -29,6 +29,8 @@ stat "$TEST_DIR/beside/open/0" > /dev/null # The name leads to a third inode now
 wait_for 20 is_notified || kill $watcher
 check 'a watcher gets events while another program reads the file' wait $watcher
 exec 5<&-
+check 'many readers of one name cost the watchers of its directory few events' \
+    /usr/bin/python3 "$source_root/tests/mount/watched_readers.py" "$TEST_DIR/beside/open/0" "$MOUNT/open/0"
 unmount_remote beside
 
 if [ "$(id -u)" -eq 0 ]; then

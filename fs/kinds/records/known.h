@@ -37,8 +37,9 @@ struct known {
     /* These are the notifier's. */
     struct list queued;
     int64_t sent_ms;
+    uint64_t name_flush; /* The flush of the notifier that has the last touch of its name. */
     uint32_t attempts;
-    bool is_sent;
+    bool is_sent, is_sent_by_alias;
     uint64_t log_size; /* Of a log: its size when it was last due. */
 
     /* These are for touch_races.h. */

@@ -37,6 +37,7 @@ struct notifier {
     struct timer quick_timer, turn_timer, logs_timer;
     struct list seeks; /* See touch_races.h. */
     struct touches touches;
+    uint64_t flushes;
     bool is_stopped;
 };
 
@@ -58,7 +59,7 @@ static void timer_ensure(struct notifier *notifier, struct timer *timer, int64_t
 static void dequeue(struct known *known)
 {
     list_remove(&known->queued);
-    known->is_sent = false;
+    known->is_sent = known->is_sent_by_alias = false;
 }
 
 static void enqueue(struct notifier *notifier, struct known *known, int64_t quick_ms)
@@ -141,6 +142,7 @@ static void flush(struct notifier *notifier)
         notifier_stop(notifier->set.tree);
     }
     notifier->touches.size = 0;
+    notifier->flushes++;
 }
 
 static void path_send(struct notifier *notifier, const struct inode *directory, const char *name)
@@ -150,6 +152,23 @@ static void path_send(struct notifier *notifier, const struct inode *directory, 
     (void)snprintf(path + used, sizeof path - used, "%s/%s", used == 0 ? "." : "", name);
     while (!touches_add(&notifier->touches, path))
         flush(notifier);
+}
+
+/* Many readers of one name may have inodes of their own. If each of them also watches the
+ * directory, a touch by name for each would make the work grow with the square of their number. */
+static void name_send(struct notifier *notifier, struct known *known)
+{
+    const struct inode *inode = known->inode;
+    struct known *named =
+        known_named(&notifier->set, inode->parent->kernel_number, inode->file_name);
+    if (named == NULL) {
+        known_take_name(&notifier->set, known);
+        named = known;
+    }
+    if (named != known && named->name_flush > notifier->flushes)
+        return;
+    path_send(notifier, inode->parent, inode->file_name);
+    named->name_flush = notifier->flushes + 1;
 }
 
 /* Returns the cost. The watchers of a directory hear only of touches by name. They get no selector
@@ -169,15 +188,14 @@ static int file_send(struct notifier *notifier, struct known *known)
     list_push(&notifier->sent, &known->queued);
     timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
     if (inode != NULL && (known->is_read || (known->has_name && !known->is_selector))) {
-        if (known_named(set, inode->parent->kernel_number, inode->file_name) == NULL)
-            known_take_name(set, known);
-        path_send(notifier, inode->parent, inode->file_name);
+        name_send(notifier, known);
         if (known->has_name)
             return 1;
     }
     char alias[2 * sizeof known->number + 1];
     (void)snprintf(alias, sizeof alias, "%" PRIx64, known->number);
     path_send(notifier, notifier->aliases, alias);
+    known->is_sent_by_alias = true;
     return ALIAS_TOUCHES;
 }
 
@@ -270,7 +288,8 @@ void notifier_note_entry(struct tree *tree, struct inode *inode, const struct st
     known_take_name(&notifier->set, known);
     /* A touch that is due has to reach both the old inode and the watchers of the directory. */
     if (before != known && before != NULL && !list_empty(&before->queued)) {
-        if (before->is_sent)
+        /* Each further touch would wake the watchers, whose look-ups move the name again. */
+        if (before->is_sent && !(before->is_sent_by_alias && before->is_read))
             enqueue(notifier, before, 0);
         if (!before->is_read && list_empty(&known->queued))
             enqueue(notifier, known, 0);
