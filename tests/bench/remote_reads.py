@@ -36,7 +36,7 @@ from inotify import wait_until
 from table import Bench, Contender, Result
 
 LINES, LINE_BYTES = 100_000, 200
-BATCHES = {"16 KiB": ["batch.size=16384"], "1 MB": [], "1 MB with zstd": ["compression.codec=zstd"]}
+BATCHES: dict[str, list[str]] = {"16 KiB": ["batch.size=16384"], "1 MB": [], "1 MB with zstd": ["compression.codec=zstd"]}
 TAIL_SECONDS_MAX = 5
 FOLLOWERS, FOLLOWED_LINES, LINES_PER_SECOND = 200, 15, 10
 FOLLOWING = {"`.follow`": ("cat", ".follow/0@-1"), "`tail -f`": ("tail", "-f", "-n1", "-s0.05", "0")}

@@ -12,12 +12,12 @@ enum { HOLDERS = 50, FIRST_PID = INT32_MAX - HOLDERS };
 static int probes;
 
 /* Each process has one thread. */
-int tgkill(pid_t process, pid_t thread, int number)
+int tgkill(pid_t tgid, pid_t tid, int signal)
 {
-    assert_int_equal(number, 0);
+    assert_int_equal(signal, 0);
     probes++;
     errno = ESRCH;
-    return process == thread ? 0 : -1;
+    return tgid == tid ? 0 : -1;
 }
 
 static void a_look_up_does_not_probe_each_holder(void **state)
