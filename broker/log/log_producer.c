@@ -108,7 +108,6 @@ void log_producer_expire(struct log *log, int64_t wall_clock_ms)
 void log_producers_forget_below(struct log *log, int64_t offset)
 {
     log->forgotten_offset = offset;
-    log_transactions_forget(log);
     producer_state_forget_below(&log->producers, offset);
     producer_budget_count(&log->producers, log->producers.count);
 }

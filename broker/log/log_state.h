@@ -131,6 +131,7 @@ struct log {
     int64_t roll_jitter_ms;    /* Of the active segment. */
     struct epoch_cache epochs;
     int64_t forgotten_offset; /* See log_producers_forget_below. */
+    int64_t orphan_offset;    /* See log_orphans_below. */
     int64_t expired_offset;   /* See producer_budget.h. */
     struct producer_state producers;
     struct log_ended *ended; /* Both offsets ascend: one that begins later and ends earlier than
@@ -356,7 +357,7 @@ void log_ended_add(struct log *log, const struct producer_end *end);
 void log_ended_truncate(struct log *log, int64_t offset);
 /* Decides the transactions whose marker has become visible. */
 void log_transactions_settle(struct log *log);
-/* Ends the open transactions that began below log->forgotten_offset and have no record left. */
+/* Ends the open transactions that began below log->orphan_offset and have no record left. */
 void log_transactions_forget(struct log *log);
 /* Whether the producer's open transaction has a record at or above the local start. */
 bool log_committed_has_open(const struct log *log, int64_t producer_id);

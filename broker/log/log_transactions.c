@@ -75,13 +75,12 @@ void log_ended_truncate(struct log *log, int64_t offset)
 
 /* ---- transactions that no marker will end ---- */
 
-/* A mirror's leader aborts the transactions that it knows. It may not know one whose records are
- * all deleted, because it began its log behind them. A marker that comes all the same ends nothing,
- * and a later batch opens the transaction again: both as on that leader. */
+/* The log then equals one that began behind those records: a marker that comes all the same ends
+ * nothing, and a later batch opens the transaction again. */
 void log_transactions_forget(struct log *log)
 {
     struct producer_state *state = &log->producers;
-    int64_t below = MIN(log->forgotten_offset, log_start_offset(log));
+    int64_t below = MIN(log->orphan_offset, log_start_offset(log));
     int64_t oldest = producer_state_oldest_transaction(state);
     if (oldest < 0 || oldest >= below || log_damaged(log)) /* A hole may hide its records. */
         return;
@@ -100,6 +99,12 @@ void log_transactions_forget(struct log *log)
     committed_text_settle(&log->committed, log->visible_offset);
     producer_state_forget_below(state, log->forgotten_offset);
     producer_budget_count(state, state->count);
+}
+
+void log_orphans_below(struct log *log, int64_t offset)
+{
+    log->orphan_offset = offset;
+    log_transactions_forget(log);
 }
 
 /* ---- the stable offset ---- */

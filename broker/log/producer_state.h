@@ -119,9 +119,10 @@ void producer_state_close(struct producer_state *state, int64_t id);
 /* Forgets the batches and markers below `offset`, and the producers that have no others. Open
  * transactions stay. */
 void producer_state_forget_below(struct producer_state *state, int64_t offset);
-/* The same for a log. From now on it also forgets each open transaction that began below `offset`,
- * as soon as the log start has passed all its records. */
 void log_producers_forget_below(struct log *log, int64_t offset);
+/* A transaction that began below `offset` may never get a marker. From now on the log ends each of
+ * them as soon as its start has passed all the transaction's records. */
+void log_orphans_below(struct log *log, int64_t offset);
 
 const struct producer *producer_state_find(const struct producer_state *state, int64_t id);
 

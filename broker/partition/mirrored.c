@@ -4,20 +4,33 @@
 
 #include "partition/replica.h"
 
-/* Both clusters give out the same producer ids. Every replica forgets the source's producers by
- * itself, because a record that told it to would take an offset. */
-void mirrored_forget_producers(struct partition *partition)
+/* The source's batches of a sealed partition lie below this offset. */
+static int64_t source_end(const struct partition *partition)
 {
     const struct partition_mirroring *mirroring = &partition->mirroring;
     int32_t epoch;
     int64_t end;
-    if (mirroring->sealed_epoch == 0 || partition->log == NULL)
-        return;
     /* After an unclean election this cluster's batches may begin below the sealed offset. */
     log_epoch_end(partition->log, mirroring->sealed_epoch - 1, &epoch, &end);
-    log_producers_forget_below(partition->log, end >= 0 && end < mirroring->sealed_offset
-                                                   ? end
-                                                   : mirroring->sealed_offset);
+    return end >= 0 && end < mirroring->sealed_offset ? end : mirroring->sealed_offset;
+}
+
+/* Both clusters give out the same producer ids. Every replica forgets the source's producers by
+ * itself, because a record that told it to would take an offset.
+ *
+ * Only the source and the sealing leader write markers into a copy. Neither may know a transaction
+ * whose records are all deleted, so every replica ends such a transaction by itself too. */
+void mirrored_forget_producers(struct partition *partition)
+{
+    const struct partition_mirroring *mirroring = &partition->mirroring;
+    int64_t end = 0;
+    if (partition->log == NULL)
+        return;
+    if (mirroring->sealed_epoch != 0) {
+        end = source_end(partition);
+        log_producers_forget_below(partition->log, end);
+    }
+    log_orphans_below(partition->log, mirroring->is_closed ? INT64_MAX : end);
 }
 
 void partition_set_mirroring(struct partition *partition, struct partition_mirroring mirroring)
@@ -27,7 +40,7 @@ void partition_set_mirroring(struct partition *partition, struct partition_mirro
     /* Producers and the copy must not write at the same offsets. */
     if (before.is_closed != mirroring.is_closed && partition->role == PARTITION_LEADER)
         queue_revoke(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
-    if (before.sealed_epoch != mirroring.sealed_epoch) {
+    if (before.sealed_epoch != mirroring.sealed_epoch || before.is_closed != mirroring.is_closed) {
         mirrored_forget_producers(partition);
         partition_wake_waits(partition); /* The last stable offset may have moved. */
     }

@@ -266,6 +266,20 @@ static void a_replica_that_missed_the_seal_ends_it_when_its_start_moves(void **s
     expect_all_stable(c, 2);
 }
 
+/* As after an adoption, whose source never had the transaction. */
+static void a_closed_copy_ends_a_transaction_with_its_last_record(void **state)
+{
+    struct replicas *c = *state;
+    begin_behind(c, 2);
+    partition_set_mirroring(replicas_at(c, 0, 0), (struct partition_mirroring){.is_closed = true});
+    assert_true(is_open(c, 0));
+
+    delete_below(c, 1, 3);
+    replicas_run_for(c, 2000);
+
+    expect_all_stable(c, 0);
+}
+
 /* The leader knows it too, and its marker must hide the record that is left. */
 static void a_seal_keeps_a_transaction_with_a_record(void **state)
 {
@@ -311,6 +325,7 @@ int main(void)
         STALE_TEST(a_crash_at_any_step_keeps_the_end),
         STALE_TEST(a_seal_ends_a_transaction_without_records),
         STALE_TEST(a_replica_that_missed_the_seal_ends_it_when_its_start_moves),
+        STALE_TEST(a_closed_copy_ends_a_transaction_with_its_last_record),
         STALE_TEST(a_seal_keeps_a_transaction_with_a_record),
         STALE_TEST(a_coordinator_ends_a_transaction_that_the_leader_never_saw),
     };
