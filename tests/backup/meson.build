@@ -9,6 +9,7 @@ foreach name : [
     'object_test',
     'room_test',
     'rounds_test',
+    'tails_test',
     'thinning_test',
     'tiers_test',
     'uploader_test',

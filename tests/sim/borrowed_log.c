@@ -5,6 +5,7 @@
 #include "sim/borrowed.h"
 
 #include "log/backlog.h"
+#include "log/check/damage.h"
 #include "log/log.h"
 #include "log/log_state.h"
 #include "log/piece.h"
@@ -72,6 +73,17 @@ FORWARD(enum error, log_read,
 FORWARD(int64_t, log_sealed_offset, (const struct log *log, int64_t limit), (log, limit))
 FORWARD_VOID(log_segments_keep, (struct log * log, int64_t offset), (log, offset))
 FORWARD(int64_t, log_size_bytes, (const struct log *log), (log))
+FORWARD(enum error, log_slice_check_anew,
+        (struct log * log, struct log_lookup *lookup, struct log_slice *slice),
+        (log, lookup, slice))
+FORWARD(enum error, log_slice_find,
+        (struct log * log, int64_t offset, size_t max_bytes, bool at_least_one,
+         enum log_read_limit limit, struct log_lookup *lookup, struct log_slice *ret_slice),
+        (log, offset, max_bytes, at_least_one, limit, lookup, ret_slice))
+FORWARD(enum error, log_slice_hand_over,
+        (struct log * log, struct log_lookup *lookup, struct log_slice *slice,
+         struct log_places *ret_places),
+        (log, lookup, slice, ret_places))
 FORWARD(int64_t, log_stable_offset, (const struct log *log), (log))
 FORWARD(int64_t, log_start_offset, (const struct log *log), (log))
 FORWARD(int64_t, log_visible_bytes_after,

@@ -7,6 +7,7 @@
 
 #include "backup/uploader.h"
 #include "base/memory.h"
+#include "log/check/damage.h"
 #include "log/lookup_await.h"
 #include "record/batch.h"
 
@@ -44,7 +45,9 @@ struct tails {
 /* One read of a mark's records into the open tail. */
 struct copying {
     const struct mark *mark;
+    bool is_second; /* The first read got nothing, so the log checks the slice before this one. */
     struct log_slice slice;
+    struct log_places places;
     uint8_t *bytes;
     /* The pool thread sets the rest. */
     enum error error;
@@ -176,7 +179,7 @@ static struct partition *partition_of(const struct tails *tails, const struct ma
                                    mark->row.partition);
 }
 
-/* Keeps the whole batches below the mark. */
+/* Keeps the whole and sound batches below the mark. */
 static void copy(void *context)
 {
     struct copying *copying = context;
@@ -191,6 +194,7 @@ static void copy(void *context)
         struct batch_header header;
         if (batch_header_peek(bytes + at, size - at, &header) != ERROR_NONE ||
             header.size > size - at || !batch_crc_valid(bytes + at, header.size) ||
+            !log_places_take(&copying->places, &header) ||
             batch_last_offset(&header) < copying->end)
             break; /* The next read begins here, and fails if that was no slice's end. */
         copying->has_gaps |= header.base_offset > copying->end ||
@@ -291,9 +295,20 @@ static enum error tail_open(struct tails *tails, size_t least_bytes)
     return tails->object == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
-static enum error slice_find_await(struct procedure *self, const struct tails *tails,
-                                   const struct mark *mark, struct log_slice *ret_slice)
+/* The copy checks the batches, which saves a read. But only the log's own check can tell what is
+ * damaged. */
+static enum error slice_vouch(struct log *log, struct log_lookup *lookup, struct copying *copying)
 {
+    if (!copying->is_second)
+        return log_slice_hand_over(log, lookup, &copying->slice, &copying->places);
+    copying->places = (struct log_places){.end_offset = INT64_MAX};
+    return log_slice_check_anew(log, lookup, &copying->slice);
+}
+
+static enum error slice_find_await(struct procedure *self, const struct tails *tails,
+                                   struct copying *copying)
+{
+    const struct mark *mark = copying->mark;
     int64_t most = tails->extent_count > 0 ? (int64_t)tails->room : TAIL_BYTES;
     most = mark->bytes < most ? mark->bytes : most;
     struct awaited_lookup awaited = {0};
@@ -302,18 +317,21 @@ static enum error slice_find_await(struct procedure *self, const struct tails *t
         struct log *log;
         error = log_of(tails, mark, &awaited.lookup, &log);
         if (error == ERROR_NONE)
-            error = log_read(log, mark->row.end_offset, most > 0 ? (size_t)most : 1, true,
-                             LOG_READ_VISIBLE, &awaited.lookup, ret_slice);
+            error = log_slice_find(log, mark->row.end_offset, most > 0 ? (size_t)most : 1, true,
+                                   LOG_READ_VISIBLE, &awaited.lookup, &copying->slice);
+        if (error == ERROR_NONE)
+            error = slice_vouch(log, &awaited.lookup, copying);
     } while (log_lookup_await(self, &awaited));
     return error;
 }
 
 /* Copies the mark's next records, or uploads the open tail if they do not fit. An error of the log
- * only leaves the mark behind. */
-static enum error slice_copy_await(struct procedure *self, struct tails *tails, struct mark *mark)
+ * only leaves the mark behind. *is_second is for the next call: see struct copying. */
+static enum error slice_copy_await(struct procedure *self, struct tails *tails, struct mark *mark,
+                                   bool *is_second)
 {
-    struct copying copying = {.mark = mark};
-    enum error error = slice_find_await(self, tails, mark, &copying.slice);
+    struct copying copying = {.mark = mark, .is_second = *is_second};
+    enum error error = slice_find_await(self, tails, &copying);
     if (error != ERROR_NONE) {
         mark_leave(tails, mark, error,
                    error == ERROR_OFFSET_OUT_OF_RANGE
@@ -334,7 +352,8 @@ static enum error slice_copy_await(struct procedure *self, struct tails *tails, 
         copying.bytes = tails->object->data + tails->object->size;
         error = work_await(self, WORK_UPKEEP, copy, &copying);
     }
-    if (error == ERROR_NONE)
+    *is_second = copying.error != ERROR_NONE && !copying.is_second;
+    if (error == ERROR_NONE && !*is_second)
         copy_accept(tails, mark, &copying);
     log_slice_release(&copying.slice);
     return error;
@@ -352,6 +371,7 @@ static bool needs_new_tail(const struct tails *tails, const struct mark *mark)
 
 static enum error mark_copy_await(struct procedure *self, struct tails *tails, struct mark *mark)
 {
+    bool is_second = false;
     while (has_records_left(mark)) {
         enum error error = ERROR_NONE;
         if (tails->count == TAILS_MAX ||
@@ -363,7 +383,7 @@ static enum error mark_copy_await(struct procedure *self, struct tails *tails, s
         } else {
             if (mark->tail_count == 0)
                 tails->lane = lane_of(mark->bytes);
-            error = slice_copy_await(self, tails, mark);
+            error = slice_copy_await(self, tails, mark, &is_second);
         }
         if (error != ERROR_NONE)
             return error;
