@@ -9,7 +9,8 @@ about a minute, and `--older` adds the same rows for another program.
 
 tail       `tail -n 100000` of 200,000 lines of 200 bytes, as text and as `.json`. kcat has written
            them in batches of 16 KiB, of 1 MB, and of 1 MB with zstd. "Fetched" is the bytes that the
-           leader has sent, over those of the output. tail itself reads each byte twice
+           leader has sent, over those of the output. tail itself reads each byte twice.
+           A mount that once needs more than 5 s is left out for that topic, and shown as "inf"
 followers  200 processes of `cat` on `.follow`, or of `tail -f`. GNU's tail polls a FUSE file, here
            every 50 ms. A line is appended at the leader about ten times a second. The time counts from
            before its write until each reader has printed it
@@ -38,6 +39,7 @@ from table import Bench, Contender, Result
 LINES, LINE_BYTES = 100_000, 200
 BATCHES: dict[str, list[str]] = {"16 KiB": ["batch.size=16384"], "1 MB": [], "1 MB with zstd": ["compression.codec=zstd"]}
 TAIL_SECONDS_MAX = 5
+TOO_SLOW = {"ms": float("inf"), "fetched": float("inf")}
 FOLLOWERS, FOLLOWED_LINES, LINES_PER_SECOND = 200, 15, 10
 FOLLOWING = {"`.follow`": ("cat", ".follow/0@-1"), "`tail -f`": ("tail", "-f", "-n1", "-s0.05", "0")}
 
@@ -49,6 +51,7 @@ class Side:
     written: pathlib.Path  # The same topic, as it is written.
     leader_pid: int
     goal: float | None = None
+    is_too_slow: bool = False
 
 
 def fill(broker: Contender, topic: str, source: pathlib.Path, settings: list[str]) -> None:
@@ -62,15 +65,18 @@ def sent_bytes(pid: int) -> int:
 
 
 def tail(side: Side, name: str, lines: int, output: pathlib.Path) -> Result:
+    """The limit is that of timeout(1), because Python's own would poll for the end."""
     path = side.topic / name
-    with open(path, "rb") as file:
+    if side.is_too_slow:
+        return TOO_SLOW
+    with open(path, "rb") as file, open(output, "wb") as out:
         os.fstat(file.fileno())  # A view is counted once.
         begun, sent = time.monotonic(), sent_bytes(side.leader_pid)
-        with open(output, "wb") as out:
-            try:
-                subprocess.run(["tail", "-n", str(lines), path], stdout=out, check=True, timeout=TAIL_SECONDS_MAX)
-            except subprocess.TimeoutExpired:
-                return {"ms": float("inf"), "fetched": float("inf")}
+        ended = subprocess.run(["timeout", str(TAIL_SECONDS_MAX), "tail", "-n", str(lines), path], stdout=out, check=False)
+    if ended.returncode == 124:
+        side.is_too_slow = True
+        return TOO_SLOW
+    ended.check_returncode()
     result = {"ms": 1000 * (time.monotonic() - begun), "fetched": (sent_bytes(side.leader_pid) - sent) / output.stat().st_size}
     if output.read_bytes().count(b"\n") != lines:
         raise RuntimeError(f"tail gave another number of lines of {path}")
