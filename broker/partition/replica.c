@@ -241,12 +241,15 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
 
 /* A log that begins where the leader's does may begin inside the leader's first batch: records
  * below were deleted (Kafka: Partition.appendRecordsToFollowerOrFutureReplica). The log start comes
- * back with the high watermark of the same answer. */
-static bool starts_inside(const struct log *log, const struct batch_header *first)
+ * back with the high watermark of the same answer. A log that was cut to the leader's start counts
+ * as empty, because the leader has deleted all its offsets. */
+static bool starts_inside(const struct partition *partition, const struct batch_header *first)
 {
-    int64_t end = log_end_offset(log);
-    return log_start_offset(log) == end && first->base_offset < end &&
-           batch_last_offset(first) >= end;
+    int64_t end = log_end_offset(partition->log);
+    bool is_empty =
+        log_start_offset(partition->log) == end ||
+        (partition->role == PARTITION_FOLLOWER && partition->purge.source.log_start_offset == end);
+    return is_empty && first->base_offset < end && batch_last_offset(first) >= end;
 }
 
 static void replica_append_finished(struct task *task)
@@ -362,8 +365,7 @@ static void replica_append_begin(struct task *task)
         error = partition_need_log(partition, &append->lookup);
     if (log_lookup_wait(&append->lookup, partition->table->options.executor, replica_append_opened))
         return;
-    if (error == ERROR_NONE && any &&
-        starts_inside(partition->log, &append->batches->facts[0].header)) {
+    if (error == ERROR_NONE && any && starts_inside(partition, &append->batches->facts[0].header)) {
         replica_append_restart(append);
         return;
     }

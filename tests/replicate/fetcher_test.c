@@ -307,6 +307,30 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
     replicas_expect_equal(c, 0);
 }
 
+/* The logs part below the leader's start, so their batches end at different offsets. */
+static void a_follower_cut_to_a_start_inside_a_batch_begins_anew(void **state)
+{
+    struct replicas *c = *state;
+    int64_t low;
+    c->config.min_insync_replicas = 1;
+    replicas_stop(c, 2, true, false);
+    replicas_make(c, 1, 0);
+    replicas_stop(c, 1, true, false);
+    replicas_elect(c, 0, 0, "0");
+    replicas_append(c, 0, 0, 3, 10, 1, ERROR_NONE);
+    replicas_append(c, 0, 0, 3, 10, 1, ERROR_NONE);
+    replicas_stop(c, 0, true, false);
+    replicas_elect(c, 0, 1, "1");
+    replicas_start(c, 1);
+    replicas_append(c, 1, 0, 5, 10, -1, ERROR_NONE);
+    assert_int_equal(settled_delete_records(replicas_at(c, 1, 0), 3, &low), ERROR_NONE);
+
+    replicas_start(c, 0);
+
+    assert_true(replicas_settle(c, 0, 20000));
+    replicas_expect_equal(c, 0);
+}
+
 /* Deleted records go on the followers, too, and the leader learns that they are gone. */
 static void deleted_records_go_on_every_replica(void **state)
 {
@@ -528,6 +552,7 @@ int main(void)
         FETCHER_TEST(a_follower_killed_while_catching_up_goes_on),
         FETCHER_TEST(what_is_acknowledged_survives_a_power_cut_everywhere),
         FETCHER_TEST(a_follower_below_the_leaders_start_begins_anew),
+        FETCHER_TEST(a_follower_cut_to_a_start_inside_a_batch_begins_anew),
         FETCHER_TEST(deleted_records_go_on_every_replica),
         FETCHER_TEST(a_damaged_answer_is_never_written),
         FETCHER_TEST(a_topic_made_again_shares_nothing),
