@@ -211,6 +211,34 @@ static struct node_op *removal_op(fuse_req_t request, fuse_ino_t parent, const c
     return op;
 }
 
+/* The kernel holds the parent until it has the answer. */
+static bool reply_removal(struct op *op, const struct inode *parent, const char *name)
+{
+    if (op->error != ERROR_NONE)
+        return op_reply_status(op);
+    if (!op->inside)
+        monitor_enter(op->tree->monitor);
+    for (struct inode *inode; (inode = inode_directory_named(parent, name)) != NULL;) {
+        inode_set_removed(inode);
+        if (atomic_exchange(&inode->is_kept, false))
+            kept_directory(op->tree, inode);
+    }
+    if (!op->inside)
+        monitor_leave(op->tree->monitor);
+    return op_reply_status(op);
+}
+
+static bool reply_rmdir(struct op *op)
+{
+    return reply_removal(op, op->inode, op->name);
+}
+
+/* The kernel takes a directory that had the new name for removed. */
+static bool reply_rename(struct op *op)
+{
+    return reply_removal(op, node_op_of(op)->moves_into, node_op_of(op)->moves_to);
+}
+
 static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
     char writer[WRITER_TEXT_BYTES];
@@ -218,6 +246,7 @@ static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
     struct node_op *op = removal_op(request, parent, name, "rmdir");
     if (op == NULL)
         return;
+    op->op.reply = reply_rmdir;
     (void)snprintf(op->program, sizeof op->program, "rmdir of %s",
                    writer_describe(caller->pid, caller->uid, writer));
     ops_run(op, op->op.inode->class->remove_directory);
@@ -243,6 +272,7 @@ static void ops_rename(fuse_req_t request, fuse_ino_t parent, const char *name,
                    writer_describe(caller->pid, caller->uid, writer));
     memcpy(op->moves_to, new_name, strlen(new_name) + 1);
     op->moves_into = inode_of(tree, new_parent);
+    op->op.reply = reply_rename;
     ops_run(op, op->op.inode->class->move);
 }
 

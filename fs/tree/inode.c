@@ -150,7 +150,8 @@ static struct inode *inode_find(struct inode_table *table, const struct inode_ke
     list_for_each(link, &table->buckets[identity & (table->bucket_count - 1)])
     {
         struct inode *inode = container_of(link, struct inode, bucket);
-        if (inode->holder != holder || !inode_is(inode, key, topic_id, identity))
+        if (inode->holder != holder || inode->is_removed ||
+            !inode_is(inode, key, topic_id, identity))
             continue;
         if (!inode->replaced)
             return inode;
@@ -195,6 +196,10 @@ static struct inode *inode_new(struct inode_table *table, const struct inode_key
     inode->references = 1;
     if (key->parent != NULL)
         inode->parent = inode_ref(key->parent);
+    list_init(&inode->directories);
+    list_init(&inode->sibling);
+    if (key->parent != NULL && S_ISDIR(key->class->mode))
+        list_push(&key->parent->directories, &inode->sibling);
     if (table->count >= table->bucket_count)
         inode_table_grow(table);
     list_push(&table->buckets[identity & (table->bucket_count - 1)], &inode->bucket);
@@ -239,6 +244,23 @@ struct inode *inode_renew(struct inode_table *table, struct inode *inode)
     return fresh;
 }
 
+void inode_set_removed(struct inode *inode)
+{
+    inode->is_removed = true;
+    list_remove(&inode->sibling);
+}
+
+struct inode *inode_directory_named(const struct inode *parent, const char *file_name)
+{
+    list_for_each(link, &parent->directories)
+    {
+        struct inode *inode = container_of(link, struct inode, sibling);
+        if (strcmp(inode->file_name, file_name) == 0)
+            return inode;
+    }
+    return NULL;
+}
+
 struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pid_t holder)
 {
     ASSERT(holder != 0);
@@ -274,6 +296,7 @@ void inode_unref(struct inode_table *table, struct inode *inode, uint64_t count)
         struct inode *parent = inode->parent;
         inode_unref(table, inode->first, 1); /* It has no `first` itself. */
         list_remove(&inode->bucket);
+        list_remove(&inode->sibling);
         kept_inode_gone(table->kept, inode);
         ASSERT(table->count > 0);
         table->count--;

@@ -89,11 +89,14 @@ struct inode_class {
 struct inode {
     struct list bucket;
     const struct inode_class *class;
-    struct inode *parent; /* Holds one reference; NULL for the root. */
-    uint64_t identity;    /* A hash of what it is. */
-    uint64_t number;      /* st_ino: the identity; of files of records see held_inode.h. */
-    struct inode *first;  /* Of one made by inode_renew: the first of its file; one reference. */
-    bool replaced;        /* By inode_renew: names lead to that one. */
+    struct inode *parent;    /* Holds one reference; NULL for the root. */
+    struct list directories; /* The directories in it that a look-up can find, */
+    struct list sibling;     /* and its own link there. */
+    uint64_t identity;       /* A hash of what it is. */
+    uint64_t number;         /* st_ino: the identity; of files of records see held_inode.h. */
+    struct inode *first;     /* Of one made by inode_renew: the first of its file; one reference. */
+    bool replaced;           /* By inode_renew: names lead to that one. */
+    bool is_removed;         /* See inode_set_removed. */
     /* Not 0, and another one for whatever has the same address later: the kernel's file handles
      * (name_to_handle_at(2), NFS) are address and generation. */
     uint32_t generation;
@@ -157,6 +160,13 @@ struct inode *inode_ref(struct inode *inode);
 /* Another inode for the same thing, with the same number, which is found from now on; one reference
  * for the caller. NULL when out of memory: then all is as before. */
 struct inode *inode_renew(struct inode_table *table, struct inode *inode);
+
+/* After rmdir(2) the kernel shows a directory as empty for as long as it has the inode, which an
+ * open file below it can prolong. So if that topic or group comes back, it gets another inode. */
+void inode_set_removed(struct inode *inode);
+
+/* A directory of that name that is not removed, or NULL. It adds no reference. */
+struct inode *inode_directory_named(const struct inode *parent, const char *file_name);
 
 /* Finds or makes the inode of the same file that belongs to a process. It takes the caller's
  * reference on `inode`, and returns one. NULL when out of memory. */

@@ -157,6 +157,7 @@ static void inode_put(struct tree *tree, struct inode *inode)
         .number = inode->number,
         .index = inode->index,
         .holder = inode->holder,
+        .is_removed = inode->is_removed,
     };
     memcpy(value.topic_id, inode->topic_id.bytes, sizeof value.topic_id);
     (void)strncpy(value.class_name, class->name, sizeof value.class_name - 1);

@@ -129,6 +129,8 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
         inode->kernel_number = past->kernel_number;
         inode->generation = was->generation;
         inode->number = was->number;
+        if (was->is_removed)
+            inode_set_removed(inode);
         former_set(kept_inodes(tree->kept), past->kernel_number, inode);
         if (inode_ops_of(inode)->resume != NULL)
             inode_ops_of(inode)->resume(tree, inode, was);

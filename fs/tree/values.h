@@ -91,7 +91,8 @@ struct kept_inode {
     uint64_t decoded_edition; /* Of the lines that positions in `.decoded` were counted by. */
     uint64_t key_size;        /* These two are the attributes of a file in `.keys`. */
     int64_t key_time_ms;
-    int64_t holder; /* See held_inode.h. */
+    int64_t holder;      /* See held_inode.h. */
+    uint64_t is_removed; /* See inode_set_removed. */
 };
 
 /* The last mark of a counted file, and its size. */
