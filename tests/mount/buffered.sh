@@ -52,6 +52,12 @@ append_plain() { echo plain | grep . >> "$MOUNT/refusing/.buffered/0"; }
 check_error 'a refusal that comes after the last write fails the close' 'Invalid argument' append_plain
 check '.errors says how many records are stored' grep -q 'stopped after 0 stored records' "$MOUNT/.errors"
 
+append_unended() { printf %s "$1" | cat >> "$2"; }
+check_error 'so does the refusal of a last line without a newline' 'Invalid argument' append_unended plain "$MOUNT/refusing/.buffered/0"
+check_error 'and a last line that is cut short' 'Bad message' append_unended '{"payload":"2"' "$MOUNT/copy/.buffered/.json/0"
+{ printf one && /bin/echo -n ' and' && printf ' two' && /bin/true; } >> "$MOUNT/copy/.buffered/0"
+check_equal 'the close of a copy ends no line' 'one and two' "$(cat "$MOUNT/copy/0@-1")"
+
 # Prints how many lines its writes have taken, and whether its close has succeeded.
 counting_writer() {
     python3 -c '

@@ -31,8 +31,9 @@ void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *fil
 /* The same for the close(2) that ends a blob. */
 void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
 
-/* close(2) of a buffered file: waits until its whole lines are acknowledged. */
-void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
+/* close(2) of a buffered file: waits until its records are acknowledged. */
+void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                           bool ends_tail);
 
 /* Stores the tail, if there is one. The file may be freed meanwhile, and the next program completes
  * the append if this one ends. The result goes to the file's tail waiters; without one, a failure

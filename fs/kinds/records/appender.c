@@ -92,19 +92,26 @@ static bool close_waits(struct tree *tree, struct open_file *file, pid_t closer)
     return kept_behind_holds_close(&state, file->opener, closer);
 }
 
+/* Storing a line too early would cut it in two, so a close in doubt leaves it to the release. */
+static bool close_ends_tail(const struct open_file *file, pid_t closer)
+{
+    enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
+    return kind == CLOSE_LAST || (kind == CLOSE_UNKNOWN && !has_lines(file->inode) &&
+                                  !writer_is_other_process(closer, file->opener));
+}
+
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    bool is_cut_short = !has_lines(file->inode) && appender_has_tail(appender_of(file));
     pid_t closer = request_thread(tree, request);
-    if (is_cut_short) {
-        enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
-        is_cut_short = kind == CLOSE_LAST ||
-                       (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
-    }
-    if (!is_cut_short && file->is_buffered && close_waits(tree, file, closer))
-        append_close_buffered(tree, request, file);
+    bool ends_tail = appender_has_tail(appender_of(file)) && close_ends_tail(file, closer);
+    if (ends_tail && !has_lines(file->inode))
+        (void)reply_error(tree, request, ERROR_MALFORMED);
+    else if (ends_tail && !appender_drops_cut_tail(tree, file))
+        append_close_buffered(tree, request, file, true);
+    else if (file->is_buffered && close_waits(tree, file, closer))
+        append_close_buffered(tree, request, file, false);
     else
-        (void)reply_error(tree, request, is_cut_short ? ERROR_MALFORMED : ERROR_NONE);
+        (void)reply_error(tree, request, ERROR_NONE);
 }
 
 bool appender_set_written(struct appender *appender, int32_t partition)

@@ -137,9 +137,9 @@ bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct o
 /* The store holds an errno, because the values of enum error differ between releases. */
 enum error error_with_errno(int errno_value);
 
-/* For file_ops.flush. A buffered file waits for its records. The last close(2) fails when a record
- * that states its length is cut short, so that `cp` of half a backup fails. The release adds the
- * line to `.errors`. */
+/* For file_ops.flush. A buffered file waits for its records, and its last close(2) stores the tail.
+ * The last close(2) fails when a record that states its length is cut short, so that `cp` of half a
+ * backup fails. The release adds the line to `.errors`. */
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file);
 
 #endif

@@ -11,12 +11,18 @@
 
 #include <stdio.h>
 
+enum sync_goal {
+    SYNC_STABLE,
+    SYNC_COMMITTED,       /* These two are closes of a buffered file. */
+    SYNC_LINES_COMMITTED, /* The tail stays as it is. */
+};
+
 struct sync_op {
     struct op op;
     struct open_file *file; /* The kernel keeps it open until the op is answered. */
     struct tail_waiter tail;
     struct behind_waiter buffered;
-    bool only_commits; /* The close of a buffered file: it ends no line, and asks for no sync. */
+    enum sync_goal goal;
     struct client_gather gather;
     int64_t deadline_ms;
 };
@@ -99,7 +105,7 @@ static void leaders_request(struct sync_op *sync)
 static void buffered_ended(struct behind_waiter *waiter, enum error error, const char *reason)
 {
     struct sync_op *sync = container_of(waiter, struct sync_op, buffered);
-    if (error != ERROR_NONE || sync->only_commits) {
+    if (error != ERROR_NONE || sync->goal != SYNC_STABLE) {
         op_complete(&sync->op, error, reason);
         return;
     }
@@ -164,7 +170,7 @@ static void sync_start(struct sync_op *sync)
 }
 
 static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
-                     const char *verb, bool only_commits)
+                     const char *verb, enum sync_goal goal)
 {
     if (appender_repeats_failure(tree, fuse, file, verb))
         return;
@@ -183,10 +189,10 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
     list_init(&sync->tail.link);
     sync->buffered.done = buffered_ended;
     list_init(&sync->buffered.link);
-    sync->only_commits = only_commits;
+    sync->goal = goal;
     monitor_enter(tree->monitor);
     op_enter(&sync->op);
-    if (only_commits)
+    if (goal == SYNC_LINES_COMMITTED)
         records_commit(sync);
     else
         sync_start(sync);
@@ -196,15 +202,16 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
 
 void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
 {
-    sync_run(tree, fuse, file, "fsync", false);
+    sync_run(tree, fuse, file, "fsync", SYNC_STABLE);
 }
 
 void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
 {
-    sync_run(tree, fuse, file, "close", false);
+    sync_run(tree, fuse, file, "close", SYNC_STABLE);
 }
 
-void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
+void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                           bool ends_tail)
 {
-    sync_run(tree, fuse, file, "close", true);
+    sync_run(tree, fuse, file, "close", ends_tail ? SYNC_COMMITTED : SYNC_LINES_COMMITTED);
 }
