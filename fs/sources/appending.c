@@ -23,6 +23,8 @@ enum {
     BATCH_BYTES_WANTED = 640 << 10,
     /* A node checks a batch as a whole: one that stays in the processor's cache costs half. */
     NODE_BATCH_BYTES_WANTED = 256 << 10,
+    /* Only five batches are in flight, so buffered writes need larger ones to keep disks busy. */
+    NODE_JOINED_BYTES_WANTED = 1000000,
     BATCH_BYTES_UNCHECKED = 16 << 20, /* The limit while the topic's own is not known. */
 };
 
@@ -217,6 +219,7 @@ struct append_settings topic_settings_as_client(struct tree *tree,
     struct append_settings settings = {
         .batch_bytes_max = limit > BATCH_BYTES_UNCHECKED ? (int32_t)limit : BATCH_BYTES_UNCHECKED,
         .batch_bytes_wanted = (int32_t)wanted,
+        .joined_bytes_wanted = (int32_t)wanted,
         .is_guessed = true,
         .codec = codec_of(tree, config),
         .timestamp_before_max_ms = INT64_MAX,
@@ -254,6 +257,7 @@ struct append_settings topic_settings_as_node(struct tree *tree, const struct ca
         .batch_bytes_max = config->max_message_bytes,
         .record_limit = config->max_decompressed_message_bytes,
         .batch_bytes_wanted = NODE_BATCH_BYTES_WANTED,
+        .joined_bytes_wanted = NODE_JOINED_BYTES_WANTED,
         .codec = config->compression_codec > 0 ? (enum codec)config->compression_codec : CODEC_NONE,
         .level = config->compression_level,
         .append_time = config->log_append_time,

@@ -19,11 +19,12 @@
 
 /* The topic's rules for a batch, as last seen. */
 struct append_settings {
-    int32_t batch_bytes_max;    /* max.message.bytes. */
-    int32_t batch_bytes_wanted; /* A batch of several records ends before this size. */
-    int32_t record_limit;       /* max.decompressed.message.bytes, or 0. */
-    bool is_guessed;            /* max.message.bytes is not known, and the broker decides. */
-    size_t line_bytes_max;      /* The longest value that fits a batch of that size alone. */
+    int32_t batch_bytes_max;     /* max.message.bytes. */
+    int32_t batch_bytes_wanted;  /* A batch of several records ends before this size. */
+    int32_t joined_bytes_wanted; /* The same for the records of many buffered writes. */
+    int32_t record_limit;        /* max.decompressed.message.bytes, or 0. */
+    bool is_guessed;             /* max.message.bytes is not known, and the broker decides. */
+    size_t line_bytes_max;       /* The longest value that fits a batch of that size alone. */
     enum codec codec;
     int32_t level;
     bool append_time;

@@ -244,7 +244,7 @@ static void a_file_buffers_a_bounded_amount_whatever_signals_come(void **state)
     assert_int_equal(answer_of(request), 0);
     assert_int_equal(writer_flush(&writer), 0);
     assert_int_equal(bytes_buffered(&kernel), 0);
-    assert_string_equal(text_of(&kernel, "orders/0@6"), "last\n");
+    assert_string_equal(text_of(&kernel, "orders/0@10"), "last\n");
     writer_release(&writer);
     end_last(&kernel);
 }
@@ -332,6 +332,26 @@ static void a_crash_at_any_step_stores_each_record_once(void **state)
     end_last(&kernel);
 }
 
+static void a_round_may_outlast_timeo_while_it_makes_progress(void **state)
+{
+    struct kernel kernel;
+    struct broker_fixture *f = *state;
+    begin_first(&kernel, f);
+    setting_put(&kernel, "orders/.config/max.message.bytes", "80\n");
+    struct writing writer = writer_open(&kernel, "orders/.buffered/0");
+    for (size_t i = 0; i < 1000; i++)
+        memcpy(expected + 5 * i, "line\n", 6);
+    simulated_executor_work_takes(f->executor, 1000);
+    assert_int_equal(write_at_once(&writer, expected), 0);
+    simulated_executor_run_for(f->executor, 2 * kernel.tree.options.write_timeout_ms);
+    assert_true(bytes_buffered(&kernel) > 0);
+    simulated_executor_work_takes(f->executor, 0);
+    assert_int_equal(writer_flush(&writer), 0);
+    assert_string_equal(text_of(&kernel, "orders/0"), expected);
+    writer_release(&writer);
+    end_last(&kernel);
+}
+
 /* The store drops a value for which it has no memory. */
 static void records_that_the_store_has_lost_fail_the_writer(void **state)
 {
@@ -405,6 +425,7 @@ int main(void)
         WITH_BROKER(a_mount_buffers_a_bounded_amount),
         WITH_BROKER(the_next_writer_comes_behind_a_file_that_was_released),
         WITH_BROKER(a_crash_at_any_step_stores_each_record_once),
+        WITH_BROKER(a_round_may_outlast_timeo_while_it_makes_progress),
         WITH_BROKER(records_that_the_store_has_lost_fail_the_writer),
         WITH_BROKER(a_topic_that_is_deleted_in_a_restart_fails_the_close),
         WITH_BROKER(without_memory_a_call_fails_or_all_is_stored),

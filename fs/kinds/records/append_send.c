@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+enum { RENEWAL_MS = 100 }; /* So that a round of many batches does not walk them for each. */
 enum { INTERRUPT_GRACE_MS = 1000, FATE_BYTES = 200, CAUSE_BYTES = REASON_BYTES - FATE_BYTES - 40 };
 
 /* ---- the outcome ---- */
@@ -177,6 +178,21 @@ static void batch_remember(const struct append_op *op, const struct client_batch
                    slice_from(append->batch, append->size), append->base_offset);
 }
 
+/* A round of buffered writes may take long on a slow link. It fails only if it makes no progress.
+ */
+static void deadlines_renew(struct append_op *op)
+{
+    int64_t deadline_ms =
+        executor_monotonic_ms(tree_executor(op->op.tree)) + op->op.tree->options.write_timeout_ms;
+    if (deadline_ms < op->deadline_ms + RENEWAL_MS)
+        return;
+    op->deadline_ms = deadline_ms;
+    for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
+        if (batch->sent.deadline_ms < deadline_ms)
+            batch->sent.deadline_ms = deadline_ms;
+    }
+}
+
 static void batch_done(struct client_batch *sent)
 {
     struct append_op *op = batch_of(sent)->owner;
@@ -185,6 +201,8 @@ static void batch_done(struct client_batch *sent)
         activity_note_write(op->op.tree, op->op.roster_id, &sent->topic_id, sent->append.size);
     if (!op->op.complete) /* Only then does it still hold its inode. */
         batch_remember(op, sent);
+    if (sent->error == ERROR_NONE && op->round != NULL)
+        deadlines_renew(op);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
          later != NULL && sent->error != ERROR_NONE && !sent->is_withdrawn; later = later->next) {

@@ -28,7 +28,7 @@ struct write_round *write_round_new(struct kept *kept, const struct append_setti
     round->id = kernel_number(kept_life(kept), round);
     round->kept = (struct kept_round){.size = sizeof round->kept,
                                       .batch_bytes_max = settings->batch_bytes_max,
-                                      .batch_bytes_wanted = settings->batch_bytes_wanted,
+                                      .batch_bytes_wanted = settings->joined_bytes_wanted,
                                       .record_limit = settings->record_limit,
                                       .codec = (int32_t)settings->codec,
                                       .level = settings->level,
