@@ -57,6 +57,9 @@ ROWS = {
     "lines: *N*, **.all** and their views | its whole lines": [
         Case("$P/0", b"<1>\n<2>"), Case("$P/.all", b"<1>\n<2>"), Case("$P/.json/0", JSON), Case("$P/.parsed/all", JSON),
         Case("$P/.kv/all", b"k\t<1>\nk\t<2>", "2", "1", "$P/.keys/k", KEY), Case("$P/.decoded/0", JSON, prepare=STRINGS)],
+    "files in **.buffered** | as in the row for its view": [
+        Case("$P/.buffered/0", b"<1>\n<2>"), Case("$P/.buffered/.json/all", JSON),
+        Case("$P/.buffered/.bin/0", b"\0\0\0\3<1>\0\0\0\4<2>", "1")],
     "**.bin**, **.raw** | its whole records or batches": [
         Case("$P/.bin/0", b"\0\0\0\3<1>\0\0\0\4<2>", "1"),
         Case("$P/.raw/0", batch_of(b"<1>", 0) + batch_of(b"<2>", 1)[:-1], "1")],
