@@ -76,7 +76,7 @@ struct transaction_scan {
     struct found_transaction *found;
     uint32_t count;
     uint32_t next;           /* The first that begins behind the last batch. */
-    uint32_t under;          /* Those from here to `next` have not ended. */
+    uint32_t under;          /* The transactions from here to `next` have not ended. */
     int64_t end;             /* Where the last of those ends. */
     struct waiting_run run;  /* Being made longer; position_end 0: none. */
     struct text_cursor text; /* In the segment that is being scanned. */

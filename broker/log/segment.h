@@ -35,7 +35,7 @@ enum {
 struct log;
 struct shared_checks;
 
-/* Of a run of segments (log_totals.h). Of the sums, only differences count. */
+/* Running totals over segments (log_totals.h). Only the difference of two sums has a meaning. */
 struct segment_totals {
     int64_t bytes;
     int64_t aborting_count; /* Segments with an abort marker. */

@@ -13,7 +13,7 @@
 #include "client/fetch.h"
 #include "fs/sources/rows.h"
 
-/* What a fetch asks for. A hash key, so it has no padding. */
+/* The parameters of a fetch. The struct is hashed as bytes, so it has no padding. */
 struct fetch_key {
     struct uuid topic_id;
     int64_t index, offset;

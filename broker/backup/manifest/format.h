@@ -41,7 +41,7 @@ struct buffer *manifest_root_encode(const struct manifest *manifest);
 struct buffer *manifest_page_encode(const struct manifest *manifest,
                                     const struct manifest_page *page);
 
-/* Of `load` only head, known and omits_known count. The result omits the pieces that `known` has
+/* Reads only head, known and omits_known of `load`. The result omits the pieces that `known` has
  * in the same pages. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
 enum error manifest_root_decode(const struct manifest_load *load, struct slice payload,
                                 struct manifest **ret_manifest);

@@ -59,7 +59,7 @@ enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct lo
 enum error log_slice_check_anew(struct log *log, struct log_lookup *lookup,
                                 struct log_slice *slice);
 
-/* What the headers of a slice must say. A batch's CRC leaves out its offset and its epoch. */
+/* The offsets and the epoch that a slice's batches must have. A batch's CRC covers neither. */
 struct log_places {
     int64_t offset;     /* The next batch begins here at the earliest. */
     int64_t end_offset; /* All end before this. */

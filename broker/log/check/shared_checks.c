@@ -18,7 +18,7 @@ struct passed_range {
 
 struct shared_checks {
     struct list running;
-    uint32_t stamp; /* Of all ranges. */
+    uint32_t stamp; /* All ranges were checked under this stamp. */
     struct passed_range ranges[PASSED_RANGES_MAX];
 };
 

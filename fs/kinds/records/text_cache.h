@@ -22,7 +22,7 @@ struct text_cache {
     bool is_around; /* It was filled for a seek, and not read ahead. */
     bool was_read;
     bool goes_back;       /* The last block was wanted for a step back. */
-    size_t span;          /* Its size. 0: the next one is small again. */
+    size_t span;          /* The last block's size. 0: the next block is small again. */
     uint64_t last;        /* Where the last read began. */
     uint64_t answered_to; /* Where the last one ended that was answered in full. */
 };

@@ -13,7 +13,7 @@
 
 struct write_round {
     struct list link;
-    uint64_t id; /* Its key in the hand-over store, and that of its batches. */
+    uint64_t id; /* The hand-over store has the round and its batches under this key. */
     struct kept_round kept;
     struct text entries;
     bool is_sealed; /* It may have been sent, so it takes no more records. */
