@@ -66,7 +66,7 @@ foreach room : rooms
         subdir('broker' / room)
     endif
 endforeach
-foreach room : ['replicate', 'fs', 'broker/config/node', 'broker/daemon']
+foreach room : ['replicate', 'fs', 'broker/pipe', 'broker/config/node', 'broker/daemon']
     if import('fs').exists(room / 'meson.build')
         subdir(room)
     endif

@@ -58,7 +58,7 @@ daemon_library = build_target('daemon', daemon_sources,
     target_type: room_type)
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
     dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads])
-commands_needs = [daemon_dep, admin_dep, foreign_dep, login_dep, peer_dep, recovery_dep, remote_registry_dep]
+commands_needs = [daemon_dep, admin_dep, foreign_dep, login_dep, peer_dep, pipe_dep, recovery_dep, remote_registry_dep]
 commands_library = build_target('commands', commands_sources, dependencies: commands_needs, target_type: room_type)
 commands_dep = declare_dependency(link_with: commands_library, dependencies: commands_needs)
 
@@ -69,7 +69,7 @@ foreach room : room_type == 'static_library' ? [] : [
     'base', 'record', 'schema', 'table', 'wire', 'log', 'partition', 'config', 'catalog', 'group', 'transaction',
     'share', 'secure', 'handle', 'client', 'foreign', 'backup', 'http', 'http_client', 'health', 'page', 'web', 's3',
     'login', 'net', 'transport', 'registry', 'rest', 'remote_registry', 'mirror', 'aside', 'admin', 'engine',
-    'replication', 'recovery', 'peer', 'raft_transport', 'fs', 'settings', 'core', 'daemon', 'commands',
+    'replication', 'recovery', 'peer', 'raft_transport', 'fs', 'pipe', 'settings', 'core', 'daemon', 'commands',
 ]
     static_rooms += get_variable(room + '_library').get_static_lib()
 endforeach

@@ -4,7 +4,7 @@
 
 #include "group/logs.h"
 
-/* A worker takes any metadata without this prefix for a reset (commands/pipe/checkpoint.c). */
+/* A worker takes any metadata without this prefix for a reset (pipe/worker/checkpoint.c). */
 #define WORKER_PREFIX "pipe dead="
 #define RESET_METADATA "pipe reset"
 

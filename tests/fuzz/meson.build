@@ -31,7 +31,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'peer_stream_fuzz': peer_dep,
         'index_fuzz': log_fixture_dep,
         'piece_fuzz': log_fixture_dep,
-        'pipe_lines_fuzz': commands_dep,
+        'pipe_lines_fuzz': pipe_dep,
         'kerberos_rules_fuzz': secure_dep,
         'principal_rules_fuzz': secure_dep,
         'registry_answer_fuzz': remote_registry_dep,

@@ -4,9 +4,9 @@
  * stamp takes the field for the time, the key and the number, and its tally reads back. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "commands/pipe/lookup.h"
-#include "commands/pipe/rounding.h"
-#include "commands/pipe/stamp.h"
+#include "pipe/input/stamp.h"
+#include "pipe/lines/lookup.h"
+#include "pipe/lines/rounding.h"
 #include "schema/json_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

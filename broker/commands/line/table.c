@@ -9,12 +9,12 @@
 #include "commands/mirror/command.h"
 #include "commands/mount/run.h"
 #include "commands/node_command.h"
-#include "commands/pipe/child.h"
 #include "commands/pipe/command.h"
 #include "commands/set_aside/command.h"
 #include "commands/set_aside/state.h"
 #include "commands/status/command.h"
 #include "mirror/doubt_kinds.h"
+#include "pipe/child/child.h"
 
 /* clang-format off */
 #define ANY_MOUNT                                                                                  \

@@ -55,18 +55,21 @@ int pipe_command_run(struct command_line *line)
 {
     struct tool *tool = &line->tool;
     struct pipe_options options;
+    struct client_properties client = {0};
     struct failure failure = {0};
     tool_prepare_process(tool);
     pipe_options_parse(line, &options);
-    client_load(line, &options.client);
-    options.program.secrets = secrets_list(tool, options.client.login);
+    client_load(line, &client);
+    if (!codec_from_name(client_property(&client, "compression.type", "none"), &options.codec))
+        options.codec = CODEC_NONE;
+    options.program.secrets = secrets_list(tool, client.login);
     if (!options.tallies &&
         child_runner_open(&options.program, &options.runner, &failure) != ERROR_NONE)
         tool_fail(tool, "%s", failure.where);
-    int status = pipe_run(&options);
+    int status = pipe_run(&options, &client);
     if (!options.tallies)
         child_runner_close(options.runner);
-    client_properties_done(&options.client);
+    client_properties_done(&client);
     command_tool_close(tool);
     return status;
 }

@@ -329,7 +329,6 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
     int64_t cores = resources_of_process().cores;
     bool each = line_has(line, OPTION_EACH);
     *ret_options = (struct pipe_options){
-        .tool = &line->tool,
         .input = line->operands[0],
         .dead = line_value(line, OPTION_DEAD, NULL),
         .state = line_value(line, OPTION_STATE, NULL),

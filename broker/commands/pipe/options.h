@@ -1,93 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line of `topicfs pipe`, checked and with its defaults filled in. */
+/* Reads the command line of `topicfs pipe`. */
 #ifndef BROKER_COMMANDS_PIPE_OPTIONS_H
 #define BROKER_COMMANDS_PIPE_OPTIONS_H
 
 #include "commands/line/line.h"
-#include "commands/pipe/child.h"
-#include "commands/pipe/tally.h"
-#include "daemon/client_link.h"
+#include "pipe/options.h"
 
-/* In the order of the hints of --view. */
-enum pipe_view {
-    PIPE_VIEW_PARSED,
-    PIPE_VIEW_JSON,
-    PIPE_VIEW_KV,
-    PIPE_VIEW_DECODED,
-    PIPE_VIEW_VALUES
-};
-
-enum pipe_from { PIPE_FROM_START, PIPE_FROM_END, PIPE_FROM_TIME };
-
-struct pipe_skip {
-    uint32_t input;
-    int32_t partition;
-    int64_t offset;
-};
-
-enum { PIPE_OUTPUTS_MAX = 64, PIPE_TABLES_MAX = 16, PIPE_INPUTS_MAX = 16, PIPE_KEY_FIELDS_MAX = 8 };
-
-/* The paths are those of jq, without the first dot. */
-struct pipe_input {
-    const char *topic;
-    const char *by[PIPE_KEY_FIELDS_MAX];
-    uint32_t by_count; /* 0: all records have the key "all". */
-    const char *time;  /* NULL: the record's timestamp. */
-    int time_exponent; /* A number in that field has units of 10^N milliseconds. */
-};
-
-struct pipe_table_option {
-    const char *topic;
-    const char *path; /* As in jq, but without the first dot. */
-};
-
-struct pipe_options {
-    struct tool *tool;
-    struct client_properties client; /* Finished, with at least one broker. */
-    struct child_runner *runner;     /* Runs `program`. */
-    struct child_program program;
-
-    const char *input; /* The names of all inputs, with commas between. */
-    /* Valid names that differ. `dead`, `state` and `final` may be NULL. */
-    struct pipe_input inputs[PIPE_INPUTS_MAX];
-    const char *dead, *state, *final, *outputs[PIPE_OUTPUTS_MAX];
-    uint32_t input_count, output_count;
-    bool is_sink; /* It has neither an output nor a state. */
-    struct pipe_table_option tables[PIPE_TABLES_MAX];
-    uint32_t table_count;
-    const char *group;
-    bool has_default_group;
-    enum pipe_view view; /* With `each` it is PIPE_VIEW_VALUES. */
-    bool drops_keys, each, until_end, allows_rounding;
-    uint32_t jobs;       /* The most programs at a time. */
-    uint32_t dry_run;    /* The number of records to show. 0: it is a real run. */
-    uint32_t dead_limit; /* The most dead letters in a row. */
-    int64_t state_memory_bytes;
-    /* The start of a partition for which the group has no offset. */
-    enum pipe_from from;
-    bool has_from;
-    int64_t from_ms;
-    bool accepts_reset; /* --from offsets, which leaves the three above at their defaults. */
-    struct pipe_skip *skips;
-    size_t skip_count;
-
-    bool is_merged; /* One worker reads all partitions. Otherwise the rest is zeros. */
-    bool sets_keys; /* The lines get the keys of `by`. */
-    bool tallies;   /* There is no program, and no runner. */
-    bool closes;
-    struct tally_plan tally;
-    int64_t window_ms, hop_ms, expire_ms, grace_ms, idle_ms;
-    /* With a state: the options that give it its meaning, and their checksum, which is not 0. */
-    const char *shape_text;
-    uint32_t shape;
-};
-
-static inline bool pipe_is_timed(const struct pipe_options *options)
-{
-    return options->window_ms > 0 || options->expire_ms > 0;
-}
-
-/* Fills all but `client` and `runner`. Exits after a command line that makes no sense. */
+/* Fills all but `codec` and `runner`. Exits after a command line that makes no sense. */
 void pipe_options_parse(struct command_line *line, struct pipe_options *ret_options);
 
 #endif

@@ -327,6 +327,8 @@ void options_merged_read(struct command_line *line, struct pipe_options *options
         line_fail(line, "--each takes one input, and no --by, --time, window or count");
     if (options->view == PIPE_VIEW_VALUES && line_has(line, OPTION_BY))
         line_fail(line, "--by gives each line a key, which --view values lacks; use --view kv");
+    /* The coordinator then refuses a mix of workers that would both read one partition. */
+    options->protocol = tool_format(&line->tool, "merged:%s", options->input);
     options->sets_keys = options->state != NULL || line_has(line, OPTION_BY);
     if (options->state != NULL)
         shape_make(&line->tool, options);

@@ -2,9 +2,10 @@
 /* The main thread opens the connections, serves timers and signals, and closes them again. */
 #include "commands/pipe/pipe.h"
 
-#include "commands/pipe/messages.h"
+#include "commands/pipe/progress.h"
 #include "daemon/control.h"
 #include "handle/broker.h"
+#include "pipe/worker/messages.h"
 #include "registry/remote/remote.h"
 
 #include <malloc.h>
@@ -17,6 +18,7 @@ enum { MMAP_BYTES_MIN = 16 << 20, TRIM_BYTES = 32 << 20 };
 
 struct process {
     struct pipe_worker worker;
+    struct pipe_progress progress;
     struct control control;
     struct control_event ended;
     struct client_link link;
@@ -154,18 +156,19 @@ static void allocator_tune(void)
     (void)mallopt(M_TRIM_THRESHOLD, TRIM_BYTES);
 }
 
-int pipe_run(const struct pipe_options *options)
+int pipe_run(const struct pipe_options *options, const struct client_properties *client)
 {
     struct failure failure = {0};
-    struct process process = {.worker.options = options,
+    struct process process = {.worker = {.options = options, .screen = &process.progress.screen},
+                              .progress.screen = pipe_terminal,
                               .ended.control = &process.control,
-                              .link = {.properties = &options->client,
+                              .link = {.properties = client,
                                        .cluster = &process.cluster,
                                        .id = "topicfs-pipe",
                                        .login_timeout_ms = ANSWER_WAIT_MS}};
     struct pipe_worker *worker = &process.worker;
     const struct control_signals on = {stop_asked, stop_asked, hung_up, &process};
-    if (options->view == PIPE_VIEW_DECODED && options->client.registry == NULL) {
+    if (options->view == PIPE_VIEW_DECODED && client->registry == NULL) {
         pipe_say(worker, "--view decoded needs a registry: add -X schema.registry.url=URL");
         return EXIT_FAILURE;
     }

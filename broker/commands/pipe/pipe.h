@@ -3,9 +3,10 @@
 #ifndef BROKER_COMMANDS_PIPE_PIPE_H
 #define BROKER_COMMANDS_PIPE_PIPE_H
 
-#include "commands/pipe/options.h"
+#include "daemon/client_link.h"
+#include "pipe/options.h"
 
 /* Connects, and works until a signal, a failure or the end. Returns the exit status. */
-int pipe_run(const struct pipe_options *options);
+int pipe_run(const struct pipe_options *options, const struct client_properties *client);
 
 #endif

@@ -3,6 +3,7 @@
 #include "commands/pipe/progress.h"
 
 #include "base/clock.h"
+#include "base/list.h"
 #include "base/text.h"
 
 #include <inttypes.h>
@@ -48,24 +49,38 @@ static bool is_watched(void)
     return tcgetpgrp(STDERR_FILENO) == getpgrp();
 }
 
-void pipe_progress_show(struct pipe_progress *progress, const struct pipe_counts *counts)
+static struct pipe_progress *progress_of(struct pipe_screen *screen)
 {
+    return container_of(screen, struct pipe_progress, screen);
+}
+
+static void show(struct pipe_screen *screen, const struct pipe_counts *counts)
+{
+    struct pipe_progress *progress = progress_of(screen);
     char line[PROGRESS_BYTES];
     pipe_progress_text(progress, clock_now_ms(), counts, line);
     if (is_watched())
-        progress_print(&progress->screen, line);
+        progress_print(&progress->line, line);
     else
-        progress->screen.is_on_screen = false;
+        progress->line.is_on_screen = false;
 }
 
-void pipe_progress_clear(struct pipe_progress *progress)
+static void clear(struct pipe_screen *screen)
 {
-    progress_clear(&progress->screen);
+    progress_clear(&progress_of(screen)->line);
 }
 
-void pipe_progress_end(struct pipe_progress *progress, const struct pipe_counts *counts)
+static void say(struct pipe_screen *screen, const char *line)
 {
-    progress_clear(&progress->screen);
+    clear(screen);
+    (void)fprintf(stderr, "topicfs pipe: %s\n", line);
+}
+
+static void end(struct pipe_screen *screen, const struct pipe_counts *counts)
+{
+    clear(screen);
     if (is_watched())
         (void)fprintf(stderr, TOTALS "\n", counts->read, counts->written, counts->dead);
 }
+
+const struct pipe_screen pipe_terminal = {.say = say, .show = show, .clear = clear, .end = end};

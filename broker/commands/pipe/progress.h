@@ -4,21 +4,14 @@
 #define BROKER_COMMANDS_PIPE_PROGRESS_H
 
 #include "commands/backup/progress.h"
+#include "pipe/worker/screen.h"
 
-enum { PIPE_PROGRESS_MS = 250, PIPE_PROGRESS_SAMPLES = 20 };
+enum { PIPE_PROGRESS_SAMPLES = 20 };
 
-struct pipe_counts {
-    int64_t read, written, dead; /* The records that this worker has committed. */
-    int64_t lag;                 /* Of its partitions. Negative: it is not known yet. */
-    uint32_t partitions;
-    int64_t late;       /* These are among the dead ones. */
-    int64_t open, held; /* Windows, and records that wait for the grace. */
-    int64_t closing_ms; /* A record of this time closes the next window. */
-};
-
-/* Zero-initialised. */
+/* Set `screen` to pipe_terminal, and zero the rest. */
 struct pipe_progress {
-    struct progress screen;
+    struct pipe_screen screen;
+    struct progress line;
     struct pipe_sample {
         int64_t ms, read;
     } samples[PIPE_PROGRESS_SAMPLES]; /* A ring, for the rate of the last seconds. */
@@ -29,10 +22,7 @@ struct pipe_progress {
 void pipe_progress_text(struct pipe_progress *progress, int64_t now_ms,
                         const struct pipe_counts *counts, char ret_line[PROGRESS_BYTES]);
 
-/* These print only if standard error is a terminal and the worker is in its foreground. Call the
- * first every PIPE_PROGRESS_MS, the second before any other output, the third for the totals. */
-void pipe_progress_show(struct pipe_progress *progress, const struct pipe_counts *counts);
-void pipe_progress_clear(struct pipe_progress *progress);
-void pipe_progress_end(struct pipe_progress *progress, const struct pipe_counts *counts);
+/* Writes to standard error. It shows the counts only on a terminal, in the foreground. */
+extern const struct pipe_screen pipe_terminal;
 
 #endif

@@ -1,0 +1,393 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A survey asks where each source ends, with its open transactions. The merge waits for a source
+ * that is before that end, and a source without a leader holds up the survey. */
+#include "pipe/input/feed.h"
+
+#include "base/memory.h"
+#include "pipe/input/stamp.h"
+#include "pipe/lines/schemas.h"
+#include "pipe/state/state.h"
+#include "pipe/worker/batch.h"
+#include "pipe/worker/messages.h"
+#include "pipe/worker/place.h"
+
+#include <sys/param.h>
+
+enum {
+    QUEUES_BYTES = 8 << 20,
+    FETCH_BYTES_MIN = 16 << 10,
+    ENTRY_BYTES = 128, /* With its note. */
+    FETCH_BYTES_MAX = 1 << 20,
+    EXPANSION = 4, /* A queue takes so much more than a Fetch, which may be compressed. */
+    FETCHES_AT_ONCE = 16,
+    FUTURE_MS = 60000, /* Beyond the grace. */
+    IDLE_LOOK_MS = 1000,
+    OUTAGE_MS = 3000, /* Between two surveys. */
+    PATIENCE_MS = 10000,
+};
+
+struct feed {
+    struct pipe_partition *partition;
+    struct pipe_worker *worker;
+    const struct pipe_options *options;
+    struct merge *merge;
+    struct merge_order order;
+    bool is_bounded;  /* It reads only up to the ends of its first survey. */
+    uint32_t *hungry; /* The sources of the Fetches that are under way. */
+    bool has_fetched; /* One of those has moved its reader. */
+    bool has_news;    /* Something was fetched or merged since the last batch. */
+    int64_t surveys, survey_wall_ms;
+    int64_t surveyed_ms, grown_ms, quiet_since_ms, fetched_ms; /* Monotonic. */
+};
+
+/* ---- sources ---- */
+
+static enum error stamps_await(struct procedure *self, const struct feed *feed,
+                               const struct pipe_topic *topic, struct inbox *queue)
+{
+    /* A held record must stay good, also on a machine whose clock is behind. */
+    int64_t now_ms = executor_wall_clock_ms(self->executor);
+    int64_t latest_ms = MAX(now_ms + FUTURE_MS, feed->merge->watermark) + feed->options->grace_ms;
+    struct stamping stamping = {
+        .inbox = queue, .input = (uint8_t)(topic - feed->worker->inputs), .latest_ms = latest_ms};
+    enum error error = ERROR_NONE;
+    pipe_lines_init(&stamping.lines, feed->options);
+    while (error == ERROR_NONE && stamping.stamped < queue->count) {
+        error = work_result_await(self, WORK_REQUEST, stamps_make, &stamping);
+        if (error == ERROR_PENDING)
+            error = pipe_schemas_await(self, feed->worker, topic, queue, &stamping.lines);
+    }
+    stamping_done(&stamping);
+    return error;
+}
+
+static enum error source_fetch_await(struct procedure *self, struct feed *feed, size_t index)
+{
+    struct merge_source *source = &feed->merge->sources[index];
+    struct pipe_reader *reader = &feed->partition->sources[index].reader;
+    size_t share = MAX(QUEUES_BYTES / feed->merge->source_count, FETCH_BYTES_MIN);
+    size_t bytes = MIN(share, FETCH_BYTES_MAX);
+    struct pipe_intake intake = {reader, &source->queue,
+                                 (uint32_t)(EXPANSION * bytes / ENTRY_BYTES), EXPANSION * bytes,
+                                 .end = feed->is_bounded ? source->end : INT64_MAX};
+    enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
+    feed->has_fetched |= reader->next != source->next;
+    source->next = reader->next;
+    return error == ERROR_NONE ? stamps_await(self, feed, reader->topic, &source->queue) : error;
+}
+
+static enum error hungry_fetch_await(struct procedure *self, void *context, size_t index)
+{
+    struct feed *feed = context;
+    return source_fetch_await(self, feed, feed->hungry[index]);
+}
+
+static enum error refill_await(struct procedure *self, struct feed *feed)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < feed->merge->source_count; i++) {
+        if (merge_source_is_hungry(&feed->merge->sources[i]))
+            feed->hungry[count++] = i;
+    }
+    feed->has_fetched = false;
+    enum error error = each_await(self, count, FETCHES_AT_ONCE, hungry_fetch_await, feed);
+    if (feed->has_fetched)
+        feed->fetched_ms = executor_monotonic_ms(self->executor);
+    feed->has_news |= feed->has_fetched;
+    return error;
+}
+
+static enum error end_find_await(struct procedure *self, void *context, size_t index)
+{
+    struct feed *feed = context;
+    struct pipe_source *own = &feed->partition->sources[index];
+    struct merge_source *source = &feed->merge->sources[index];
+    int64_t former = own->latest;
+    enum error error = pipe_offset_await(self, &own->reader, CLIENT_OFFSET_LATEST, &own->latest);
+    if (error != ERROR_NONE)
+        return error;
+    if (!feed->is_bounded) {
+        source->ripe_end = MAX(source->end, source->next);
+        source->end = own->latest;
+    } else if (feed->surveys == 0) {
+        source->ripe_end = source->end = MAX(own->latest, source->begun.seen);
+    }
+    if (own->latest != former || source->next < own->latest)
+        feed->grown_ms = feed->quiet_since_ms = executor_monotonic_ms(self->executor);
+    /* Only a Fetch tells a log that was cut from a leader that is behind. */
+    return own->latest < source->next && source->queue.count == 0
+               ? source_fetch_await(self, feed, index)
+               : ERROR_NONE;
+}
+
+/* STALE: there are new partitions. */
+static enum error survey_await(struct procedure *self, struct feed *feed)
+{
+    enum error error = ERROR_NONE;
+    feed->survey_wall_ms = executor_wall_clock_ms(self->executor);
+    for (uint32_t i = 0; i < feed->options->input_count && error == ERROR_NONE; i++)
+        error = pipe_topic_refresh_await(self, feed->worker, &feed->worker->inputs[i]);
+    if (error == ERROR_NONE && pipe_input_partitions(feed->worker) != feed->merge->source_count &&
+        feed->options->dry_run == 0)
+        error = ERROR_STALE;
+    if (error == ERROR_NONE)
+        error = each_await(self, feed->merge->source_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
+                           feed);
+    int64_t now_ms = executor_monotonic_ms(self->executor);
+    /* After an outage the producers need time to send what they have kept. */
+    if (now_ms - feed->surveyed_ms > OUTAGE_MS)
+        feed->quiet_since_ms = now_ms;
+    feed->fetched_ms = feed->surveyed_ms = now_ms;
+    feed->surveys++;
+    return error;
+}
+
+/* ---- batches ---- */
+
+static enum error fill(void *context)
+{
+    struct feed *feed = context;
+    int64_t before = (int64_t)feed->merge->held_bytes, watermark = feed->merge->watermark;
+    enum error error = merge_fill(feed->merge, &feed->order);
+    atomic_fetch_add(&feed->worker->state_bytes, (int64_t)feed->merge->held_bytes - before);
+    feed->has_news |= feed->order.batch->count > 0 || feed->merge->watermark != watermark;
+    return error;
+}
+
+static enum error batch_fill_await(struct procedure *self, struct feed *feed)
+{
+    for (;;) {
+        enum error error = work_result_await(self, WORK_REQUEST, fill, feed);
+        feed->worker->counts.held = (int64_t)feed->merge->held.count;
+        if (error == ERROR_NONE)
+            error = pipe_memory_check(feed->worker);
+        if (error != ERROR_NONE || feed->order.stop != MERGE_HUNGRY)
+            return error;
+        error = refill_await(self, feed);
+        if (error != ERROR_NONE || !feed->has_fetched)
+            return error;
+    }
+}
+
+/* A batch that closes windows up to a time has no records. */
+static enum error batch_make_await(struct procedure *self, struct feed *feed, int64_t closes_until)
+{
+    struct pipe_batch *batch = pipe_batch_new_await(self, feed->partition);
+    if (batch == NULL)
+        return ERROR_INTERRUPTED;
+    feed->order.batch = &batch->inbox;
+    feed->order.records_max = batch->records_max;
+    feed->order.bytes_max = batch->bytes_max;
+    batch->rests = memory_allocate_array(feed->merge->source_count, sizeof *batch->rests);
+    enum error error = batch->rests == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (error == ERROR_NONE && closes_until == PIPE_NO_TIME)
+        error = batch_fill_await(self, feed);
+    if (error != ERROR_NONE || (!feed->has_news && closes_until == PIPE_NO_TIME)) {
+        pipe_batch_free(batch);
+        return error;
+    }
+    for (uint32_t i = 0; i < feed->merge->source_count; i++)
+        batch->rests[i] = merge_source_rest(&feed->merge->sources[i]);
+    batch->watermark = feed->merge->watermark;
+    batch->closes_until = closes_until;
+    feed->has_news = false;
+    pipe_batch_start(batch, feed->is_bounded ? 1 : ++feed->surveys);
+    return ERROR_NONE;
+}
+
+static enum error commits_await(struct procedure *self, const struct feed *feed)
+{
+    enum error error = procedure_error(self);
+    while (error == ERROR_NONE && feed->partition->batch_count > 0)
+        error = signal_await(self, PROCEDURE_FOREVER);
+    return error;
+}
+
+static bool is_dry_run_over(const struct feed *feed)
+{
+    return feed->options->dry_run > 0 && feed->worker->dry_records_left == 0;
+}
+
+/* The watermark moves only as far as the last window that closes. So a pause in a replay of old
+ * records does not make all the others late. */
+static enum error close_await(struct procedure *self, struct feed *feed, int64_t until)
+{
+    enum error error;
+    feed->order.flushes_until = until;
+    do
+        error = batch_make_await(self, feed, PIPE_NO_TIME);
+    while (error == ERROR_NONE && feed->order.stop == MERGE_FULL && !is_dry_run_over(feed));
+    feed->order.flushes_until = PIPE_NO_TIME;
+    if (error == ERROR_NONE)
+        error = commits_await(self, feed);
+    if (error == ERROR_NONE && feed->partition->deadline <= until)
+        error = batch_make_await(self, feed, until);
+    return error == ERROR_NONE ? commits_await(self, feed) : error;
+}
+
+/* ---- waiting ---- */
+
+static enum error straggler_await(struct procedure *self, struct feed *feed)
+{
+    struct pipe_reader *reader = &feed->partition->sources[feed->hungry[0]].reader;
+    if (executor_monotonic_ms(self->executor) - feed->fetched_ms >= PATIENCE_MS)
+        pipe_warn(feed->worker, "all inputs wait for an open transaction at offset %lld of %s/%d",
+                  (long long)reader->next, reader->topic->name, reader->partition);
+    enum error error = pipe_news_await(self, reader);
+    /* The end that the merge waits for may have been cut off. */
+    return error == ERROR_NONE &&
+                   executor_monotonic_ms(self->executor) - feed->fetched_ms >= 2 * PATIENCE_MS
+               ? survey_await(self, feed)
+               : error;
+}
+
+/* The watermark at which the next thing happens, or INT64_MAX. */
+static int64_t next_due(const struct feed *feed)
+{
+    const struct time_heap *held = &feed->merge->held;
+    int64_t deadline = feed->worker->counts.open > 0 ? feed->partition->deadline : INT64_MAX;
+    return held->count == 0 ? deadline : MIN(deadline, held->nodes[0].time + 1);
+}
+
+static void rest_say(const struct feed *feed, const char *remedy)
+{
+    const struct pipe_counts *counts = &feed->worker->counts;
+    if (counts->open > 0 && feed->options->final != NULL)
+        pipe_say(feed->worker, "%lld window%s still open in %s, until later records come or %s",
+                 (long long)counts->open, counts->open == 1 ? " is" : "s are", feed->options->state,
+                 remedy);
+    if (counts->held > 0)
+        pipe_say(feed->worker, "%lld record%s held for --grace, until later records come or %s",
+                 (long long)counts->held, counts->held == 1 ? " is" : "s are", remedy);
+}
+
+static bool is_idle(const struct feed *feed)
+{
+    return feed->options->idle_ms > 0 &&
+           feed->surveyed_ms - feed->quiet_since_ms >= feed->options->idle_ms;
+}
+
+/* All sources are at their ends. */
+static enum error quiet_await(struct procedure *self, struct feed *feed)
+{
+    const struct pipe_options *options = feed->options;
+    struct pipe_partition *partition = feed->partition;
+    int64_t until = feed->survey_wall_ms - options->grace_ms;
+    enum error error = is_idle(feed) ? close_await(self, feed, until) : ERROR_NONE;
+    if (options->idle_ms == 0 && feed->surveyed_ms - feed->grown_ms >= PATIENCE_MS / 2 &&
+        partition->batch_count == 0 && next_due(feed) <= until && !feed->worker->has_noted_quiet) {
+        feed->worker->has_noted_quiet = true;
+        rest_say(feed, "you add --idle");
+    }
+    /* Also without input, or compaction might remove another writer's tombstone unread. */
+    if (error == ERROR_NONE && partition->batch_count == 0)
+        error = pipe_state_follow_await(self, partition);
+    if (error == ERROR_NONE)
+        error = pipe_any_news_await(self, partition->sources, partition->source_count,
+                                    options->idle_ms > 0 ? IDLE_LOOK_MS : PATIENCE_MS);
+    return error == ERROR_NONE ? survey_await(self, feed) : error;
+}
+
+static bool has_later_records(const struct feed *feed)
+{
+    for (uint32_t i = 0; i < feed->merge->source_count; i++) {
+        if (feed->partition->sources[i].latest > feed->merge->sources[i].next)
+            return true;
+    }
+    return false;
+}
+
+static enum error finish_await(struct procedure *self, struct feed *feed)
+{
+    const struct pipe_options *options = feed->options;
+    enum error error = options->closes || options->dry_run > 0
+                           ? close_await(self, feed, -PIPE_NO_TIME)
+                           : commits_await(self, feed);
+    while (error == ERROR_NONE && options->idle_ms > 0 && !has_later_records(feed) &&
+           next_due(feed) <= feed->survey_wall_ms - options->grace_ms)
+        error = quiet_await(self, feed);
+    if (error != ERROR_NONE)
+        return error;
+    if (options->closes && survey_await(self, feed) == ERROR_NONE && has_later_records(feed))
+        pipe_say(feed->worker,
+                 "%s has grown meanwhile, and the closed windows lack the new records",
+                 options->input);
+    feed->worker->has_caught_up = true;
+    if (options->dry_run == 0) {
+        rest_say(feed, "you add --close");
+        pipe_worker_stop(feed->worker);
+    }
+    return ERROR_NONE;
+}
+
+/* ---- its life ---- */
+
+static enum error merge_make(struct feed *feed)
+{
+    const struct pipe_partition *partition = feed->partition;
+    struct merge_source *sources = memory_allocate_array(partition->source_count, sizeof *sources);
+    if (sources == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < partition->source_count; i++) {
+        sources[i].begun = partition->sources[i].committed;
+        sources[i].begun.offset = partition->sources[i].reader.next;
+    }
+    *feed->merge =
+        (struct merge){.sources = sources,
+                       .source_count = partition->source_count,
+                       .grace_ms = feed->options->grace_ms,
+                       .sorts = feed->options->expire_ms > 0 && feed->options->grace_ms > 0,
+                       .watermark = partition->committed.watermark};
+    merge_open(feed->merge);
+    return ERROR_NONE;
+}
+
+static enum error step_await(struct procedure *self, struct feed *feed)
+{
+    enum error error = batch_make_await(self, feed, PIPE_NO_TIME);
+    if (error != ERROR_NONE)
+        return error;
+    switch (is_dry_run_over(feed) ? MERGE_DRAINED : feed->order.stop) {
+    case MERGE_HUNGRY:
+        return straggler_await(self, feed);
+    case MERGE_UNSURE:
+        return survey_await(self, feed);
+    case MERGE_DRAINED:
+        return feed->is_bounded ? finish_await(self, feed) : quiet_await(self, feed);
+    default:
+        return ERROR_NONE;
+    }
+}
+
+void pipe_feed_await(struct procedure *self, struct pipe_partition *partition)
+{
+    struct pipe_worker *worker = partition->worker;
+    struct feed feed = {.partition = partition,
+                        .worker = worker,
+                        .options = worker->options,
+                        .merge = &partition->merge,
+                        .order.flushes_until = PIPE_NO_TIME,
+                        .is_bounded = worker->options->until_end || worker->options->dry_run > 0,
+                        .hungry = memory_allocate_array(partition->source_count, sizeof(uint32_t)),
+                        /* The former owner may have closed only a part of the windows. */
+                        .has_news = partition->deadline <= partition->committed.watermark,
+                        .quiet_since_ms = executor_monotonic_ms(self->executor)};
+    enum error error = feed.hungry == NULL ? ERROR_OUT_OF_MEMORY : merge_make(&feed);
+    if (error == ERROR_NONE)
+        error = survey_await(self, &feed);
+    partition->is_ready = error == ERROR_NONE;
+    while (error == ERROR_NONE && !worker->has_caught_up)
+        error = step_await(self, &feed);
+    if (error == ERROR_OUT_OF_MEMORY)
+        (void)pipe_fail(worker, "out of memory");
+    memory_free(feed.hungry);
+}
+
+void pipe_feed_done(struct pipe_partition *partition)
+{
+    atomic_fetch_sub(&partition->worker->state_bytes, (int64_t)partition->merge.held_bytes);
+    merge_close(&partition->merge);
+    memory_free(partition->merge.sources);
+    partition->merge = (struct merge){0};
+    partition->worker->counts.held = 0;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Copies of input records. A zeroed inbox is empty. Pure. */
+#ifndef BROKER_PIPE_INPUT_INBOX_H
+#define BROKER_PIPE_INPUT_INBOX_H
+
+#include "base/error.h"
+#include "base/text.h"
+#include "record/record.h"
+
+/* Earlier than any time, and safe to subtract a duration from. */
+#define PIPE_NO_TIME (INT64_MIN / 2)
+
+struct inbox_entry {
+    int64_t offset, timestamp;
+    int64_t time;      /* See stamp.h. */
+    int64_t watermark; /* See merge.h. */
+    uint32_t position, size, note_position, note_size;
+    int32_t partition;
+    uint16_t source; /* In the merge. */
+    uint8_t input;   /* On the command line. */
+    bool has_append_time;
+};
+
+struct inbox {
+    struct text bytes, notes, index;
+    uint32_t count;
+};
+
+/* These two fail with OUT_OF_MEMORY. The second takes the bytes and the note of another entry. */
+enum error inbox_add(struct inbox *inbox, const struct record_place *place,
+                     const struct record *record);
+enum error inbox_copy(struct inbox *inbox, struct inbox_entry entry, const void *bytes,
+                      const void *note);
+
+/* The results of these three are valid until the inbox changes. */
+struct inbox_entry *inbox_entry(const struct inbox *inbox, uint32_t index);
+struct record inbox_record(const struct inbox *inbox, uint32_t index);
+struct slice inbox_note(const struct inbox *inbox, uint32_t index);
+
+void inbox_done(struct inbox *inbox);
+
+#endif

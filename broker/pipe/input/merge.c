@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Records of one time are ordered by their source, and then by their offset. */
+#include "pipe/input/merge.h"
+
+#include "base/memory.h"
+
+#include <sys/param.h>
+
+enum { HELD_OVERHEAD_BYTES = 48 }; /* For malloc and the heap. */
+
+struct held {
+    struct list link;
+    struct inbox_entry entry;
+    uint8_t bytes[]; /* The record, and then its note. */
+};
+
+static bool held_is_before(const void *item, const void *other)
+{
+    const struct held *a = item, *b = other;
+    return a->entry.source == b->entry.source ? a->entry.offset < b->entry.offset
+                                              : a->entry.source < b->entry.source;
+}
+
+static size_t held_size(const struct inbox_entry *entry)
+{
+    return sizeof(struct held) + entry->size + entry->note_size;
+}
+
+/* ---- sources ---- */
+
+static bool sorts_behind(const struct inbox_entry *entry, const struct merge_place *place)
+{
+    return entry->time == place->last_time ? entry->offset > place->last_offset
+                                           : entry->time > place->last_time;
+}
+
+/* Passes over the records that an earlier merge has processed. NULL: the queue is empty. */
+static const struct inbox_entry *head_find(struct merge_source *source)
+{
+    for (; source->taken < source->queue.count; source->taken++) {
+        const struct inbox_entry *entry = inbox_entry(&source->queue, source->taken);
+        if (entry->offset >= source->begun.seen || sorts_behind(entry, &source->begun))
+            return entry;
+    }
+    inbox_done(&source->queue);
+    source->taken = 0;
+    return NULL;
+}
+
+static int64_t head_offset(const struct merge_source *source)
+{
+    return source->queue.count == 0 ? source->next
+                                    : inbox_entry(&source->queue, source->taken)->offset;
+}
+
+bool merge_source_is_hungry(const struct merge_source *source)
+{
+    return source->queue.count == 0 && source->next < MAX(source->end, source->begun.seen);
+}
+
+int64_t merge_source_rest(const struct merge_source *source)
+{
+    return list_empty(&source->held)
+               ? head_offset(source)
+               : container_of(source->held.next, struct held, link)->entry.offset;
+}
+
+/* ---- sorting ---- */
+
+static enum error hold(struct merge *merge, struct merge_source *source, struct inbox_entry entry,
+                       const void *note)
+{
+    struct held *held = memory_allocate_raw(held_size(&entry));
+    if (held == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    held->entry = entry;
+    memcpy(held->bytes, source->queue.bytes.bytes + entry.position, entry.size);
+    memcpy(held->bytes + entry.size, note, entry.note_size);
+    if (time_heap_push(&merge->held, (struct time_node){entry.time, {.item = held}}) !=
+        ERROR_NONE) {
+        memory_free(held);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    list_init(&held->link);
+    list_push(&source->held, &held->link);
+    merge->held_bytes += held_size(&entry) + HELD_OVERHEAD_BYTES;
+    return ERROR_NONE;
+}
+
+static enum error release(struct merge *merge, struct inbox *batch)
+{
+    struct held *held = time_heap_pop(&merge->held).item;
+    held->entry.watermark = merge->watermark = MAX(merge->watermark, held->entry.time);
+    enum error error = inbox_copy(batch, held->entry, held->bytes, held->bytes + held->entry.size);
+    merge->held_bytes -= held_size(&held->entry) + HELD_OVERHEAD_BYTES;
+    list_remove(&held->link);
+    memory_free(held);
+    return error;
+}
+
+/* Otherwise it moves the watermark. A bad record leaves at once. So if it stops the pipe, it lies
+ * behind `seen`, and the next worker may find it good. */
+static bool must_release(struct merge *merge, int64_t flushes_until)
+{
+    if (!merge->sorts)
+        return false;
+    int64_t bound = MAX(merge->bound, merge->watermark);
+    int64_t first = merge->held.count == 0 ? INT64_MAX : merge->held.nodes[0].time;
+    if (first < bound || first < flushes_until || first == PIPE_NO_TIME)
+        return true;
+    merge->watermark = bound;
+    return false;
+}
+
+/* ---- merging ---- */
+
+static enum error head_take(struct merge *merge, struct merge_source *source, struct inbox *batch)
+{
+    struct inbox_entry entry = *inbox_entry(&source->queue, source->taken);
+    const void *note = inbox_note(&source->queue, source->taken++).data;
+    entry.source = (uint16_t)(source - merge->sources);
+    merge->bound = MAX(merge->bound, entry.time - merge->grace_ms);
+    if (merge->sorts)
+        return hold(merge, source, entry, note);
+    entry.watermark = merge->watermark = merge->bound;
+    return inbox_copy(batch, entry, source->queue.bytes.bytes + entry.position, note);
+}
+
+/* Holds the records before each begun.seen again. A place would be wrong if any record left before
+ * that. PENDING: a source is hungry. */
+static enum error restore(struct merge *merge)
+{
+    enum error error = ERROR_NONE;
+    while (merge->sorts && merge->restored < merge->source_count && error == ERROR_NONE) {
+        struct merge_source *source = &merge->sources[merge->restored];
+        bool has_head = head_find(source) != NULL;
+        if (head_offset(source) >= source->begun.seen)
+            merge->restored++;
+        else
+            error = has_head ? head_take(merge, source, NULL) : ERROR_PENDING;
+    }
+    return error;
+}
+
+static enum error heads_gather(struct merge *merge, bool *ret_is_hungry)
+{
+    enum error error = ERROR_NONE;
+    *ret_is_hungry = false;
+    merge->heads.count = 0;
+    for (uint32_t i = 0; i < merge->source_count && error == ERROR_NONE; i++) {
+        const struct inbox_entry *head = head_find(&merge->sources[i]);
+        *ret_is_hungry |= merge_source_is_hungry(&merge->sources[i]);
+        if (head != NULL)
+            error = time_heap_push(&merge->heads, (struct time_node){head->time, {.number = i}});
+    }
+    return error;
+}
+
+enum error merge_fill(struct merge *merge, struct merge_order *order)
+{
+    struct inbox *batch = order->batch;
+    bool is_hungry;
+    enum error error = restore(merge);
+    order->stop = MERGE_HUNGRY;
+    if (error != ERROR_NONE)
+        return error == ERROR_PENDING ? ERROR_NONE : error;
+    error = heads_gather(merge, &is_hungry);
+    order->stop = MERGE_FULL;
+    while (error == ERROR_NONE && batch->count < order->records_max &&
+           batch->bytes.size < order->bytes_max) {
+        if (must_release(merge, order->flushes_until)) {
+            error = release(merge, batch);
+            continue;
+        }
+        if (is_hungry || merge->heads.count == 0) {
+            order->stop = is_hungry ? MERGE_HUNGRY : MERGE_DRAINED;
+            break;
+        }
+        struct merge_source *source = &merge->sources[merge->heads.nodes[0].number];
+        if (merge->heads.count < merge->source_count && head_offset(source) >= source->ripe_end) {
+            order->stop = MERGE_UNSURE;
+            break;
+        }
+        error = head_take(merge, source, batch);
+        const struct inbox_entry *head = head_find(source);
+        if (head != NULL)
+            time_heap_move(&merge->heads, head->time);
+        else
+            (void)time_heap_pop(&merge->heads);
+        is_hungry = merge_source_is_hungry(source);
+    }
+    return error;
+}
+
+void merge_places_advance(const struct merge *merge, const struct inbox *batch, uint32_t count,
+                          const int64_t *rests, struct merge_place *places)
+{
+    for (uint32_t i = 0; i < merge->source_count; i++)
+        places[i].offset = rests[i];
+    for (uint32_t i = merge->sorts ? 0 : count; i < batch->count; i++) {
+        const struct inbox_entry *entry = inbox_entry(batch, i);
+        struct merge_place *place = &places[entry->source];
+        if (i >= count) {
+            place->offset = MIN(place->offset, entry->offset);
+            continue;
+        }
+        if (place->seen == 0 || sorts_behind(entry, place)) {
+            place->last_time = entry->time;
+            place->last_offset = entry->offset;
+        }
+        place->seen = MAX(place->seen, entry->offset + 1);
+    }
+}
+
+void merge_open(struct merge *merge)
+{
+    merge->bound = merge->watermark;
+    merge->held.is_before = held_is_before;
+    for (uint32_t i = 0; i < merge->source_count; i++) {
+        merge->sources[i].next = merge->sources[i].begun.offset;
+        list_init(&merge->sources[i].held);
+    }
+}
+
+void merge_close(struct merge *merge)
+{
+    for (size_t i = 0; i < merge->held.count; i++)
+        memory_free(merge->held.nodes[i].item);
+    for (uint32_t i = 0; i < merge->source_count; i++)
+        inbox_done(&merge->sources[i].queue);
+    time_heap_done(&merge->held);
+    time_heap_done(&merge->heads);
+}

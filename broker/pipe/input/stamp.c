@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fields are read from the stored bytes. Only --view decoded needs the record's line. */
+#include "pipe/input/stamp.h"
+
+#include "base/calendar.h"
+#include "base/report.h"
+#include "fs/formats/search_field.h"
+#include "schema/json_print.h"
+#include "schema/json_scan.h"
+
+/* March 1973. Any time of today that is given in too large a unit lies before it. */
+#define NUMBER_MS_MIN INT64_C(100000000000)
+/* The year 1000. Go and .NET write the year 1 for a time that was never set. */
+#define TEXT_MS_MIN INT64_C(-30610224000000)
+
+enum { SHOWN_BYTES = 80, KEY_BYTES_MAX = 64 << 10 };
+
+/* ---- fields ---- */
+
+static enum error line_field_get(struct stamping *stamping, const char *path,
+                                 struct slice *ret_json)
+{
+    struct text *line = &stamping->line;
+    enum error error = line->size > 0
+                           ? ERROR_NONE
+                           : pipe_lines_write(&stamping->lines, &(struct record_place){.topic = ""},
+                                              &stamping->record, line);
+    *ret_json = field_find(slice_from(line->bytes, line->size), slice_of(path), &stamping->scratch);
+    return error;
+}
+
+/* field_find would also take a number from a value that is cut off in its middle. */
+static enum error stored_field_get(struct stamping *stamping, const char *path,
+                                   struct slice *ret_json)
+{
+    bool is_key = path[0] == 'k';
+    const char *inner = path + strlen(is_key ? "key" : "payload");
+    struct schema_problem problem;
+    struct json_counts counts;
+    *ret_json = is_key ? stamping->record.key : stamping->record.value;
+    if (inner[0] == '\0' || slice_is_null(*ret_json))
+        return ERROR_NONE;
+    if (!stamping->is_checked[is_key] &&
+        json_scan(*ret_json, SCHEMA_DEPTH_MAX, &counts, &problem) != ERROR_NONE)
+        return record_input_refuse(&stamping->lines.input,
+                                   "the %s is not JSON, so it has no field .%s (--view decoded "
+                                   "takes Avro and Protobuf)",
+                                   is_key ? "key" : "value", path);
+    stamping->is_checked[is_key] = true;
+    *ret_json = field_find(*ret_json, slice_of(inner + (inner[0] == '.')), &stamping->scratch);
+    return ERROR_NONE;
+}
+
+static enum error field_get(struct stamping *stamping, const char *path, struct slice *ret_json)
+{
+    enum error error = stamping->lines.view == PIPE_VIEW_DECODED
+                           ? line_field_get(stamping, path, ret_json)
+                           : stored_field_get(stamping, path, ret_json);
+    if (error == ERROR_NONE && slice_is_null(*ret_json))
+        return record_input_refuse(&stamping->lines.input, "the record has no field .%s", path);
+    if (error == ERROR_NONE && slice_equals_text(*ret_json, "null"))
+        return record_input_refuse(&stamping->lines.input, "the field .%s is null", path);
+    return error;
+}
+
+/* Unlike field_text, it keeps the decimals of a number. */
+static struct slice unquoted(struct stamping *stamping, struct slice json)
+{
+    return json.size > 0 && json.data[0] == '"' ? field_text(json, &stamping->scratch) : json;
+}
+
+static enum error field_refuse(struct stamping *stamping, const char *path, struct slice text,
+                               const char *problem)
+{
+    char shown[SHOWN_BYTES];
+    return record_input_refuse(&stamping->lines.input, "the field .%s is \"%s\", %s", path,
+                               report_escape(text.data, text.size, shown, sizeof shown), problem);
+}
+
+/* ---- the time ---- */
+
+static enum error field_time_find(struct stamping *stamping, const struct pipe_input *input,
+                                  int64_t *ret_ms)
+{
+    struct slice text;
+    struct decimal number;
+    enum error error = field_get(stamping, input->time, &text);
+    if (error != ERROR_NONE)
+        return error;
+    text = unquoted(stamping, text);
+    if (decimal_parse(text, &number)) {
+        *ret_ms = decimal_shift(number, input->time_exponent);
+        if (*ret_ms < NUMBER_MS_MIN || *ret_ms >= 1000 * NUMBER_MS_MIN)
+            return field_refuse(stamping, input->time, text,
+                                "which seems to be a time in another unit: end the field of --time "
+                                "with :s, :ms, :us or :ns");
+    } else if (calendar_parse_typed(text, ret_ms) == CALENDAR_NONE || *ret_ms < TEXT_MS_MIN) {
+        return field_refuse(stamping, input->time, text,
+                            "which is no time such as 2026-12-26T15:30:00Z");
+    }
+    return ERROR_NONE;
+}
+
+static enum error time_find(struct stamping *stamping, const struct pipe_input *input,
+                            int64_t *ret_ms)
+{
+    char shown[TIME_TEXT_BYTES];
+    *ret_ms = stamping->record.timestamp < 0 ? 0 : stamping->record.timestamp;
+    enum error error = input->time == NULL ? ERROR_NONE : field_time_find(stamping, input, ret_ms);
+    if (error != ERROR_NONE || !pipe_is_timed(stamping->lines.options))
+        return error;
+    if (input->time == NULL && (*ret_ms < NUMBER_MS_MIN || *ret_ms >= 1000 * NUMBER_MS_MIN))
+        return record_input_refuse(&stamping->lines.input,
+                                   "the record's timestamp %lld does not seem to be in "
+                                   "milliseconds: take the time from a field with --time",
+                                   (long long)stamping->record.timestamp);
+    if (*ret_ms > stamping->latest_ms)
+        return record_input_refuse(&stamping->lines.input,
+                                   "the record's time %s is in the future, and would close windows "
+                                   "too early: check the clocks and the time zone",
+                                   text_time(*ret_ms, shown));
+    return ERROR_NONE;
+}
+
+/* ---- the note ---- */
+
+static enum error number_add(struct stamping *stamping, const char *path)
+{
+    struct slice text;
+    struct decimal number;
+    enum error error = field_get(stamping, path, &text);
+    if (error != ERROR_NONE)
+        return error;
+    text = unquoted(stamping, text);
+    if (!decimal_parse(text, &number))
+        return field_refuse(stamping, path, text, "which is no number below 10^38");
+    text_add_bytes(&stamping->inbox->notes, &number, sizeof number);
+    return ERROR_NONE;
+}
+
+static enum error key_part_find(struct stamping *stamping, const char *path, struct slice *ret_part)
+{
+    struct schema_tag claim;
+    struct schema_datum datum;
+    struct schema_problem problem;
+    struct text *scratch = &stamping->scratch;
+    bool is_own = strcmp(path, "key") == 0;
+    *ret_part = stamping->record.key;
+    if (is_own && slice_is_null(*ret_part))
+        return record_input_refuse(&stamping->lines.input,
+                                   "the record has no key: name a field with --by, or take all "
+                                   "records together with --by all");
+    if (is_own && (stamping->lines.view != PIPE_VIEW_DECODED ||
+                   !claim_read(&stamping->record, true, &claim, &datum)))
+        return ERROR_NONE;
+    enum error error = field_get(stamping, path, ret_part);
+    if (error != ERROR_NONE || ret_part->size == 0)
+        return error;
+    scratch->size = 0;
+    if ((ret_part->data[0] == '{' || ret_part->data[0] == '[') &&
+        json_compact(*ret_part, scratch, &problem) == ERROR_NONE)
+        *ret_part = slice_from(scratch->bytes, scratch->size);
+    else
+        *ret_part = field_text(*ret_part, scratch);
+    return ERROR_NONE;
+}
+
+/* Several fields give an array of strings. */
+static enum error key_add(struct stamping *stamping, const struct pipe_input *input)
+{
+    struct text *notes = &stamping->inbox->notes;
+    for (uint32_t i = 0; i < input->by_count; i++) {
+        struct slice part;
+        enum error error = key_part_find(stamping, input->by[i], &part);
+        if (error != ERROR_NONE)
+            return error;
+        if (part.size > KEY_BYTES_MAX)
+            return field_refuse(stamping, input->by[i], part, "but a key may have only 64 KiB");
+        if (input->by_count == 1) {
+            text_add_bytes(notes, part.data, part.size);
+            return ERROR_NONE;
+        }
+        json_print_word(notes, i == 0 ? "[" : ",");
+        if (!json_print_if_utf8(notes, part))
+            return field_refuse(stamping, input->by[i], part, "but a part of a key must be text");
+    }
+    json_print_word(notes, input->by_count == 0 ? "all" : "]");
+    return ERROR_NONE;
+}
+
+static enum error stamp_make(struct stamping *stamping, struct inbox_entry *entry)
+{
+    const struct pipe_options *options = stamping->lines.options;
+    const struct pipe_input *input = &options->inputs[stamping->input];
+    stamping->is_checked[0] = stamping->is_checked[1] = false;
+    stamping->line.size = 0;
+    enum error error = time_find(stamping, input, &entry->time);
+    for (uint32_t i = 0; i < options->tally.field_count && error == ERROR_NONE; i++)
+        error = number_add(stamping, options->tally.fields[i].path);
+    return error == ERROR_NONE && options->sets_keys ? key_add(stamping, input) : error;
+}
+
+enum error stamps_make(void *context)
+{
+    struct stamping *stamping = context;
+    struct text *notes = &stamping->inbox->notes;
+    for (; stamping->stamped < stamping->inbox->count; stamping->stamped++) {
+        struct inbox_entry *entry = inbox_entry(stamping->inbox, stamping->stamped);
+        entry->input = stamping->input;
+        entry->note_position = (uint32_t)notes->size;
+        stamping->record = inbox_record(stamping->inbox, stamping->stamped);
+        enum error error = stamp_make(stamping, entry);
+        if (error != ERROR_NONE)
+            notes->size = entry->note_position;
+        if (error == ERROR_MALFORMED) {
+            entry->time = PIPE_NO_TIME;
+            json_print_word(notes, stamping->lines.input.reason);
+        } else if (error != ERROR_NONE) {
+            return error;
+        }
+        if (notes->failed || stamping->scratch.failed || notes->size > UINT32_MAX)
+            return ERROR_OUT_OF_MEMORY;
+        entry->note_size = (uint32_t)notes->size - entry->note_position;
+    }
+    return ERROR_NONE;
+}
+
+void stamping_done(struct stamping *stamping)
+{
+    pipe_lines_done(&stamping->lines);
+    text_done(&stamping->line);
+    text_done(&stamping->scratch);
+}
+
+struct slice stamp_key(const struct pipe_options *options, struct slice note)
+{
+    size_t numbers_size = options->tally.field_count * sizeof(struct decimal);
+    return slice_from(note.data + numbers_size, note.size - numbers_size);
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A letter is the original record, with the headers that the letters of queues have (KIP-1191). */
+#include "pipe/output/dead_letter.h"
+
+#include "pipe/output/commit.h"
+#include "pipe/worker/messages.h"
+#include "pipe/worker/place.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#define PREFIX "__dlq.errors."
+
+struct headers {
+    struct text bytes;
+    int32_t count;
+};
+
+static void header_add(struct headers *headers, struct slice key, struct slice value)
+{
+    char *room = text_room(&headers->bytes, record_header_size(key, value));
+    if (room != NULL)
+        headers->bytes.size += record_header_write((uint8_t *)room, key, value);
+    headers->count++;
+}
+
+static void number_add(struct headers *headers, const char *key, int64_t number)
+{
+    char text[24];
+    (void)snprintf(text, sizeof text, "%lld", (long long)number);
+    header_add(headers, slice_of(key), slice_of(text));
+}
+
+enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *cause, uint32_t tries)
+{
+    const struct pipe_options *options = piece->batch->partition->worker->options;
+    const struct record_place place = pipe_batch_place(piece->batch, index);
+    struct record record = inbox_record(&piece->batch->inbox, index);
+    struct headers headers = {0};
+    struct slice key, value;
+    while (record_header_next(&record.headers, &key, &value)) {
+        /* A letter that fails again tells only of its last failure. */
+        if (key.size < strlen(PREFIX) || memcmp(key.data, PREFIX, strlen(PREFIX)) != 0)
+            header_add(&headers, key, value);
+    }
+    header_add(&headers, slice_of(PREFIX "topic"), slice_of(place.topic));
+    number_add(&headers, PREFIX "partition", place.partition);
+    number_add(&headers, PREFIX "offset", record.offset);
+    header_add(&headers, slice_of(PREFIX "group"), slice_of(options->group));
+    number_add(&headers, PREFIX "delivery.count", tries);
+    header_add(&headers, slice_of(PREFIX "message"), slice_of(cause));
+    record.headers = slice_from(headers.bytes.bytes, headers.bytes.size);
+    record.header_count = headers.count;
+    /* With the record's own time, retention might remove the letter at once. */
+    record.timestamp = piece->now_ms;
+    enum error error =
+        headers.bytes.failed ? ERROR_OUT_OF_MEMORY : outbox_add(&piece->dead, record);
+    text_done(&headers.bytes);
+    return error;
+}
+
+enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
+                                  uint32_t tries)
+{
+    struct pipe_partition *partition = piece->batch->partition;
+    struct pipe_worker *worker = partition->worker;
+    const struct pipe_options *options = worker->options;
+    long long offset = inbox_record(&piece->batch->inbox, piece->first).offset;
+    uint32_t in_row = MAX(worker->dead_in_row, partition->committed.dead_in_row);
+    char failure[2 * CHILD_CAUSE_BYTES], skip[SKIP_TEXT_BYTES];
+    const struct record_place place = pipe_batch_place(piece->batch, piece->first);
+    if (worker->is_stopping)
+        return ERROR_INTERRUPTED;
+    (void)snprintf(failure, sizeof failure, "%s/%d, offset %lld: %s", place.topic, place.partition,
+                   offset, cause);
+    (void)pipe_skip_text(options, place.topic, place.partition, offset, skip);
+    if (piece->blames_program)
+        return pipe_fail(worker, "%s. Check the program. If only this record is bad, add %s",
+                         failure, skip);
+    if (options->dead == NULL)
+        return pipe_fail(worker, "%s. To go on without this record, add %s or --dead TOPIC",
+                         failure, skip);
+    if (in_row >= options->dead_limit)
+        return pipe_fail(worker,
+                         "%s. It follows %u dead letters in a row, so check the %s. If the "
+                         "records are bad, add %s or raise --dead-limit",
+                         failure, in_row,
+                         options->tallies ? "fields, and begin again with a new topic for the "
+                                            "results, which lack those records"
+                                          : "program",
+                         skip);
+    if (options->dry_run == 0 &&
+        (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
+         outbox_finish(&piece->dead) != ERROR_NONE))
+        return pipe_fail(worker, "out of memory");
+    worker->dead_in_row++; /* Before the wait, because other partitions go on. */
+    enum error error = pipe_commit_await(self, piece);
+    if (error == ERROR_NONE)
+        pipe_say(worker, "%s. The record %s to %s", failure,
+                 options->dry_run > 0 ? "would go" : "went", options->dead);
+    else if (worker->dead_in_row > 0)
+        worker->dead_in_row--;
+    if (error == ERROR_INVALID_RECORD)
+        return pipe_fail(worker,
+                         "%s. Its dead letter fails too: %s. To go on without this record, add %s",
+                         failure, piece->cause, skip);
+    return error;
+}

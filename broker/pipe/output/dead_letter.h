@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The end of a record that has failed for good. Inside the monitor. */
+#ifndef BROKER_PIPE_OUTPUT_DEAD_LETTER_H
+#define BROKER_PIPE_OUTPUT_DEAD_LETTER_H
+
+#include "pipe/worker/batch.h"
+
+/* Adds the letter of the batch's record at `index` to the piece. Any thread. OUT_OF_MEMORY. */
+enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *cause, uint32_t tries);
+
+/* Commits the piece's one record as a dead letter, or fails the worker. */
+enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
+                                  uint32_t tries);
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a piece does to the state: the keys that its records touch, and the windows that it closes.
+ * The state itself stays as it is until the commit. Outside the monitor. */
+#ifndef BROKER_PIPE_STATE_CHANGES_H
+#define BROKER_PIPE_STATE_CHANGES_H
+
+#include "pipe/worker/batch.h"
+
+enum { CHANGES_BYTES_MAX = 16 << 20 }; /* A piece takes no further record or closing then. */
+
+/* Each row of piece->changes has a struct span as its extra. A pipe that tallies has more there. */
+size_t change_extra_bytes(const struct pipe_options *options);
+struct tally *change_tally(struct key_row row);
+
+/* A record of a piece, at one of its windows. */
+struct visit {
+    int64_t time, watermark;
+    struct slice key; /* Without the window. Null: the record keeps its own. */
+    struct span span;
+};
+
+/* MALFORMED with the piece's cause: the record is bad, or late. NOT_FOUND: it is late, and the
+ * piece has its dead letter. OUT_OF_MEMORY. */
+enum error visit_begin(struct piece *piece, uint32_t index, struct visit *ret_visit);
+/* Whether an earlier record of the piece has the key, which has expired since. */
+bool visit_follows_expiry(const struct piece *piece, const struct visit *visit);
+
+/* Gives the key's row. A new row has the key's committed value, unless that has expired. */
+enum error change_open(struct piece *piece, const struct visit *visit, struct slice key,
+                       struct key_row *ret_row, bool *ret_is_new);
+
+/* Ends the piece behind its first `count` records. INVALID_RECORD: the first one has failed. */
+enum error piece_cut(struct piece *piece, uint32_t count);
+
+/* Closes the windows that are due, and makes the changelog and the final results. */
+enum error piece_settle(struct piece *piece);
+
+#endif

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A key's value is parsed once for a piece, and printed once. */
+#include "pipe/work/aggregate.h"
+
+#include "base/report.h"
+#include "pipe/lines/view.h"
+#include "pipe/state/changes.h"
+#include "pipe/worker/messages.h"
+
+#include <stdio.h>
+
+enum { SHOWN_KEY_BYTES = 100 };
+
+/* STALE with the piece's cause: the state is to blame. */
+static enum error window_tally(struct piece *piece, const struct visit *visit, const void *numbers)
+{
+    const struct tally_plan *plan = &piece->windows.options->tally;
+    struct slice key = window_key(&piece->windows, visit->key, visit->span);
+    struct key_row row;
+    bool is_new;
+    enum error error = change_open(piece, visit, key, &row, &is_new);
+    if (error != ERROR_NONE)
+        return error;
+    if (is_new && !slice_is_null(row.value) && !tally_parse(plan, row.value, change_tally(row))) {
+        (void)report_escape(key.data, key.size, piece->cause, SHOWN_KEY_BYTES);
+        return ERROR_STALE;
+    }
+    const char *path = tally_take(plan, change_tally(row), numbers);
+    if (path == NULL)
+        return ERROR_NONE;
+    (void)snprintf(piece->cause, sizeof piece->cause, "the sum of .%s would exceed 10^%d", path,
+                   DECIMAL_DIGITS);
+    piece->tries = 1;
+    return ERROR_INVALID_RECORD;
+}
+
+static enum error record_tally(struct piece *piece, uint32_t index)
+{
+    struct visit visit;
+    enum error error = visit_begin(piece, index, &visit);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    piece->has_run = true;
+    do
+        error = window_tally(piece, &visit, inbox_note(&piece->batch->inbox, index).data);
+    while (error == ERROR_NONE && window_next(piece->windows.options, visit.time, &visit.span));
+    return error;
+}
+
+static enum error values_print(struct piece *piece)
+{
+    const struct pipe_lines lines = {.view = PIPE_VIEW_PARSED};
+    struct key_row row;
+    for (size_t at = 0; key_table_next(&piece->changes, &at, &row);)
+        pipe_lines_write_state(&lines, row.key, row.value, &piece->printed);
+    return piece->printed.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static enum error aggregate(void *context)
+{
+    struct piece *piece = context;
+    const struct pipe_options *options = piece->windows.options;
+    enum error error = ERROR_NONE;
+    uint32_t count = 0;
+    while (error == ERROR_NONE && count < piece->count &&
+           piece->changes.bytes < CHANGES_BYTES_MAX) {
+        error = record_tally(piece, piece->first + count);
+        count += error == ERROR_NONE;
+    }
+    if (error == ERROR_NONE || error == ERROR_MALFORMED)
+        error = piece_cut(piece, count);
+    if (error == ERROR_NONE)
+        error = piece_settle(piece);
+    return error == ERROR_NONE && options->dry_run > 0 && options->final == NULL && count > 0
+               ? values_print(piece)
+               : error;
+}
+
+enum error pipe_aggregate_await(struct procedure *self, struct piece *piece)
+{
+    struct pipe_worker *worker = piece->batch->partition->worker;
+    if (worker->is_stopping)
+        return ERROR_INTERRUPTED;
+    pipe_batch_advance(piece->batch, BATCH_RUNNING);
+    enum error error = work_result_await(self, WORK_REQUEST, aggregate, piece);
+    if (error != ERROR_STALE)
+        return error;
+    return pipe_fail(worker,
+                     "the value of the key \"%s\" in the state %s was not made by these options: "
+                     "remove the key, or name a new state topic",
+                     piece->cause, worker->state.name);
+}

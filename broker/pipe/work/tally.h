@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The value of one key under --count, --sum, --min, --max and --mean. Pure. */
+#ifndef BROKER_PIPE_WORK_TALLY_H
+#define BROKER_PIPE_WORK_TALLY_H
+
+#include "pipe/work/decimal.h"
+
+enum { TALLY_FIELDS_MAX = 16 };
+enum tally_kind { TALLY_SUM, TALLY_MIN, TALLY_MAX, TALLY_MEAN, TALLY_KINDS };
+
+struct tally_plan {
+    uint32_t field_count;
+    struct tally_field {
+        const char *path;
+        /* The members of the value. NULL: it is not wanted. A mean comes with its sum. */
+        const char *names[TALLY_KINDS];
+    } fields[TALLY_FIELDS_MAX];
+};
+
+/* A zeroed one has no records. */
+struct tally {
+    int64_t count;
+    struct decimal figures[][TALLY_MEAN]; /* By field and kind. */
+};
+
+size_t tally_size(const struct tally_plan *plan);
+
+/* `numbers` has one for each field. Returns NULL, or the path of a field whose sum has grown too
+ * long. The tally is void then. */
+const char *tally_take(const struct tally_plan *plan, struct tally *tally,
+                       const struct decimal *numbers);
+
+/* {"count":3,"sum":12.50} */
+void tally_print(const struct tally_plan *plan, const struct tally *tally, struct text *text);
+/* False: a member is missing, or is no number. */
+bool tally_parse(const struct tally_plan *plan, struct slice json, struct tally *ret_tally);
+
+#endif

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* records --> lines and $STATE --> the program --> records and changes of the state
+ *
+ * Both conversions run on the pool. They go on where they were after a wait for schemas. */
+#include "pipe/work/transform.h"
+
+#include "base/report.h"
+#include "pipe/lines/schemas.h"
+#include "pipe/lines/tables.h"
+#include "pipe/state/changes.h"
+#include "pipe/state/state.h"
+#include "pipe/work/program.h"
+#include "pipe/worker/messages.h"
+
+#include <stdio.h>
+
+enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100, LINE_EXTRA_BYTES = 100 };
+enum { REPEATED_BYTES_MAX = 64 << 20 }; /* The lines of one record in all its windows. */
+
+struct transform {
+    struct piece *piece;
+    const struct pipe_partition *partition;
+    const struct pipe_options *options;
+    struct pipe_lines lines;
+    struct lookup_run lookups;
+    uint32_t shown;     /* The records in `input`, and the late ones between them. */
+    uint8_t last_input; /* The last record that was tried is from this input. */
+    struct text input, state, headers;
+    struct child_run run;
+    size_t output_taken, state_taken;
+    bool got_tombstone, made_tombstone;
+};
+
+/* ---- the input ---- */
+
+static enum error key_show(struct transform *transform, const struct visit *visit, struct slice key)
+{
+    struct piece *piece = transform->piece;
+    struct key_row row;
+    bool is_new;
+    enum error error = change_open(piece, visit, key, &row, &is_new);
+    if (error != ERROR_NONE || !is_new)
+        return error;
+    if (!slice_is_null(row.value))
+        pipe_lines_write_state(&transform->lines, key, row.value, &transform->state);
+    else
+        piece->ruled_out = partitioners_ruled_out(piece->ruled_out, key, transform->partition);
+    return transform->state.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+/* A header may name the schema of the key that was replaced. */
+static void key_schema_drop(struct record *record, struct text *kept)
+{
+    struct slice rest = record->headers, name, value;
+    kept->size = 0;
+    for (const uint8_t *at = rest.data; record_header_next(&rest, &name, &value); at = rest.data) {
+        if (slice_equals_text(name, "__key_schema_id"))
+            record->header_count--;
+        else
+            text_add_bytes(kept, at, (size_t)(rest.data - at));
+    }
+    record->headers = kept->size == 0 ? SLICE_EMPTY : slice_from(kept->bytes, kept->size);
+}
+
+/* Only a record's first line can be refused, because the others differ only in their keys. */
+static enum error line_show(struct transform *transform, uint32_t index, const struct visit *visit)
+{
+    const struct pipe_options *options = transform->options;
+    struct piece *piece = transform->piece;
+    const struct record_place place = pipe_batch_place(piece->batch, index);
+    struct record record = inbox_record(&piece->batch->inbox, index);
+    struct slice old_key = record.key;
+    if (options->sets_keys)
+        record.key = window_key(&piece->windows, visit->key, visit->span);
+    if (options->sets_keys && options->view == PIPE_VIEW_DECODED)
+        key_schema_drop(&record, &transform->headers);
+    if (piece->windows.key.failed || transform->headers.failed)
+        return ERROR_OUT_OF_MEMORY;
+    bool has_state = options->state != NULL;
+    const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
+    if (problem != NULL)
+        return record_input_refuse(&transform->lines.input, "%s", problem);
+    size_t begin = transform->input.size;
+    enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
+    if (error == ERROR_NONE && options->sets_keys)
+        pipe_lines_add_old_key(&transform->lines, old_key, &transform->input);
+    if (transform->input.failed)
+        return ERROR_OUT_OF_MEMORY;
+    if (error == ERROR_NONE && options->table_count > 0)
+        error = lookup_line_extend(&transform->lookups, &record, &transform->input, begin,
+                                   &transform->lines.input);
+    size_t repeats = options->window_ms == 0 ? 0 : (size_t)(options->window_ms / options->hop_ms);
+    if (error == ERROR_NONE && repeats * (transform->input.size - begin) > REPEATED_BYTES_MAX) {
+        transform->input.size = begin;
+        error = record_input_refuse(&transform->lines.input,
+                                    "its lines for %zu windows would exceed 64 MiB", repeats);
+    }
+    transform->got_tombstone |= error == ERROR_NONE && slice_is_null(record.value);
+    return error == ERROR_NONE && has_state ? key_show(transform, visit, record.key) : error;
+}
+
+/* MALFORMED: the piece ends before this record. For its first record, the piece has a cause. */
+static enum error record_show(struct transform *transform, uint32_t index)
+{
+    struct piece *piece = transform->piece;
+    struct visit visit;
+    transform->last_input = inbox_entry(&piece->batch->inbox, index)->input;
+    enum error error = visit_begin(piece, index, &visit);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    if (visit_follows_expiry(piece, &visit)) /* One run would mix two sessions of the key. */
+        return ERROR_MALFORMED;
+    do
+        error = line_show(transform, index, &visit);
+    while (error == ERROR_NONE && window_next(transform->options, visit.time, &visit.span));
+    if (error == ERROR_MALFORMED)
+        (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->lines.input.reason);
+    return error;
+}
+
+static enum error input_make(void *context)
+{
+    struct transform *transform = context;
+    struct piece *piece = transform->piece;
+    enum error error = ERROR_NONE;
+    lookup_run_begin(&transform->lookups);
+    while (error == ERROR_NONE && transform->shown < piece->count &&
+           transform->input.size + transform->state.size < INPUT_BYTES_MAX) {
+        error = record_show(transform, piece->first + transform->shown);
+        transform->shown += error == ERROR_NONE;
+    }
+    lookup_run_end(&transform->lookups);
+    return error == ERROR_NONE || error == ERROR_MALFORMED ? piece_cut(piece, transform->shown)
+                                                           : error;
+}
+
+/* ---- the output ---- */
+
+static enum error change_take(struct transform *transform)
+{
+    struct record_input *input = &transform->lines.input;
+    struct slice key = input->record.key, former;
+    char shown[SHOWN_KEY_BYTES];
+    if (slice_is_null(key))
+        return record_input_refuse(input, "a value of the state needs a key");
+    if (!key_table_find(&transform->piece->changes, key, &former))
+        return record_input_refuse(
+            input,
+            "no record of this run has the key \"%s\", so the program cannot know its value: "
+            "print each line's own key, and choose that with --by",
+            report_escape(key.data, key.size, shown, sizeof shown));
+    return key_table_put(&transform->piece->changes, key, input->record.value);
+}
+
+static enum error line_take(struct transform *transform, struct slice line, bool is_state)
+{
+    struct record_input *input = &transform->lines.input;
+    enum error error = pipe_lines_read(&transform->lines, line, is_state);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    /* A join removes a key when both sides have come. */
+    transform->made_tombstone |=
+        slice_is_null(input->record.value) && !(is_state && transform->options->expire_ms > 0);
+    if (is_state)
+        return change_take(transform);
+    if (!input->has_timestamp)
+        input->record.timestamp = transform->piece->now_ms;
+    return outbox_add(&transform->piece->outputs[transform->lines.route], input->record);
+}
+
+static enum error lines_take(struct transform *transform, const struct text *text, size_t *taken,
+                             bool is_state)
+{
+    struct piece *piece = transform->piece;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && *taken < text->size) {
+        const char *line = text->bytes + *taken, *end = memchr(line, '\n', text->size - *taken);
+        error = end == NULL
+                    ? record_input_refuse(&transform->lines.input, "it has no newline")
+                    : line_take(transform, slice_from(line, (size_t)(end - line)), is_state);
+        if (error == ERROR_NONE)
+            *taken += (size_t)(end - line) + 1;
+    }
+    if (error != ERROR_MALFORMED)
+        return error;
+    (void)snprintf(piece->cause, sizeof piece->cause, "a line of %s is refused: %s",
+                   text == &transform->run.output ? "the program's output" : "$STATE",
+                   transform->lines.input.reason);
+    return ERROR_INVALID_RECORD;
+}
+
+/* Frees the input, which is needed no longer. */
+static enum error numbers_check(struct transform *transform)
+{
+    const struct child_run *run = &transform->run;
+    struct piece *piece = transform->piece;
+    struct slice state = slice_from(run->new_state.bytes, run->new_state.size);
+    /* The lines to which the program has only appended are not its output. */
+    if (run->state.size > 0 && state.size >= run->state.size &&
+        memcmp(state.data, run->state.data, run->state.size) == 0)
+        state = slice_from(state.data + run->state.size, state.size - run->state.size);
+    const struct rounding_texts texts = {
+        .read = {run->input, run->state},
+        .written = {slice_from(run->output.bytes, run->output.size), state}};
+    enum error error = rounding_check(&transform->partition->worker->rounding, &texts, piece->cause,
+                                      sizeof piece->cause);
+    text_done(&transform->input);
+    piece->blames_program = error == ERROR_INVALID_RECORD;
+    /* A sink has had its effect, and its output may be only a log. */
+    return piece->blames_program && transform->options->is_sink ? ERROR_NONE : error;
+}
+
+static enum error output_take(void *context)
+{
+    struct transform *transform = context;
+    const struct pipe_options *options = transform->options;
+    const struct text *state = &transform->run.new_state;
+    enum error error = transform->input.size > 0 ? numbers_check(transform) : ERROR_NONE;
+    if (error == ERROR_NONE && state->size > 0 &&
+        !slice_equals(slice_from(state->bytes, state->size), transform->run.state))
+        error = lines_take(transform, state, &transform->state_taken, true);
+    if (error == ERROR_NONE && !options->is_sink)
+        error = lines_take(transform, &transform->run.output, &transform->output_taken,
+                           options->output_count == 0);
+    if (error == ERROR_NONE)
+        error = piece_settle(transform->piece);
+    for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
+        error = outbox_finish(&transform->piece->outputs[i]);
+    return error;
+}
+
+/* ---- the run ---- */
+
+static enum error convert_await(struct procedure *self, struct transform *transform,
+                                enum error (*convert)(void *context))
+{
+    for (;;) {
+        enum error error = work_result_await(self, WORK_REQUEST, convert, transform);
+        if (error != ERROR_PENDING)
+            return error;
+        struct pipe_worker *worker = transform->partition->worker;
+        error = pipe_schemas_await(self, worker, &worker->inputs[transform->last_input],
+                                   &transform->piece->batch->inbox, &transform->lines);
+        if (error != ERROR_NONE)
+            return error;
+    }
+}
+
+static enum error program_await(struct procedure *self, struct transform *transform)
+{
+    struct piece *piece = transform->piece;
+    struct child_run *run = &transform->run;
+    struct pace *pace = &transform->partition->worker->pace;
+    run->input = slice_from(transform->input.bytes, transform->input.size);
+    run->state = slice_from(transform->state.bytes, transform->state.size);
+    run->needs_new_process = piece->is_last_try;
+    enum error error = pipe_batch_turn_await(self, piece->batch);
+    if (error == ERROR_NONE)
+        error = pipe_program_await(self, piece->batch, piece->first, run);
+    memcpy(piece->cause, run->cause, sizeof piece->cause);
+    piece->blames_program = run->blames_program;
+    if (run->outcome == CHILD_TOO_SLOW)
+        pace_note_timeout(pace, piece->count);
+    if (error != ERROR_NONE)
+        return error;
+    piece->has_run = true;
+    pace_note(pace, piece->count, run->took_us);
+    if (piece->first + piece->count == piece->batch->inbox.count)
+        pipe_batch_advance(piece->batch, BATCH_RUN);
+    return ERROR_NONE;
+}
+
+/* These are likely mistakes. But a correct program may delete keys, or keep only the last value. */
+static void doubts_say(const struct transform *transform)
+{
+    struct pipe_worker *worker = transform->partition->worker;
+    if (transform->run.has_ignored_state && !worker->has_noted_unread) {
+        worker->has_noted_unread = true;
+        pipe_say(worker,
+                 "the program has not read the old values in $STATE (/dev/fd/3), so a count or sum "
+                 "in %s covers only one batch",
+                 worker->state.name);
+    }
+    if (transform->piece->blames_program && atomic_exchange(&worker->rounding.kinds, 0) != 0)
+        pipe_say(worker, "%s", transform->piece->cause);
+    if (transform->lines.has_ignored_topic && !worker->has_noted_topic) {
+        worker->has_noted_topic = true;
+        pipe_say(worker,
+                 "a line names another topic, but goes to %s, the only output. To route lines, "
+                 "list all outputs, as in %s,OTHER",
+                 worker->outputs[0].name, worker->outputs[0].name);
+    }
+    if (transform->made_tombstone && !transform->got_tombstone && !worker->has_noted_tombstones) {
+        worker->has_noted_tombstones = true;
+        pipe_say(worker,
+                 "the program has turned a value into null, which is a tombstone and deletes its "
+                 "key. If you did not mean that, check the names of the fields");
+    }
+}
+
+enum error pipe_transform_await(struct procedure *self, struct piece *piece)
+{
+    const struct pipe_partition *partition = piece->batch->partition;
+    const struct pipe_options *options = partition->worker->options;
+    struct transform transform = {.piece = piece,
+                                  .partition = partition,
+                                  .options = options,
+                                  .lookups.tables = partition->worker->lookup};
+    pipe_lines_init(&transform.lines, options);
+    /* A text that grows step by step is copied, and leaves holes in the heap. */
+    const struct inbox *inbox = &piece->batch->inbox;
+    (void)text_reserve(&transform.input,
+                       piece->count * (inbox->bytes.size / inbox->count + LINE_EXTRA_BYTES));
+    enum error error = convert_await(self, &transform, input_make);
+    pipe_tables_note(partition->worker, &transform.lookups);
+    if (error == ERROR_NONE && transform.input.size > 0)
+        error = program_await(self, &transform);
+    piece->now_ms = executor_wall_clock_ms(self->executor);
+    if (error == ERROR_NONE)
+        error = convert_await(self, &transform, output_take);
+    if (error == ERROR_NONE)
+        doubts_say(&transform);
+    if (options->dry_run > 0 || options->is_sink) {
+        text_add_bytes(&transform.run.output, piece->printed.bytes, piece->printed.size);
+        text_done(&piece->printed);
+        error = transform.run.output.failed ? ERROR_OUT_OF_MEMORY : error;
+        piece->printed = transform.run.output;
+        transform.run.output = (struct text){0};
+    }
+    child_run_done(&transform.run);
+    text_done(&transform.input);
+    text_done(&transform.state);
+    text_done(&transform.headers);
+    pipe_lines_done(&transform.lines);
+    return error;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A committed offset, with what a pipe keeps in its metadata. Inside the monitor. */
+#ifndef BROKER_PIPE_WORKER_CHECKPOINT_H
+#define BROKER_PIPE_WORKER_CHECKPOINT_H
+
+#include "pipe/input/reader.h"
+
+enum { CHECKPOINT_TEXT_BYTES = 512 };
+
+/* All but the place. In a merged pipe it is that of all sources together. */
+struct pipe_checkpoint {
+    bool has_offset;
+    bool has_advanced; /* A pipe has committed an offset above 0. */
+    bool was_reset;    /* It was fetched with an offset, but without the metadata of a pipe. */
+    bool has_state;    /* The pipe has written to this partition of the state. */
+    bool has_shape;    /* A good record was read under the options' shape, which must stay now. */
+    uint32_t dead_in_row;
+    uint32_t ruled_out; /* See partitioners_ruled_out. */
+    uint32_t program;   /* The worker's program_hash. 0: not known. */
+    int64_t watermark;  /* The windows that end up to here take no more records. */
+};
+
+#define CHECKPOINT_NONE ((struct pipe_checkpoint){.watermark = PIPE_NO_TIME})
+
+/* It leaves the program as it is. */
+void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *one);
+
+struct slice checkpoint_metadata(const struct pipe_reader *reader,
+                                 const struct pipe_checkpoint *checkpoint,
+                                 const struct merge_place *place, char room[CHECKPOINT_TEXT_BYTES]);
+
+/* Waits until no transaction has an offset of the reader's partition. Errors have been through
+ * pipe_judge. This and the sum fail the worker if the group's state has another shape. */
+enum error checkpoint_fetch_await(struct procedure *self, const struct pipe_reader *reader,
+                                  struct pipe_checkpoint *ret_checkpoint,
+                                  struct merge_place *ret_place);
+
+/* The checkpoints of all partitions, taken together. */
+struct checkpoint_sum {
+    struct pipe_checkpoint all;
+    uint32_t first_partitions[PIPE_INPUTS_MAX]; /* 0: not known. */
+    uint32_t behind; /* The partitions that have not reached the `ends` of their topic. */
+};
+
+enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *worker,
+                                struct checkpoint_sum *ret_sum);
+
+/* Adds " TOPIC,PARTITION,OFFSET" for each of the group's offsets. */
+enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *worker,
+                                 struct text *list);
+
+/* Fails the worker if a pipe with this further output as its first one has offsets. */
+enum error checkpoint_route_check_await(struct procedure *self, struct pipe_worker *worker,
+                                        const char *output);
+
+#endif

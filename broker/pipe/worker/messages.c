@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Each message is one line, and replaces the line of progress. */
+#include "pipe/worker/messages.h"
+
+#include "handle/broker.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { QUIET_MS = 5000, LATE_QUIET_MS = 60000, MESSAGE_BYTES = 2048 };
+
+__attribute__((format(printf, 2, 0))) static void say(struct pipe_worker *worker,
+                                                      const char *format, va_list arguments)
+{
+    char line[MESSAGE_BYTES];
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    worker->screen->say(worker->screen, line);
+}
+
+void pipe_say(struct pipe_worker *worker, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(worker, format, arguments);
+    va_end(arguments);
+}
+
+void pipe_warn(struct pipe_worker *worker, const char *format, ...)
+{
+    va_list arguments;
+    int64_t now_ms = executor_monotonic_ms(worker->broker->executor);
+    if (worker->is_stopping || now_ms < worker->quiet_until_ms)
+        return;
+    worker->quiet_until_ms = now_ms + QUIET_MS;
+    va_start(arguments, format);
+    say(worker, format, arguments);
+    va_end(arguments);
+}
+
+void pipe_late_say(struct pipe_worker *worker)
+{
+    int64_t now_ms = executor_monotonic_ms(worker->broker->executor);
+    long long count = worker->counts.late - worker->late_said;
+    if (count == 0 || (worker->late_said > 0 && !worker->is_stopping &&
+                       now_ms - worker->late_said_ms < LATE_QUIET_MS))
+        return;
+    pipe_say(worker, "%lld %slate record%s %s to %s", count, worker->late_said > 0 ? "more " : "",
+             count == 1 ? "" : "s", worker->options->dry_run > 0 ? "would go" : "went",
+             worker->options->dead);
+    worker->late_said = worker->counts.late;
+    worker->late_said_ms = now_ms;
+}
+
+enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    if (!worker->has_failed)
+        say(worker, format, arguments);
+    va_end(arguments);
+    worker->has_failed = true;
+    pipe_worker_stop(worker);
+    return ERROR_INTERRUPTED;
+}
+
+static bool may_pass(enum error error)
+{
+    switch (error) {
+    case ERROR_PRODUCER_FENCED: /* A new epoch mends these. */
+    case ERROR_INVALID_PRODUCER_EPOCH:
+    case ERROR_INVALID_PRODUCER_ID_MAPPING:
+    case ERROR_INVALID_TXN_STATE:
+    case ERROR_TRANSACTION_ABORTABLE:
+    case ERROR_TRANSACTION_COORDINATOR_FENCED:
+    case ERROR_UNKNOWN_PRODUCER_ID:
+    case ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+    case ERROR_DUPLICATE_SEQUENCE_NUMBER:
+    case ERROR_NOT_ENOUGH_REPLICAS: /* The cluster may recover from these. */
+    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ERROR_THROTTLING_QUOTA_EXCEEDED:
+    case ERROR_STORAGE:
+    case ERROR_UNKNOWN_SERVER:
+    case ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Only the catalog says that a topic is deleted. */
+    case ERROR_UNKNOWN_TOPIC_ID:
+        return true;
+    default:
+        return error_is_retriable(error);
+    }
+}
+
+bool pipe_is_refusal_of_marks(enum error error)
+{
+    return error != ERROR_NONE && error != ERROR_INTERRUPTED && error != ERROR_OUT_OF_MEMORY &&
+           !may_pass(error);
+}
+
+enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *verb,
+                      const char *topic, const char *right)
+{
+    const char *group = worker->options->group;
+    if (error == ERROR_NONE || error == ERROR_INTERRUPTED ||
+        (topic == worker->marks.name && pipe_is_refusal_of_marks(error)))
+        return error;
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        return pipe_fail(worker, "this user lacks %s on the topic %s", right, topic);
+    if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
+        return pipe_fail(worker, "this user lacks READ on the group %s", group);
+    if (error == ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        return pipe_fail(
+            worker, "this user lacks WRITE on the transactional ids that begin with %s.", group);
+    if (error == ERROR_UNSUPPORTED_VERSION)
+        return pipe_fail(worker, "cannot %s %s: a pipe needs Kafka 2.5 or later", verb, topic);
+    if (!may_pass(error) || worker->options->dry_run > 0)
+        return pipe_fail(worker, "cannot %s %s: %s", verb, topic, error_text(error));
+    pipe_warn(worker, "cannot %s %s yet, trying again: %s", verb, topic, error_text(error));
+    return error;
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A partition of a plain pipe has one source, and that of a merged pipe has them all. */
+#include "pipe/worker/place.h"
+
+#include "pipe/output/commit.h"
+#include "pipe/state/state.h"
+#include "pipe/worker/messages.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+enum { SETTLE_MS = 100 };
+
+/* ---- the start ---- */
+
+/* A partition that is newer than the group has only new records. */
+static enum error start_find_await(struct procedure *self, void *context, size_t index)
+{
+    struct pipe_source *source = &((struct pipe_partition *)context)->sources[index];
+    struct pipe_reader *reader = &source->reader;
+    const struct pipe_options *options = reader->worker->options;
+    enum error error = ERROR_NONE;
+    reader->next = source->committed.offset;
+    if (reader->next >= 0)
+        return ERROR_NONE;
+    if (options->from == PIPE_FROM_START ||
+        (uint32_t)reader->partition >= reader->topic->first_partitions)
+        return pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
+    if (options->from == PIPE_FROM_TIME)
+        error = pipe_offset_await(self, reader, MAX(options->from_ms, 0), &reader->next);
+    if (reader->next < 0)
+        reader->next = reader->topic->ends[reader->partition];
+    return error;
+}
+
+static enum error checkpoint_take_await(struct procedure *self, void *context, size_t index)
+{
+    struct pipe_partition *partition = context;
+    struct pipe_source *source = &partition->sources[index];
+    struct pipe_checkpoint own, *all = &partition->committed;
+    long long former = source->committed.offset;
+    enum error error = checkpoint_fetch_await(self, &source->reader, &own, &source->committed);
+    if (error != ERROR_NONE)
+        return error;
+    if (former >= 0 && !own.has_offset) {
+        pipe_topics_check(partition->worker);
+        return pipe_fail(partition->worker,
+                         "the group %s has lost its offset in %s/%d, which was at least %lld: set "
+                         "the offsets, or name a new --group to begin again",
+                         partition->worker->options->group, source->reader.topic->name,
+                         source->reader.partition, former);
+    }
+    checkpoint_join(all, &own);
+    if (index == 0)
+        all->program = own.program;
+    return ERROR_NONE;
+}
+
+static enum error checkpoints_take_await(struct procedure *self, struct pipe_partition *partition)
+{
+    struct pipe_worker *worker = partition->worker;
+    struct pipe_checkpoint *committed = &partition->committed;
+    bool is_first = partition->sources[0].committed.offset < 0;
+    enum error error = ERROR_NONE;
+    /* A worker that is losing the partition is not to fence its next owner. */
+    while (error == ERROR_NONE && !client_member_is_settled(&worker->member))
+        error = pause_await(self, SETTLE_MS);
+    if (error == ERROR_NONE)
+        error = pipe_fence_await(self, partition, PIPE_REQUEST_MS);
+    if (error == ERROR_NONE)
+        error = each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE,
+                           checkpoint_take_await, partition);
+    /* One commit stores the offsets of all sources, so a missing offset was deleted later. */
+    for (uint32_t i = 0; committed->has_offset && i < partition->source_count; i++) {
+        const struct pipe_source *source = &partition->sources[i];
+        committed->was_reset |=
+            source->committed.offset < 0 &&
+            (uint32_t)source->reader.partition < source->reader.topic->first_partitions;
+    }
+    if (error == ERROR_NONE && worker->state.name != NULL)
+        error = pipe_state_load_await(self, partition);
+    if (error == ERROR_NONE && is_first && committed->has_offset && worker->options->has_from &&
+        !worker->has_noted_from) {
+        worker->has_noted_from = true;
+        pipe_say(worker, "the group %s goes on at its offsets: --from is only for a new group",
+                 worker->options->group);
+    }
+    return error;
+}
+
+/* After this commit the lag shows. A restart finds the same start and program, and no reset. */
+static enum error start_store_await(struct procedure *self, struct pipe_partition *partition)
+{
+    struct pipe_worker *worker = partition->worker;
+    const struct pipe_checkpoint *committed = &partition->committed;
+    bool has_changed = committed->program != 0 && committed->program != worker->program_hash;
+    bool needs_commit = committed->was_reset || has_changed;
+    if (has_changed && committed->has_advanced && !worker->has_noted_program) {
+        worker->has_noted_program = true;
+        pipe_say(worker,
+                 "the group %s has run another program before, so this one gets only the records "
+                 "that are left. For a separate pipe, name another --group",
+                 worker->options->group);
+    }
+    for (uint32_t i = 0; i < partition->source_count; i++)
+        needs_commit |= partition->sources[i].committed.offset < 0;
+    enum error error = needs_commit ? pipe_start_commit_await(self, partition) : ERROR_NONE;
+    worker->needs_mark |= error == ERROR_NONE;
+    return error;
+}
+
+enum error pipe_take_over_await(struct procedure *self, struct pipe_partition *partition)
+{
+    bool is_dry = partition->worker->options->dry_run > 0;
+    partition->committed = CHECKPOINT_NONE;
+    enum error error = is_dry ? ERROR_NONE : checkpoints_take_await(self, partition);
+    if (error == ERROR_NONE)
+        error = each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE, start_find_await,
+                           partition);
+    return error == ERROR_NONE && !is_dry ? start_store_await(self, partition) : error;
+}
+
+/* ---- fetching ---- */
+
+const char *pipe_skip_text(const struct pipe_options *options, const char *topic, int32_t partition,
+                           int64_t offset, char room[SKIP_TEXT_BYTES])
+{
+    bool names_topic = options->input_count > 1;
+    (void)snprintf(room, SKIP_TEXT_BYTES, "--skip %s%s%d@%lld", names_topic ? topic : "",
+                   names_topic ? "/" : "", partition, (long long)offset);
+    return room;
+}
+
+static bool is_skipped(const struct pipe_reader *reader, int64_t offset)
+{
+    const struct pipe_options *options = reader->worker->options;
+    for (size_t i = 0; i < options->skip_count; i++) {
+        const struct pipe_skip *skip = &options->skips[i];
+        if (skip->offset == offset && skip->partition == reader->partition &&
+            &reader->worker->inputs[skip->input] == reader->topic)
+            return true;
+    }
+    return false;
+}
+
+static enum error gap_cross_await(struct procedure *self, struct pipe_reader *reader)
+{
+    long long lost = reader->next;
+    const char *topic = reader->topic->name;
+    char skip[SKIP_TEXT_BYTES];
+    enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
+    if (error != ERROR_NONE || is_skipped(reader, lost))
+        return error;
+    return pipe_fail(reader->worker,
+                     "the offsets %lld to %lld of %s/%d were deleted before this pipe read them. "
+                     "To go on behind them, add %s",
+                     lost, (long long)reader->next - 1, topic, reader->partition,
+                     pipe_skip_text(reader->worker->options, topic, reader->partition, lost, skip));
+}
+
+static enum error record_take(void *context, const struct record_place *place,
+                              const struct record *record)
+{
+    struct pipe_intake *intake = context;
+    struct inbox *inbox = intake->inbox;
+    intake->is_at_end |= !intake->is_full && record->offset >= intake->end;
+    intake->is_full = inbox->count >= intake->records_max || inbox->bytes.size >= intake->bytes_max;
+    if (intake->is_full || intake->is_at_end)
+        return ERROR_PENDING;
+    return is_skipped(intake->reader, record->offset) ? ERROR_NONE
+                                                      : inbox_add(inbox, place, record);
+}
+
+enum error pipe_intake_await(struct procedure *self, struct pipe_intake *intake, int32_t bytes)
+{
+    enum error error = pipe_fetch_await(self, intake->reader, bytes, record_take, intake);
+    if (intake->is_at_end) /* Compaction may have removed the records just before the end. */
+        intake->reader->next = MAX(intake->reader->next, intake->end);
+    return error == ERROR_OFFSET_OUT_OF_RANGE ? gap_cross_await(self, intake->reader) : error;
+}

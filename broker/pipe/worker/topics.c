@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A missing topic gets as many partitions as the input has, and takes records as large. */
+#include "pipe/worker/topics.h"
+
+#include "client/await.h"
+#include "handle/broker.h"
+#include "pipe/worker/checkpoint.h"
+#include "pipe/worker/messages.h"
+#include "wire/api_create_topics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CREATE_TOPICS_VERSION = 7, LOOKS = 25, LOOK_MS = 200 };
+enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24, DAY_MS = 86400000 };
+/* The offsets of one commit must fit into one batch of the coordinator. */
+enum { MERGED_PARTITIONS_MAX = 2000 };
+
+/* NOT_FOUND: there is no such topic. */
+static enum error find_await(struct procedure *self, struct pipe_worker *worker,
+                             struct pipe_topic *topic, const char *right)
+{
+    struct slice name = slice_of(topic->name);
+    enum error error =
+        client_refresh_await(self, worker->broker, FOREIGN_TOPIC, name, PIPE_REQUEST_MS);
+    if (error != ERROR_NONE)
+        return pipe_judge(worker, error, "find", topic->name, right);
+    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, name);
+    if (known == NULL || known->partition_count == 0)
+        return ERROR_NOT_FOUND;
+    topic->id = known->id;
+    topic->partition_count = known->partition_count;
+    return ERROR_NONE;
+}
+
+/* A broker learns of a new topic late, or another pipe is just creating it. */
+static enum error expect_await(struct procedure *self, struct pipe_worker *worker,
+                               struct pipe_topic *topic, const char *right)
+{
+    enum error error = find_await(self, worker, topic, right);
+    for (int looks = 0; error == ERROR_NOT_FOUND && looks < LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = find_await(self, worker, topic, right);
+    }
+    return error;
+}
+
+/* The settings are valid until the next await. They are NULL if this user may not see them. */
+static enum error settings_await(struct procedure *self, struct pipe_worker *worker,
+                                 const char *name, const struct config_set **ret_settings)
+{
+    enum error error = client_refresh_await(self, worker->broker, FOREIGN_TOPIC_CONFIG,
+                                            slice_of(name), PIPE_REQUEST_MS);
+    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, slice_of(name));
+    *ret_settings = known == NULL || error != ERROR_NONE ? NULL : known->config;
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        return ERROR_NONE;
+    if (error == ERROR_NONE && *ret_settings == NULL)
+        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    return pipe_judge(worker, error, "read the settings of", name, "DESCRIBE_CONFIGS");
+}
+
+static const char *setting_of(const struct config_set *settings, const char *key)
+{
+    const char *value = settings == NULL ? NULL : config_set_get(settings, key);
+    return value == NULL ? "" : value;
+}
+
+/* INT64_MAX: the records do not expire. -1: it is not known. */
+static int64_t retention_ms_of(const struct config_set *settings)
+{
+    const char *retention = setting_of(settings, "retention.ms");
+    if (strcmp(setting_of(settings, "cleanup.policy"), "compact") == 0 || retention[0] == '-')
+        return INT64_MAX;
+    return retention[0] == '\0' ? -1 : strtoll(retention, NULL, 10);
+}
+
+static enum error creation_error(struct client_request *request)
+{
+    const struct create_topics_response *response = request->response;
+    return response->topics_count == 1 ? error_from_kafka(response->topics->error_code)
+                                       : ERROR_NETWORK;
+}
+
+static enum error create_await(struct procedure *self, struct pipe_worker *worker,
+                               struct pipe_topic *topic, const char *size_limit)
+{
+    struct client_request request;
+    struct create_topics_request_creatable_topic_config configs[] = {
+        /* Only a full segment is compacted, and a takeover reads the whole state. */
+        {.name = slice_of("segment.bytes"), .value = slice_of("67108864")},
+        {.name = slice_of("cleanup.policy"), .value = slice_of("compact")},
+        {.name = slice_of("max.message.bytes"), .value = slice_of(size_limit)}};
+    bool is_compacted = topic == &worker->state || topic == &worker->marks;
+    bool is_merged_state = topic == &worker->state && worker->options->is_merged;
+    uint32_t left_out = is_merged_state ? 0 : is_compacted ? 1 : 2;
+    struct create_topics_request_creatable_topic wanted = {
+        .name = slice_of(topic->name),
+        .num_partitions = topic == &worker->marks ? 1 : (int32_t)topic->partition_count,
+        .replication_factor = -1,
+        .assignments = WIRE_EMPTY,
+        .configs = configs + left_out,
+        .configs_count = 2 - left_out + (size_limit[0] != '\0')};
+    enum error error = client_request_init(&request, worker->broker, SLICE_NULL, API_CREATE_TOPICS,
+                                           CREATE_TOPICS_VERSION);
+    if (error == ERROR_NONE) {
+        struct create_topics_request *body = request.body;
+        body->topics = &wanted;
+        body->topics_count = 1;
+        body->timeout_ms = PIPE_REQUEST_MS;
+        request.error_of = creation_error;
+        error = client_request_await(self, &request, PIPE_REQUEST_MS);
+    }
+    client_request_done(&request);
+    if (error == ERROR_NONE)
+        pipe_say(worker, "created the topic %s", topic->name);
+    if (error == ERROR_NONE ||
+        error == ERROR_TOPIC_ALREADY_EXISTS) /* Or another worker was faster. */
+        return expect_await(self, worker, topic, "WRITE");
+    return pipe_judge(worker, error, "create", topic->name, "CREATE");
+}
+
+/* NOT_FOUND: a new output would lack nothing. */
+static enum error output_loss_check_await(struct procedure *self, struct pipe_worker *worker,
+                                          struct pipe_topic *output)
+{
+    struct checkpoint_sum sum;
+    enum error error = checkpoint_sum_await(self, worker, &sum);
+    if (error != ERROR_NONE)
+        return error;
+    if (!sum.all.has_advanced)
+        return ERROR_NOT_FOUND;
+    error = expect_await(self, worker, output, "WRITE");
+    if (error != ERROR_NOT_FOUND)
+        return error;
+    return pipe_fail(worker,
+                     "there is no topic %s, but the group %s has offsets, so a new topic would "
+                     "lack the earlier records. To begin again, reset the offsets or name a new "
+                     "--group. To go on without those records, create the topic yourself",
+                     output->name, worker->options->group);
+}
+
+/* A new topic has the cluster's retention, which the operator has chosen. */
+static enum error create_like_input_await(struct procedure *self, struct pipe_worker *worker,
+                                          struct pipe_topic *topic)
+{
+    const struct config_set *settings;
+    char size_limit[NUMBER_BYTES] = "";
+    enum error error = settings_await(self, worker, worker->inputs->name, &settings);
+    int64_t input_ms = retention_ms_of(settings);
+    const char *limit = setting_of(settings, "max.message.bytes");
+    if (strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES)
+        (void)snprintf(size_limit, sizeof size_limit, "%s", limit);
+    if (error == ERROR_NONE)
+        error = create_await(self, worker, topic, size_limit);
+    if (error != ERROR_NONE || input_ms < 0)
+        return error;
+    error = settings_await(self, worker, topic->name, &settings);
+    for (int looks = 0; error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && looks < LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = settings_await(self, worker, topic->name, &settings);
+    }
+    int64_t own_ms = retention_ms_of(settings);
+    if (own_ms >= 0 && own_ms < input_ms)
+        pipe_say(worker,
+                 "%s deletes records whose time is more than %.3g days ago, but %s keeps them %s. "
+                 "To keep them as long, set retention.ms of %s to %lld",
+                 topic->name, (double)own_ms / DAY_MS, worker->inputs->name,
+                 input_ms == INT64_MAX ? "for ever" : "longer", topic->name,
+                 input_ms == INT64_MAX ? -1 : (long long)input_ms);
+    return error;
+}
+
+static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
+                                struct pipe_topic *topic, const char *name)
+{
+    bool is_single =
+        topic == &worker->final || (topic == &worker->state && worker->options->is_merged);
+    *topic = (struct pipe_topic){
+        .name = name, .partition_count = is_single ? 1 : worker->inputs->partition_count};
+    if (name == NULL || worker->options->dry_run > 0)
+        return ERROR_NONE;
+    enum error error = find_await(self, worker, topic, "WRITE");
+    if (error == ERROR_NOT_FOUND && topic != &worker->dead && topic != &worker->state)
+        error = output_loss_check_await(self, worker, topic);
+    return error == ERROR_NOT_FOUND ? create_like_input_await(self, worker, topic) : error;
+}
+
+enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *worker)
+{
+    worker->marks.name = PIPE_MARKS_TOPIC;
+    enum error error = find_await(self, worker, &worker->marks, "READ");
+    return error == ERROR_NOT_FOUND ? create_await(self, worker, &worker->marks, "") : error;
+}
+
+static enum error source_open_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct pipe_topic *topic, const char *name)
+{
+    topic->name = name;
+    enum error error = expect_await(self, worker, topic, "READ");
+    return error == ERROR_NOT_FOUND ? pipe_fail(worker, "there is no topic %s", name) : error;
+}
+
+static enum error table_open_await(struct procedure *self, struct pipe_worker *worker,
+                                   uint32_t index)
+{
+    const char *name = worker->options->tables[index].topic;
+    const struct config_set *settings = NULL;
+    /* After a retry, a part of the table may be loaded already. */
+    if (worker->following != NULL)
+        return ERROR_NONE;
+    enum error error = source_open_await(self, worker, &worker->tables[index], name);
+    if (error == ERROR_NONE)
+        error = settings_await(self, worker, name, &settings);
+    int64_t retention_ms = retention_ms_of(settings);
+    if (retention_ms >= 0 && retention_ms < INT64_MAX)
+        pipe_say(worker,
+                 "the table %s loses a key %.3g days after its last change. To keep all keys, set "
+                 "its cleanup.policy to compact",
+                 name, (double)retention_ms / DAY_MS);
+    return error;
+}
+
+static enum error compaction_check_await(struct procedure *self, struct pipe_worker *worker)
+{
+    const char *name = worker->state.name;
+    const struct config_set *settings;
+    enum error error = settings_await(self, worker, name, &settings);
+    if (error != ERROR_NONE)
+        return error;
+    if (settings == NULL)
+        return pipe_fail(worker, "this user lacks DESCRIBE_CONFIGS on the topic %s", name);
+    if (strcmp(setting_of(settings, "cleanup.policy"), "compact") != 0)
+        return pipe_fail(worker,
+                         "retention would remove values from the state %s: set its cleanup.policy "
+                         "to compact, or name a topic that does not exist yet",
+                         name);
+    return ERROR_NONE;
+}
+
+static enum error skips_check(struct pipe_worker *worker)
+{
+    for (size_t i = 0; i < worker->options->skip_count; i++) {
+        const struct pipe_skip *skip = &worker->options->skips[i];
+        const struct pipe_topic *input = &worker->inputs[skip->input];
+        if ((uint32_t)skip->partition >= input->partition_count)
+            return pipe_fail(worker, "--skip %d@%lld: %s has no partition %d", skip->partition,
+                             (long long)skip->offset, input->name, skip->partition);
+    }
+    return ERROR_NONE;
+}
+
+enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker)
+{
+    const struct pipe_options *options = worker->options;
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < options->input_count && error == ERROR_NONE; i++)
+        error = source_open_await(self, worker, &worker->inputs[i], options->inputs[i].topic);
+    if (error == ERROR_NONE)
+        error = skips_check(worker);
+    for (uint32_t i = 0; i < options->table_count && error == ERROR_NONE; i++)
+        error = table_open_await(self, worker, i);
+    for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
+        error = provide_await(self, worker, &worker->outputs[i], options->outputs[i]);
+    if (error == ERROR_NONE)
+        error = provide_await(self, worker, &worker->final, options->final);
+    if (error == ERROR_NONE)
+        error = provide_await(self, worker, &worker->dead, options->dead);
+    if (error == ERROR_NONE)
+        error = provide_await(self, worker, &worker->state, options->state);
+    if (error == ERROR_NONE && options->state != NULL && options->dry_run == 0)
+        error = compaction_check_await(self, worker);
+    return error;
+}
+
+static void topic_check(struct pipe_worker *worker, struct pipe_topic *topic)
+{
+    if (uuid_is_zero(&topic->id))
+        return;
+    const struct catalog_topic *known =
+        catalog_topic_find(worker->broker->catalog, slice_of(topic->name));
+    if (known == NULL || !uuid_equals(&known->id, &topic->id))
+        (void)pipe_fail(worker, "the topic %s was deleted, or this user has lost the right to it",
+                        topic->name);
+    else if (known->partition_count > topic->partition_count)
+        topic->partition_count = known->partition_count;
+    client_upkeep(worker->broker, &topic->upkeep_ms, FOREIGN_TOPIC, slice_of(topic->name));
+}
+
+enum error pipe_topic_refresh_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct pipe_topic *topic)
+{
+    enum error error = client_refresh_await(self, worker->broker, FOREIGN_TOPIC,
+                                            slice_of(topic->name), PIPE_REQUEST_MS);
+    if (error == ERROR_NONE)
+        topic_check(worker, topic);
+    return pipe_judge(worker, error, "find", topic->name, "READ");
+}
+
+uint32_t pipe_input_partitions(const struct pipe_worker *worker)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        count += worker->inputs[i].partition_count;
+    return count;
+}
+
+static void merged_counts_check(struct pipe_worker *worker)
+{
+    if (pipe_input_partitions(worker) > MERGED_PARTITIONS_MAX)
+        (void)pipe_fail(worker, "one worker merges at most %d partitions, but %s has %u",
+                        MERGED_PARTITIONS_MAX, worker->options->input,
+                        pipe_input_partitions(worker));
+    if (worker->state.partition_count > 1)
+        (void)pipe_fail(worker,
+                        "the state %s has %u partitions, but this pipe needs one with a single "
+                        "partition: name a topic that does not exist yet",
+                        worker->state.name, worker->state.partition_count);
+}
+
+void pipe_topics_check(struct pipe_worker *worker)
+{
+    const struct pipe_topic *input = worker->inputs, *state = &worker->state;
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        topic_check(worker, &worker->inputs[i]);
+    for (uint32_t i = 0; i < worker->options->output_count; i++)
+        topic_check(worker, &worker->outputs[i]);
+    for (uint32_t i = 0; i < worker->options->table_count; i++)
+        topic_check(worker, &worker->tables[i]);
+    topic_check(worker, &worker->dead);
+    topic_check(worker, &worker->state);
+    topic_check(worker, &worker->final);
+    if (worker->options->is_merged)
+        merged_counts_check(worker);
+    else if (state->name != NULL && (state->partition_count != input->partition_count ||
+                                     input->end_count != input->partition_count))
+        (void)pipe_fail(
+            worker,
+            "%s has %u partitions and its state %s has %u, but both must keep the same "
+            "count: name a new state topic and a new group. With --by .key the counts may differ",
+            input->name, input->partition_count, state->name, state->partition_count);
+}

@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A worker opens its topics, joins the group, runs its partitions, and leaves. */
+#include "pipe/worker/worker.h"
+
+#include "base/backoff.h"
+#include "base/memory.h"
+#include "pipe/lines/tables.h"
+#include "pipe/output/commit.h"
+#include "pipe/worker/mark.h"
+#include "pipe/worker/messages.h"
+
+#include <sys/param.h>
+#include <zlib.h>
+
+enum {
+    FIRST_RECORDS = 32,
+    SPARE_BATCHES = 2,
+    TALLY_BATCH_BYTES = 8 << 20,
+    RETRY_MS = 200,
+    GRACE_MS = 5000,
+    LAST_MARK_MS = 3000,
+    MARK_PAUSE_MS_MAX = 300000,
+    JOIN_PATIENCE_MS = 30000
+};
+
+static struct pipe_partition *partition_of(struct list *link)
+{
+    return container_of(link, struct pipe_partition, link);
+}
+
+void pipe_worker_stop(struct pipe_worker *worker)
+{
+    if (worker->is_stopping)
+        return;
+    worker->is_stopping = true;
+    if (!procedure_is_running(&worker->procedure))
+        return;
+    if (list_empty(&worker->partitions))
+        procedure_cancel(&worker->procedure);
+    list_for_each(link, &worker->partitions) pipe_partition_stop(partition_of(link));
+    procedure_cancel(&worker->follower);
+    procedure_set_deadline(&worker->procedure, GRACE_MS);
+    procedure_signal(&worker->procedure);
+}
+
+/* ---- the start ---- */
+
+static enum error end_find_await(struct procedure *self, void *context, size_t index)
+{
+    struct pipe_reader reader = *(const struct pipe_reader *)context;
+    reader.partition = (int32_t)index;
+    return pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &reader.topic->ends[index]);
+}
+
+static enum error ends_find_await(struct procedure *self, struct pipe_worker *worker,
+                                  struct pipe_topic *input)
+{
+    const struct pipe_options *options = worker->options;
+    memory_free(input->ends);
+    input->end_count = input->partition_count;
+    input->ends = memory_allocate_array(input->end_count, sizeof *input->ends);
+    if (input->ends == NULL)
+        return pipe_fail(worker, "out of memory");
+    pipe_topics_check(worker);
+    if (!options->until_end && options->from == PIPE_FROM_START)
+        return ERROR_NONE;
+    return each_await(self, input->end_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
+                      &(struct pipe_reader){.worker = worker, .topic = input});
+}
+
+static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker)
+{
+    const struct pipe_options *options = worker->options;
+    enum error error = pipe_mark_check_await(self, worker);
+    for (uint32_t i = 1;
+         options->has_default_group && i < options->output_count && error == ERROR_NONE; i++)
+        error = checkpoint_route_check_await(self, worker, options->outputs[i]);
+    return error;
+}
+
+static enum error prepare_await(struct procedure *self, struct pipe_worker *worker)
+{
+    const struct pipe_options *options = worker->options;
+    struct checkpoint_sum sum = {0};
+    enum error error = pipe_topics_open_await(self, worker);
+    for (uint32_t i = 0; i < options->input_count && error == ERROR_NONE; i++)
+        error = ends_find_await(self, worker, &worker->inputs[i]);
+    if (error == ERROR_NONE && options->dry_run == 0)
+        error = checkpoint_sum_await(self, worker, &sum);
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        uint32_t first = sum.first_partitions[i], count = worker->inputs[i].end_count;
+        worker->inputs[i].first_partitions = first > 0 ? MIN(first, count) : count;
+    }
+    /* Otherwise each restart would let a wrong program make as many letters again. */
+    worker->dead_in_row = sum.all.dead_in_row;
+    worker->is_new_group = !sum.all.has_offset;
+    if (error == ERROR_NONE && options->dry_run == 0 && worker->is_new_group)
+        error = earlier_work_check_await(self, worker);
+    /* Before the join, so that the other workers keep their partitions meanwhile. */
+    return error == ERROR_NONE ? pipe_tables_load_await(self, worker) : error;
+}
+
+/* ---- the group ---- */
+
+static void assigned(struct client_member *member, const int32_t *indexes, uint32_t count,
+                     bool continues)
+{
+    struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
+    list_for_each(link, &worker->partitions)
+    {
+        uint32_t at = 0;
+        while (at < count && indexes[at] != partition_of(link)->index)
+            at++;
+        if (at == count || !continues)
+            pipe_partition_revoke(partition_of(link));
+    }
+    pipe_topics_check(worker);
+    for (uint32_t i = 0; i < count && !worker->is_stopping; i++) {
+        if (indexes[i] == 0 || !worker->options->is_merged)
+            (void)pipe_partition_assign(worker, indexes[i]);
+    }
+}
+
+static void member_failed(struct client_member *member, enum error error)
+{
+    struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
+    if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
+        (void)pipe_judge(worker, error, "read", worker->options->input, "READ");
+    else if (error == ERROR_INCONSISTENT_GROUP_PROTOCOL)
+        (void)pipe_fail(worker,
+                        "the group %s has a member that reads other inputs, or reads them in "
+                        "another way: stop it, or name another --group",
+                        worker->options->group);
+    else
+        (void)pipe_fail(worker, "cannot join the group %s: %s", worker->options->group,
+                        error_text(error));
+}
+
+static void member_ended(struct client_member *member)
+{
+    procedure_resume(&container_of(member, struct pipe_worker, member)->procedure);
+}
+
+/* Updates the counts. True: this worker's partitions have reached their ends. */
+static bool partitions_survey(struct pipe_worker *worker)
+{
+    bool is_known = client_member_is_settled(&worker->member), is_behind = false;
+    int64_t lag = 0;
+    worker->counts.partitions = 0;
+    list_for_each(link, &worker->partitions)
+    {
+        const struct pipe_partition *partition = partition_of(link);
+        if (!partition->is_assigned)
+            continue;
+        is_known &= partition->is_ready;
+        is_behind |= worker->options->is_merged; /* The feeder of a merged pipe finds the end. */
+        for (uint32_t i = 0; i < partition->source_count; i++) {
+            const struct pipe_source *source = &partition->sources[i];
+            const struct pipe_reader *reader = &source->reader;
+            int64_t offset = source->committed.offset, end = MAX(reader->end, source->latest);
+            worker->counts.partitions++;
+            is_behind |= (uint32_t)reader->partition < reader->topic->end_count &&
+                         offset < reader->topic->ends[reader->partition];
+            lag += MAX(end - offset, 0);
+        }
+    }
+    worker->counts.lag = is_known ? lag : -1;
+    return is_known && !is_behind;
+}
+
+/* True: the whole group has reached the ends. Another worker may die before its partitions have. */
+static bool supervise_await(struct procedure *self, struct pipe_worker *worker)
+{
+    int64_t settled_ms = executor_monotonic_ms(self->executor), shown_ms = 0;
+    while (signal_await(self, PIPE_PROGRESS_MS) == ERROR_NONE && !worker->is_stopping) {
+        struct checkpoint_sum sum;
+        int64_t now_ms = executor_monotonic_ms(self->executor);
+        bool is_at_end = partitions_survey(worker);
+        if (now_ms - shown_ms >= PIPE_PROGRESS_MS) {
+            shown_ms = now_ms;
+            worker->screen->show(worker->screen, &worker->counts);
+        }
+        if (client_member_is_settled(&worker->member))
+            settled_ms = now_ms;
+        if (now_ms - settled_ms > JOIN_PATIENCE_MS)
+            pipe_warn(worker, "still waiting to join the group %s", worker->options->group);
+        pipe_topics_check(worker);
+        if (worker->needs_mark && now_ms - worker->marked_ms >= worker->mark_pause_ms) {
+            worker->marked_ms = now_ms;
+            worker->mark_pause_ms =
+                backoff_next(worker->mark_pause_ms, PIPE_PROGRESS_MS, MARK_PAUSE_MS_MAX);
+            pipe_mark_write_await(self, worker);
+        }
+        pipe_late_say(worker);
+        if (worker->options->until_end && is_at_end && pipe_is_timed(worker->options))
+            pipe_warn(worker, "waiting for another worker of the group %s, which has the windows",
+                      worker->options->group);
+        if (worker->options->until_end && is_at_end && !worker->options->closes &&
+            checkpoint_sum_await(self, worker, &sum) == ERROR_NONE && sum.behind == 0)
+            return true;
+    }
+    return false;
+}
+
+struct last_mark {
+    struct procedure procedure;
+    struct pipe_worker *worker;
+};
+
+static void last_mark_run(struct procedure *self)
+{
+    procedure_set_deadline(self, LAST_MARK_MS);
+    pipe_mark_write_await(self, container_of(self, struct last_mark, procedure)->worker);
+}
+
+/* It has a deadline of its own, because a slow job may have used up the worker's. */
+static void last_mark_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct last_mark mark = {.worker = worker};
+    procedure_shield(self, true);
+    procedure_start_child(&mark.procedure, self, last_mark_run, NULL);
+    (void)children_await(self);
+    procedure_shield(self, false);
+}
+
+static void membership_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct slice topics[PIPE_INPUTS_MAX] = {0};
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        topics[i] = slice_of(worker->inputs[i].name);
+    worker->member = (struct client_member){.broker = worker->broker,
+                                            .group = slice_of(worker->options->group),
+                                            .topic = topics[0],
+                                            .protocol = worker->options->protocol,
+                                            .subscribed = topics,
+                                            .subscribed_count = worker->options->input_count,
+                                            .assigned = assigned,
+                                            .failed = member_failed,
+                                            .ended = member_ended};
+    pipe_tables_follow(worker);
+    client_member_start(&worker->member);
+    if (supervise_await(self, worker))
+        worker->has_caught_up = true;
+    pipe_worker_stop(worker);
+    (void)children_await(self);
+    pipe_late_say(worker);
+    if (worker->needs_mark)
+        last_mark_await(self, worker);
+    client_member_end(&worker->member, true);
+    (void)operation_await(self, NULL, NULL);
+    worker->screen->end(worker->screen, &worker->counts);
+}
+
+/* ---- without a group ---- */
+
+static void dry_run_await(struct procedure *self, struct pipe_worker *worker)
+{
+    worker->dry_records_left = worker->options->dry_run;
+    uint32_t count = worker->options->is_merged ? 1 : worker->inputs->end_count;
+    for (uint32_t i = 0; i < count && worker->dry_records_left > 0; i++) {
+        (void)pipe_partition_assign(worker, (int32_t)i);
+        (void)children_await(self);
+        if (worker->is_stopping)
+            return;
+    }
+    worker->has_caught_up = true;
+    pipe_late_say(worker);
+    pipe_say(worker, "the dry run has read %lld record%s, and stored nothing",
+             (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
+}
+
+static void worker_run(struct procedure *self)
+{
+    struct pipe_worker *worker = container_of(self, struct pipe_worker, procedure);
+    while (!worker->is_stopping && prepare_await(self, worker) != ERROR_NONE)
+        (void)pause_await(self, RETRY_MS);
+    if (!worker->is_stopping && worker->options->dry_run > 0)
+        dry_run_await(self, worker);
+    else if (!worker->is_stopping)
+        membership_await(self, worker);
+    list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
+    pipe_tables_free(worker);
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        memory_free(worker->inputs[i].ends);
+}
+
+static uint32_t program_hash_of(char *const *arguments)
+{
+    uLong hash = 0;
+    for (; *arguments != NULL; arguments++)
+        hash = crc32(hash, (const Bytef *)*arguments, (uInt)strlen(*arguments) + 1);
+    return hash == 0 ? 1 : (uint32_t)hash;
+}
+
+void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
+                       procedure_function *done)
+{
+    const struct pipe_options *options = worker->options;
+    list_init(&worker->partitions);
+    worker->program_hash = program_hash_of(options->program.arguments);
+    worker->rounding.seed = executor_random(executor);
+    worker->rounding.lines = options->view == PIPE_VIEW_JSON ? ROUNDING_QUOTED
+                             : options->view == PIPE_VIEW_KV ? ROUNDING_KEYED
+                                                             : ROUNDING_PLAIN;
+    worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_ALL;
+    worker->rounding.has_tables = options->table_count > 0;
+    gate_init(&worker->programs, options->jobs);
+    gate_init(&worker->batches, options->jobs + SPARE_BATCHES);
+    worker->pace = options->each
+                       ? pace_begin(options->jobs, options->jobs, options->program.limit_ms)
+                       : pace_begin(FIRST_RECORDS, 1, options->program.limit_ms);
+    if (options->tallies)
+        worker->pace = (struct pace){.records = PACE_RECORDS_MAX, .bytes = TALLY_BATCH_BYTES};
+    if (options->dry_run == 0 && strlen(options->group) > PIPE_GROUP_BYTES_MAX)
+        (void)pipe_fail(worker, "the group's name may have %d bytes: name one with --group",
+                        PIPE_GROUP_BYTES_MAX);
+    procedure_start(&worker->procedure, executor, worker_run, done);
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One process of a pipe: its membership of the group, and all that its partitions share. Inside the
+ * monitor. */
+#ifndef BROKER_PIPE_WORKER_WORKER_H
+#define BROKER_PIPE_WORKER_WORKER_H
+
+#include "client/member.h"
+#include "pipe/lines/rounding.h"
+#include "pipe/options.h"
+#include "pipe/worker/gate.h"
+#include "pipe/worker/pace.h"
+#include "pipe/worker/screen.h"
+#include "pipe/worker/topics.h"
+#include "schema/envelope.h"
+
+enum { PIPE_REQUEST_MS = 30000, PIPE_REQUESTS_AT_ONCE = 64, PIPE_SURE_TAGS = 64 };
+
+struct pipe_worker {
+    /* The owner sets these three, and zeroes the rest. */
+    const struct pipe_options *options;
+    struct broker *broker;
+    struct pipe_screen *screen;
+
+    struct procedure procedure;
+    bool is_stopping, has_failed, has_caught_up;
+    struct pipe_topic dead, state, final, marks;
+    struct pipe_topic inputs[PIPE_INPUTS_MAX], outputs[PIPE_OUTPUTS_MAX], tables[PIPE_TABLES_MAX];
+    struct lookup_tables *lookup; /* These three are for --table. */
+    struct pipe_tables *following;
+    struct procedure follower;
+    uint32_t program_hash; /* A checksum of the program's command line. It is never 0. */
+    struct rounding_watch rounding;
+    bool is_new_group; /* The group had no offset when this worker started. */
+    bool needs_mark;   /* The offsets may have changed since the last mark. */
+    int64_t marked_ms, mark_pause_ms;
+    struct client_member member;
+    struct list partitions; /* struct pipe_partition: all that it has ever had. */
+    struct gate batches, programs;
+    struct pace pace;
+    uint32_t dead_in_row; /* In all partitions together. */
+    uint32_t dry_records_left;
+    atomic_int_fast64_t state_bytes;                /* With the tables and the held records. */
+    struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
+    bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
+    bool has_noted_program, has_noted_topic, has_noted_marks, has_noted_quiet, has_noted_disorder;
+    int64_t late_said, late_said_ms; /* The count in the last message on late records. */
+    int64_t quiet_until_ms;
+    struct pipe_counts counts;
+};
+
+/* `done` gets its procedure, when it has left the group and freed its memory. */
+void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
+                       procedure_function *done);
+
+/* No further program starts. Commits that are under way get a few seconds. */
+void pipe_worker_stop(struct pipe_worker *worker);
+
+#endif
