@@ -18,6 +18,7 @@ pipe_library = build_target('pipe', files(
     'lines/view.c',
     'output/commit.c',
     'output/dead_letter.c',
+    'output/dry_run.c',
     'output/outbox.c',
     'state/changes.c',
     'state/key_table.c',

@@ -59,6 +59,8 @@ struct pipe_options {
     bool drops_keys, each, until_end, allows_rounding;
     uint32_t jobs;       /* The most programs at a time. */
     uint32_t dry_run;    /* The number of records to show. 0: it is a real run. */
+    bool retries;        /* It waits for trouble to pass, and begins a partition again. */
+    bool prints;         /* The output and the results go to standard output. */
     uint32_t dead_limit; /* The most dead letters in a row. */
     int64_t state_memory_bytes;
     /* The start of a partition for which the group has no offset. */

@@ -349,6 +349,10 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
     outputs_read(line, ret_options);
     options_merged_read(line, ret_options);
     ret_options->is_sink = ret_options->output_count == 0 && ret_options->state == NULL;
+    ret_options->retries = ret_options->dry_run == 0;
+    ret_options->prints = ret_options->is_sink || ret_options->dry_run > 0;
+    ret_options->closes |= ret_options->dry_run > 0;
+    ret_options->until_end |= ret_options->closes;
     tables_read(line, ret_options);
     topics_check(line, ret_options);
     combinations_check(line, ret_options);

@@ -188,7 +188,7 @@ int pipe_run(const struct pipe_options *options, const struct client_properties 
     if (error != ERROR_NONE)
         (void)pipe_fail(worker, "%s",
                         failure.code == ERROR_NONE ? error_text(error) : failure.where);
-    if ((options->until_end || options->dry_run > 0) && !worker->has_caught_up)
+    if (options->until_end && !worker->has_caught_up)
         (void)pipe_fail(worker, "stopped before the end of %s", options->input);
     return worker->has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -128,7 +128,7 @@ static enum error survey_await(struct procedure *self, struct feed *feed)
     for (uint32_t i = 0; i < feed->options->input_count && error == ERROR_NONE; i++)
         error = pipe_topic_refresh_await(self, feed->worker, &feed->worker->inputs[i]);
     if (error == ERROR_NONE && pipe_input_partitions(feed->worker) != feed->merge->source_count &&
-        feed->options->dry_run == 0)
+        feed->options->retries)
         error = ERROR_STALE;
     if (error == ERROR_NONE)
         error = each_await(self, feed->merge->source_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
@@ -203,11 +203,6 @@ static enum error commits_await(struct procedure *self, const struct feed *feed)
     return error;
 }
 
-static bool is_dry_run_over(const struct feed *feed)
-{
-    return feed->options->dry_run > 0 && feed->worker->dry_records_left == 0;
-}
-
 /* The watermark moves only as far as the last window that closes. So a pause in a replay of old
  * records does not make all the others late. */
 static enum error close_await(struct procedure *self, struct feed *feed, int64_t until)
@@ -216,7 +211,7 @@ static enum error close_await(struct procedure *self, struct feed *feed, int64_t
     feed->order.flushes_until = until;
     do
         error = batch_make_await(self, feed, PIPE_NO_TIME);
-    while (error == ERROR_NONE && feed->order.stop == MERGE_FULL && !is_dry_run_over(feed));
+    while (error == ERROR_NONE && feed->order.stop == MERGE_FULL && feed->worker->records_left > 0);
     feed->order.flushes_until = PIPE_NO_TIME;
     if (error == ERROR_NONE)
         error = commits_await(self, feed);
@@ -281,7 +276,7 @@ static enum error quiet_await(struct procedure *self, struct feed *feed)
     }
     /* Also without input, or compaction might remove another writer's tombstone unread. */
     if (error == ERROR_NONE && partition->batch_count == 0)
-        error = pipe_state_follow_await(self, partition);
+        error = feed->worker->committer->follow_await(self, partition);
     if (error == ERROR_NONE)
         error = pipe_any_news_await(self, partition->sources, partition->source_count,
                                     options->idle_ms > 0 ? IDLE_LOOK_MS : PATIENCE_MS);
@@ -300,23 +295,22 @@ static bool has_later_records(const struct feed *feed)
 static enum error finish_await(struct procedure *self, struct feed *feed)
 {
     const struct pipe_options *options = feed->options;
-    enum error error = options->closes || options->dry_run > 0
-                           ? close_await(self, feed, -PIPE_NO_TIME)
-                           : commits_await(self, feed);
+    enum error error =
+        options->closes ? close_await(self, feed, -PIPE_NO_TIME) : commits_await(self, feed);
     while (error == ERROR_NONE && options->idle_ms > 0 && !has_later_records(feed) &&
            next_due(feed) <= feed->survey_wall_ms - options->grace_ms)
         error = quiet_await(self, feed);
     if (error != ERROR_NONE)
         return error;
+    feed->worker->has_caught_up = true;
+    if (feed->worker->records_left == 0)
+        return ERROR_NONE;
     if (options->closes && survey_await(self, feed) == ERROR_NONE && has_later_records(feed))
         pipe_say(feed->worker,
                  "%s has grown meanwhile, and the closed windows lack the new records",
                  options->input);
-    feed->worker->has_caught_up = true;
-    if (options->dry_run == 0) {
-        rest_say(feed, "you add --close");
-        pipe_worker_stop(feed->worker);
-    }
+    rest_say(feed, "you add --close");
+    pipe_worker_stop(feed->worker);
     return ERROR_NONE;
 }
 
@@ -347,7 +341,7 @@ static enum error step_await(struct procedure *self, struct feed *feed)
     enum error error = batch_make_await(self, feed, PIPE_NO_TIME);
     if (error != ERROR_NONE)
         return error;
-    switch (is_dry_run_over(feed) ? MERGE_DRAINED : feed->order.stop) {
+    switch (feed->worker->records_left == 0 ? MERGE_DRAINED : feed->order.stop) {
     case MERGE_HUNGRY:
         return straggler_await(self, feed);
     case MERGE_UNSURE:
@@ -367,7 +361,7 @@ void pipe_feed_await(struct procedure *self, struct pipe_partition *partition)
                         .options = worker->options,
                         .merge = &partition->merge,
                         .order.flushes_until = PIPE_NO_TIME,
-                        .is_bounded = worker->options->until_end || worker->options->dry_run > 0,
+                        .is_bounded = worker->options->until_end,
                         .hungry = memory_allocate_array(partition->source_count, sizeof(uint32_t)),
                         /* The former owner may have closed only a part of the windows. */
                         .has_news = partition->deadline <= partition->committed.watermark,

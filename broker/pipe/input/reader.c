@@ -97,7 +97,7 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
     enum error error = fetching->take_error;
     if (error == ERROR_NONE && fetching->has_arrived)
         error = fetching->consumer.error;
-    if (!fetching->has_arrived && reader->worker->options->dry_run > 0)
+    if (!fetching->has_arrived && !reader->worker->options->retries)
         error = ERROR_REQUEST_TIMED_OUT;
     else if (!fetching->has_arrived)
         silence_warn(reader);

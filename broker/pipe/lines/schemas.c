@@ -27,7 +27,7 @@ static enum error retry_await(struct procedure *self, struct pipe_worker *worker
 {
     if (reason[0] == '\0')
         reason = registry_silence(worker->broker->registry);
-    if (!error_is_retriable(error) || worker->options->dry_run > 0)
+    if (!error_is_retriable(error) || !worker->options->retries)
         return pipe_fail(worker, "cannot get a schema: %s", reason);
     pipe_warn(worker, "cannot get a schema yet, trying again: %s", reason);
     return pause_await(self, RETRY_MS);

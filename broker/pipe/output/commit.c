@@ -17,7 +17,7 @@ static struct pipe_partition *partition_of(struct client_transaction *transactio
 static void call_ended(struct client_transaction *transaction, enum error error)
 {
     partition_of(transaction)->commit_error = error;
-    procedure_resume(partition_of(transaction)->committer);
+    procedure_resume(partition_of(transaction)->caller);
 }
 
 static void transaction_cancel(void *transaction)
@@ -27,7 +27,7 @@ static void transaction_cancel(void *transaction)
 
 static enum error call_await(struct procedure *self, struct pipe_partition *partition)
 {
-    partition->committer = self;
+    partition->caller = self;
     enum error error = operation_await(self, transaction_cancel, &partition->transaction);
     return error != ERROR_NONE ? error : partition->commit_error;
 }
@@ -51,9 +51,8 @@ void pipe_transaction_init(struct pipe_partition *partition)
     transaction->is_stopping = &never;
     transaction->done = call_ended;
     transaction->stored = pipe_state_stored;
-    if (options->dry_run == 0)
-        (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,
-                       partition->index);
+    (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,
+                   partition->index);
 }
 
 enum error pipe_fence_await(struct procedure *self, struct pipe_partition *partition,
@@ -251,13 +250,13 @@ static void commit_note(const struct piece *piece)
     pace_note_commit(&partition->worker->pace, &commit);
 }
 
-static enum error store_await(struct procedure *self, struct piece *piece)
+enum error pipe_store_await(struct procedure *self, struct piece *piece,
+                            const struct pipe_checkpoint *next)
 {
     struct pipe_partition *partition = piece->batch->partition;
-    const struct pipe_checkpoint next = checkpoint_after(piece);
-    bool rules_out_more = next.ruled_out != partition->committed.ruled_out;
+    bool rules_out_more = next->ruled_out != partition->committed.ruled_out;
     enum error error =
-        rules_out_more ? pipe_placement_check_await(self, partition, next.ruled_out) : ERROR_NONE;
+        rules_out_more ? pipe_placement_check_await(self, partition, next->ruled_out) : ERROR_NONE;
     if (error == ERROR_NONE)
         error = changelog_send_await(self, piece);
     for (uint32_t i = 0; i < partition->worker->options->output_count && error == ERROR_NONE; i++)
@@ -267,12 +266,12 @@ static enum error store_await(struct procedure *self, struct piece *piece)
     if (error == ERROR_NONE)
         error = outbox_send_await(self, piece, &piece->dead);
     if (error == ERROR_NONE)
-        error = checkpoint_commit_await(self, partition, &next, piece);
+        error = checkpoint_commit_await(self, partition, next, piece);
     if (error == ERROR_NONE || partition->transaction.is_outlasted)
         commit_note(piece);
     /* Of two partitions that commit at the same time, at least one sees the other now. */
     if (error == ERROR_NONE && rules_out_more)
-        error = pipe_placement_check_await(self, partition, next.ruled_out);
+        error = pipe_placement_check_await(self, partition, next->ruled_out);
     return error;
 }
 
@@ -308,10 +307,9 @@ enum error pipe_commit_await(struct procedure *self, struct piece *piece)
     enum error error =
         piece->printed.size > 0 ? print_await(self, worker, &piece->printed) : ERROR_NONE;
     piece->batch->is_committing = true;
-    if (error == ERROR_NONE && worker->options->dry_run > 0)
-        partition->committed = checkpoint_after(piece);
-    else if (error == ERROR_NONE)
-        error = store_await(self, piece);
+    const struct pipe_checkpoint next = checkpoint_after(piece);
+    if (error == ERROR_NONE)
+        error = worker->committer->store_await(self, piece, &next);
     piece->batch->is_committing = false;
     if (error != ERROR_NONE)
         return error;

@@ -16,7 +16,11 @@ enum error pipe_fence_await(struct procedure *self, struct pipe_partition *parti
 /* Commits the next offset of each source's reader. */
 enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition);
 
-/* Stores the piece's records with the offset behind it. A dry run only prints. INVALID_RECORD: a
+/* For group_committer: stores the piece's records with the offset behind it. */
+enum error pipe_store_await(struct procedure *self, struct piece *piece,
+                            const struct pipe_checkpoint *next);
+
+/* Gives the piece to the worker's committer, and then applies it to the state. INVALID_RECORD: a
  * broker refuses a record. PENDING: the state has changed. After these two errors the transaction
  * is aborted, and after others it is in doubt. */
 enum error pipe_commit_await(struct procedure *self, struct piece *piece);

@@ -89,15 +89,14 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                                             "results, which lack those records"
                                           : "program",
                          skip);
-    if (options->dry_run == 0 &&
-        (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
-         outbox_finish(&piece->dead) != ERROR_NONE))
+    if (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
+        outbox_finish(&piece->dead) != ERROR_NONE)
         return pipe_fail(worker, "out of memory");
     worker->dead_in_row++; /* Before the wait, because other partitions go on. */
     enum error error = pipe_commit_await(self, piece);
     if (error == ERROR_NONE)
-        pipe_say(worker, "%s. The record %s to %s", failure,
-                 options->dry_run > 0 ? "would go" : "went", options->dead);
+        pipe_say(worker, "%s. The record %s to %s", failure, worker->committer->went,
+                 options->dead);
     else if (worker->dead_in_row > 0)
         worker->dead_in_row--;
     if (error == ERROR_INVALID_RECORD)

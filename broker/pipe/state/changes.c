@@ -192,7 +192,7 @@ enum error piece_settle(struct piece *piece)
         error = change_settle(piece, row, closing.until);
     if (error == ERROR_NONE)
         error = windows_finish(&piece->windows, piece->now_ms, &piece->finals,
-                               options_of(piece)->dry_run > 0 ? &piece->printed : NULL);
+                               options_of(piece)->prints ? &piece->printed : NULL);
     if (error == ERROR_NONE)
         error = outbox_finish(&piece->changelog);
     if (error == ERROR_NONE)

@@ -329,7 +329,7 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
 /* It reads past the worker's last write, or an older record could replace a newer value. */
 enum error pipe_state_follow_await(struct procedure *self, struct pipe_partition *partition)
 {
-    if (partition->worker->state.name == NULL || partition->worker->options->dry_run > 0)
+    if (partition->worker->state.name == NULL)
         return ERROR_NONE;
     partition->state_stored = 0;
     return read_await(self, partition, partition->state_end, NULL);

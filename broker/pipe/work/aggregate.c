@@ -71,7 +71,7 @@ static enum error aggregate(void *context)
         error = piece_cut(piece, count);
     if (error == ERROR_NONE)
         error = piece_settle(piece);
-    return error == ERROR_NONE && options->dry_run > 0 && options->final == NULL && count > 0
+    return error == ERROR_NONE && options->prints && options->final == NULL && count > 0
                ? values_print(piece)
                : error;
 }

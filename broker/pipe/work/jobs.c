@@ -193,7 +193,7 @@ static enum error result_take(struct piece *piece, uint32_t index)
     struct slice output = slice_from(result->bytes, result->size);
     struct record record = inbox_record(&piece->batch->inbox, index);
     piece->has_run |= !slice_is_null(record.value);
-    if (output.size > 0 && (options->is_sink || options->dry_run > 0)) {
+    if (output.size > 0 && options->prints) {
         text_add_bytes(&piece->printed, output.data, output.size);
         if (options->dry_run > 0 && !ends_line(output))
             text_add_bytes(&piece->printed, "\n", 1);

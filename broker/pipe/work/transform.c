@@ -320,7 +320,7 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
         error = convert_await(self, &transform, output_take);
     if (error == ERROR_NONE)
         doubts_say(&transform);
-    if (options->dry_run > 0 || options->is_sink) {
+    if (options->prints) {
         text_add_bytes(&transform.run.output, piece->printed.bytes, piece->printed.size);
         text_done(&piece->printed);
         error = transform.run.output.failed ? ERROR_OUT_OF_MEMORY : error;

@@ -74,7 +74,7 @@ enum error pipe_batch_postpone_await(struct procedure *self, struct pipe_batch *
 {
     struct pipe_worker *worker = batch->partition->worker;
     enum error error = ERROR_NONE;
-    if (worker->options->dry_run > 0)
+    if (!worker->options->retries)
         return pipe_fail(worker, "%s. A dry run does not retry", cause);
     if (index < batch->inbox.count) {
         const struct record_place place = pipe_batch_place(batch, index);
@@ -171,7 +171,7 @@ static enum error piece_try_await(struct procedure *self, struct piece *piece)
     if (error == ERROR_NONE && piece->count > 0)
         error = pipe_tables_await(self, piece->batch);
     if (error == ERROR_NONE && has_work)
-        error = pipe_state_follow_await(self, partition);
+        error = partition->worker->committer->follow_await(self, partition);
     if (error == ERROR_NONE && has_work)
         error = options->tallies || piece->count == 0 ? pipe_aggregate_await(self, piece)
                 : options->each                       ? pipe_jobs_await(self, piece)
@@ -301,9 +301,7 @@ struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_part
     }
     batch->partition = partition;
     batch->bytes_max = worker->pace.bytes;
-    batch->records_max = worker->options->dry_run > 0
-                             ? MIN(worker->dry_records_left, PACE_RECORDS_MAX)
-                             : worker->pace.records;
+    batch->records_max = (uint32_t)MIN(worker->records_left, worker->pace.records);
     return batch;
 }
 
@@ -313,8 +311,7 @@ void pipe_batch_start(struct pipe_batch *batch, int64_t end)
     struct pipe_worker *worker = partition->worker;
     if (batch->inbox.count > 0)
         worker->pace.record_bytes = batch->inbox.bytes.size / batch->inbox.count;
-    if (worker->options->dry_run > 0)
-        worker->dry_records_left -= batch->inbox.count;
+    worker->records_left -= batch->inbox.count;
     batch->end = end;
     list_push(&partition->batches, &batch->link);
     partition->batch_count++;

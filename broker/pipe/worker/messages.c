@@ -45,8 +45,7 @@ void pipe_late_say(struct pipe_worker *worker)
                        now_ms - worker->late_said_ms < LATE_QUIET_MS))
         return;
     pipe_say(worker, "%lld %slate record%s %s to %s", count, worker->late_said > 0 ? "more " : "",
-             count == 1 ? "" : "s", worker->options->dry_run > 0 ? "would go" : "went",
-             worker->options->dead);
+             count == 1 ? "" : "s", worker->committer->went, worker->options->dead);
     worker->late_said = worker->counts.late;
     worker->late_said_ms = now_ms;
 }
@@ -110,7 +109,7 @@ enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *
             worker, "this user lacks WRITE on the transactional ids that begin with %s.", group);
     if (error == ERROR_UNSUPPORTED_VERSION)
         return pipe_fail(worker, "cannot %s %s: a pipe needs Kafka 2.5 or later", verb, topic);
-    if (!may_pass(error) || worker->options->dry_run > 0)
+    if (!may_pass(error) || !worker->options->retries)
         return pipe_fail(worker, "cannot %s %s: %s", verb, topic, error_text(error));
     pipe_warn(worker, "cannot %s %s yet, trying again: %s", verb, topic, error_text(error));
     return error;

@@ -65,12 +65,12 @@ static void plain_feed_await(struct procedure *self, struct pipe_partition *part
     enum error error = ERROR_NONE;
     while (error == ERROR_NONE && batch_fetch_await(self, partition) == ERROR_NONE) {
         partition->is_ready = true;
-        if (worker->options->dry_run > 0 &&
-            (worker->dry_records_left == 0 || reader->next >= reader->end))
+        if (worker->records_left == 0 ||
+            (worker->options->dry_run > 0 && reader->next >= reader->end))
             return;
         /* Also without input, or compaction might remove another writer's tombstone unread. */
         if (partition->batch_count == 0)
-            error = pipe_state_follow_await(self, partition);
+            error = worker->committer->follow_await(self, partition);
         if (error == ERROR_NONE)
             error = pipe_news_await(self, reader);
     }
@@ -80,7 +80,7 @@ static void feeder_run(struct procedure *self)
 {
     struct pipe_partition *partition = container_of(self, struct pipe_partition, feeder);
     if (sources_open(partition) != ERROR_NONE ||
-        pipe_take_over_await(self, partition) != ERROR_NONE)
+        partition->worker->committer->take_over_await(self, partition) != ERROR_NONE)
         return;
     if (partition->worker->options->is_merged)
         pipe_feed_await(self, partition);
@@ -104,7 +104,7 @@ static void partition_run(struct procedure *self)
         pipe_state_drop(partition);
         partition->is_ready = false;
         partition->tables_end = 0;
-        if (worker->is_stopping || worker->options->dry_run > 0)
+        if (worker->is_stopping || !worker->options->retries)
             break;
         client_member_doubt(&worker->member);
         pause_ms =
@@ -123,7 +123,7 @@ static void partition_ended(struct procedure *self)
 {
     struct pipe_partition *partition = container_of(self, struct pipe_partition, procedure);
     struct pipe_worker *worker = partition->worker;
-    if (partition->is_assigned && !worker->is_stopping && worker->options->dry_run == 0)
+    if (partition->is_assigned && !worker->is_stopping && worker->options->retries)
         procedure_start_child(self, &worker->procedure, partition_run, partition_ended);
 }
 

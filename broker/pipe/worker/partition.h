@@ -31,7 +31,7 @@ struct pipe_partition {
     /* Only the oldest batch uses the rest. */
     struct pipe_checkpoint committed;
     struct client_transaction transaction;
-    struct procedure *committer;
+    struct procedure *caller; /* It waits for a call of the transaction. */
     enum error commit_error;
     bool has_committed; /* A piece, since it has last begun. */
     struct store state;

@@ -109,15 +109,19 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
     return error;
 }
 
+enum error pipe_starts_find_await(struct procedure *self, struct pipe_partition *partition)
+{
+    return each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE, start_find_await,
+                      partition);
+}
+
 enum error pipe_take_over_await(struct procedure *self, struct pipe_partition *partition)
 {
-    bool is_dry = partition->worker->options->dry_run > 0;
     partition->committed = CHECKPOINT_NONE;
-    enum error error = is_dry ? ERROR_NONE : checkpoints_take_await(self, partition);
+    enum error error = checkpoints_take_await(self, partition);
     if (error == ERROR_NONE)
-        error = each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE, start_find_await,
-                           partition);
-    return error == ERROR_NONE && !is_dry ? start_store_await(self, partition) : error;
+        error = pipe_starts_find_await(self, partition);
+    return error == ERROR_NONE ? start_store_await(self, partition) : error;
 }
 
 /* ---- fetching ---- */

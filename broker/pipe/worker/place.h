@@ -7,8 +7,10 @@
 #include "pipe/worker/partition.h"
 
 /* Fences the former owner, and reads the checkpoints and the state. Each reader of the input has
- * its first offset afterwards, and the group has it too. A dry run only follows --from. */
+ * its first offset afterwards, and the group has it too. */
 enum error pipe_take_over_await(struct procedure *self, struct pipe_partition *partition);
+/* The part of that which sets each reader: to its committed offset, or else by --from. */
+enum error pipe_starts_find_await(struct procedure *self, struct pipe_partition *partition);
 
 /* A Fetch of the input. */
 struct pipe_intake {

@@ -171,14 +171,20 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
     return error;
 }
 
-static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
-                                struct pipe_topic *topic, const char *name)
+/* This is the topic as the worker would create it. */
+static void target_name(const struct pipe_worker *worker, struct pipe_topic *topic,
+                        const char *name)
 {
     bool is_single =
         topic == &worker->final || (topic == &worker->state && worker->options->is_merged);
     *topic = (struct pipe_topic){
         .name = name, .partition_count = is_single ? 1 : worker->inputs->partition_count};
-    if (name == NULL || worker->options->dry_run > 0)
+}
+
+static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
+                                struct pipe_topic *topic)
+{
+    if (topic->name == NULL)
         return ERROR_NONE;
     enum error error = find_await(self, worker, topic, "WRITE");
     if (error == ERROR_NOT_FOUND && topic != &worker->dead && topic != &worker->state)
@@ -260,15 +266,26 @@ enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *wo
         error = skips_check(worker);
     for (uint32_t i = 0; i < options->table_count && error == ERROR_NONE; i++)
         error = table_open_await(self, worker, i);
-    for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
-        error = provide_await(self, worker, &worker->outputs[i], options->outputs[i]);
+    for (uint32_t i = 0; i < options->output_count; i++)
+        target_name(worker, &worker->outputs[i], options->outputs[i]);
+    target_name(worker, &worker->final, options->final);
+    target_name(worker, &worker->dead, options->dead);
+    target_name(worker, &worker->state, options->state);
+    return error;
+}
+
+enum error pipe_targets_open_await(struct procedure *self, struct pipe_worker *worker)
+{
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < worker->options->output_count && error == ERROR_NONE; i++)
+        error = provide_await(self, worker, &worker->outputs[i]);
     if (error == ERROR_NONE)
-        error = provide_await(self, worker, &worker->final, options->final);
+        error = provide_await(self, worker, &worker->final);
     if (error == ERROR_NONE)
-        error = provide_await(self, worker, &worker->dead, options->dead);
+        error = provide_await(self, worker, &worker->dead);
     if (error == ERROR_NONE)
-        error = provide_await(self, worker, &worker->state, options->state);
-    if (error == ERROR_NONE && options->state != NULL && options->dry_run == 0)
+        error = provide_await(self, worker, &worker->state);
+    if (error == ERROR_NONE && worker->state.name != NULL)
         error = compaction_check_await(self, worker);
     return error;
 }

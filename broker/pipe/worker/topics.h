@@ -21,8 +21,10 @@ struct pipe_topic {
     uint32_t first_partitions; /* It had so many when the group began. */
 };
 
-/* Errors have been through pipe_judge. It may be repeated. */
+/* Finds the inputs and the tables. Errors have been through pipe_judge. It may be repeated. */
 enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker);
+/* Afterwards: finds the topics that the worker writes, and creates the missing ones. */
+enum error pipe_targets_open_await(struct procedure *self, struct pipe_worker *worker);
 
 /* Finds or creates the topic of mark.h. */
 enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *worker);

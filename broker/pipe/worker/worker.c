@@ -6,8 +6,10 @@
 #include "base/memory.h"
 #include "pipe/lines/tables.h"
 #include "pipe/output/commit.h"
+#include "pipe/state/state.h"
 #include "pipe/worker/mark.h"
 #include "pipe/worker/messages.h"
+#include "pipe/worker/place.h"
 
 #include <sys/param.h>
 #include <zlib.h>
@@ -61,7 +63,6 @@ static enum error ends_find_await(struct procedure *self, struct pipe_worker *wo
     input->ends = memory_allocate_array(input->end_count, sizeof *input->ends);
     if (input->ends == NULL)
         return pipe_fail(worker, "out of memory");
-    pipe_topics_check(worker);
     if (!options->until_end && options->from == PIPE_FROM_START)
         return ERROR_NONE;
     return each_await(self, input->end_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
@@ -78,14 +79,15 @@ static enum error earlier_work_check_await(struct procedure *self, struct pipe_w
     return error;
 }
 
-static enum error prepare_await(struct procedure *self, struct pipe_worker *worker)
+static enum error group_open_await(struct procedure *self, struct pipe_worker *worker)
 {
     const struct pipe_options *options = worker->options;
     struct checkpoint_sum sum = {0};
-    enum error error = pipe_topics_open_await(self, worker);
-    for (uint32_t i = 0; i < options->input_count && error == ERROR_NONE; i++)
-        error = ends_find_await(self, worker, &worker->inputs[i]);
-    if (error == ERROR_NONE && options->dry_run == 0)
+    if (strlen(options->group) > PIPE_GROUP_BYTES_MAX)
+        return pipe_fail(worker, "the group's name may have %d bytes: name one with --group",
+                         PIPE_GROUP_BYTES_MAX);
+    enum error error = pipe_targets_open_await(self, worker);
+    if (error == ERROR_NONE)
         error = checkpoint_sum_await(self, worker, &sum);
     for (uint32_t i = 0; i < options->input_count; i++) {
         uint32_t first = sum.first_partitions[i], count = worker->inputs[i].end_count;
@@ -94,8 +96,19 @@ static enum error prepare_await(struct procedure *self, struct pipe_worker *work
     /* Otherwise each restart would let a wrong program make as many letters again. */
     worker->dead_in_row = sum.all.dead_in_row;
     worker->is_new_group = !sum.all.has_offset;
-    if (error == ERROR_NONE && options->dry_run == 0 && worker->is_new_group)
-        error = earlier_work_check_await(self, worker);
+    return error == ERROR_NONE && worker->is_new_group ? earlier_work_check_await(self, worker)
+                                                       : error;
+}
+
+static enum error prepare_await(struct procedure *self, struct pipe_worker *worker)
+{
+    enum error error = pipe_topics_open_await(self, worker);
+    for (uint32_t i = 0; i < worker->options->input_count && error == ERROR_NONE; i++)
+        error = ends_find_await(self, worker, &worker->inputs[i]);
+    if (error == ERROR_NONE)
+        error = worker->committer->open_await(self, worker);
+    if (error == ERROR_NONE)
+        pipe_topics_check(worker);
     /* Before the join, so that the other workers keep their partitions meanwhile. */
     return error == ERROR_NONE ? pipe_tables_load_await(self, worker) : error;
 }
@@ -251,33 +264,22 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
     worker->screen->end(worker->screen, &worker->counts);
 }
 
-/* ---- without a group ---- */
+const struct pipe_committer group_committer = {.open_await = group_open_await,
+                                               .work_await = membership_await,
+                                               .take_over_await = pipe_take_over_await,
+                                               .follow_await = pipe_state_follow_await,
+                                               .store_await = pipe_store_await,
+                                               .went = "went"};
 
-static void dry_run_await(struct procedure *self, struct pipe_worker *worker)
-{
-    worker->dry_records_left = worker->options->dry_run;
-    uint32_t count = worker->options->is_merged ? 1 : worker->inputs->end_count;
-    for (uint32_t i = 0; i < count && worker->dry_records_left > 0; i++) {
-        (void)pipe_partition_assign(worker, (int32_t)i);
-        (void)children_await(self);
-        if (worker->is_stopping)
-            return;
-    }
-    worker->has_caught_up = true;
-    pipe_late_say(worker);
-    pipe_say(worker, "the dry run has read %lld record%s, and stored nothing",
-             (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
-}
+/* ---- its life ---- */
 
 static void worker_run(struct procedure *self)
 {
     struct pipe_worker *worker = container_of(self, struct pipe_worker, procedure);
     while (!worker->is_stopping && prepare_await(self, worker) != ERROR_NONE)
         (void)pause_await(self, RETRY_MS);
-    if (!worker->is_stopping && worker->options->dry_run > 0)
-        dry_run_await(self, worker);
-    else if (!worker->is_stopping)
-        membership_await(self, worker);
+    if (!worker->is_stopping)
+        worker->committer->work_await(self, worker);
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
     for (uint32_t i = 0; i < worker->options->input_count; i++)
@@ -296,6 +298,8 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
                        procedure_function *done)
 {
     const struct pipe_options *options = worker->options;
+    worker->committer = options->dry_run > 0 ? &dry_committer : &group_committer;
+    worker->records_left = INT64_MAX;
     list_init(&worker->partitions);
     worker->program_hash = program_hash_of(options->program.arguments);
     worker->rounding.seed = executor_random(executor);
@@ -311,8 +315,5 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
                        : pace_begin(FIRST_RECORDS, 1, options->program.limit_ms);
     if (options->tallies)
         worker->pace = (struct pace){.records = PACE_RECORDS_MAX, .bytes = TALLY_BATCH_BYTES};
-    if (options->dry_run == 0 && strlen(options->group) > PIPE_GROUP_BYTES_MAX)
-        (void)pipe_fail(worker, "the group's name may have %d bytes: name one with --group",
-                        PIPE_GROUP_BYTES_MAX);
     procedure_start(&worker->procedure, executor, worker_run, done);
 }

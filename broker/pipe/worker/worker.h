@@ -7,6 +7,7 @@
 #include "client/member.h"
 #include "pipe/lines/rounding.h"
 #include "pipe/options.h"
+#include "pipe/output/committer.h"
 #include "pipe/worker/gate.h"
 #include "pipe/worker/pace.h"
 #include "pipe/worker/screen.h"
@@ -21,6 +22,7 @@ struct pipe_worker {
     struct broker *broker;
     struct pipe_screen *screen;
 
+    const struct pipe_committer *committer;
     struct procedure procedure;
     bool is_stopping, has_failed, has_caught_up;
     struct pipe_topic dead, state, final, marks;
@@ -37,8 +39,8 @@ struct pipe_worker {
     struct list partitions; /* struct pipe_partition: all that it has ever had. */
     struct gate batches, programs;
     struct pace pace;
-    uint32_t dead_in_row; /* In all partitions together. */
-    uint32_t dry_records_left;
+    uint32_t dead_in_row;                           /* In all partitions together. */
+    int64_t records_left;                           /* Only a dry run has a limit. */
     atomic_int_fast64_t state_bytes;                /* With the tables and the held records. */
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
