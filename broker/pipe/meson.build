@@ -34,6 +34,7 @@ pipe_library = build_target('pipe', files(
     'worker/batch.c',
     'worker/checkpoint.c',
     'worker/gate.c',
+    'worker/late.c',
     'worker/mark.c',
     'worker/messages.c',
     'worker/pace.c',

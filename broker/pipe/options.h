@@ -76,6 +76,7 @@ struct pipe_options {
     bool sets_keys;       /* The lines get the keys of `by`. */
     bool tallies;         /* There is no program, and no runner. */
     bool closes;
+    bool is_unsorted; /* No record moves the watermark. */
     struct tally_plan tally;
     int64_t window_ms, hop_ms, expire_ms, grace_ms, idle_ms;
     /* With a state: the options that give it its meaning, and their checksum, which is not 0. */

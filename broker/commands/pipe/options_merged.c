@@ -159,7 +159,7 @@ static void window_read(struct command_line *line, struct pipe_options *options)
 static void times_read(struct command_line *line, struct pipe_options *options)
 {
     static const enum option_id dependents[] = {OPTION_GRACE, OPTION_IDLE, OPTION_FINAL,
-                                                OPTION_CLOSE};
+                                                OPTION_CLOSE, OPTION_UNSORTED};
     if (line_has(line, OPTION_WINDOW))
         window_read(line, options);
     const char *grace = line_value(line, OPTION_GRACE, options->window_ms > 0 ? "30s" : NULL);
@@ -172,6 +172,10 @@ static void times_read(struct command_line *line, struct pipe_options *options)
         if (line_has(line, dependents[i]) && !pipe_is_timed(options))
             line_fail(line, "--%s needs --window or --expire", option_rows[dependents[i]].name);
     }
+    options->is_unsorted = line_has(line, OPTION_UNSORTED);
+    if (options->is_unsorted && (line_has(line, OPTION_GRACE) || line_has(line, OPTION_IDLE)))
+        line_fail(line, "--unsorted closes no window before --close, so it takes no --%s",
+                  line_has(line, OPTION_GRACE) ? "grace" : "idle");
 }
 
 /* ---- tallies ---- */

@@ -32,7 +32,8 @@ void pipe_progress_text(struct pipe_progress *progress, int64_t now_ms,
     if (counts->partitions == 0)
         (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", waiting for partitions", counts->read,
                        counts->written, counts->dead);
-    else if (counts->open > 0 && rate < 10) /* A narrow terminal has no room for both. */
+    else if (counts->open > 0 && counts->closing_ms < INT64_MAX &&
+             rate < 10) /* No room for both. */
         (void)snprintf(ret_line, PROGRESS_BYTES,
                        TOTALS ", lag %s, %" PRId64 " open until a record of %s", counts->read,
                        counts->written, counts->dead, lag, counts->open,

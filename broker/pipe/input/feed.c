@@ -48,6 +48,8 @@ static enum error stamps_await(struct procedure *self, const struct feed *feed,
     /* A held record must stay good, also on a machine whose clock is behind. */
     int64_t now_ms = executor_wall_clock_ms(self->executor);
     int64_t latest_ms = MAX(now_ms + FUTURE_MS, feed->merge->watermark) + feed->options->grace_ms;
+    if (feed->options->is_unsorted) /* No time can close a window early. */
+        latest_ms = PIPE_TIME_MAX;
     struct stamping stamping = {
         .inbox = queue, .input = (uint8_t)(topic - feed->worker->inputs), .latest_ms = latest_ms};
     enum error error = ERROR_NONE;
@@ -190,6 +192,7 @@ static enum error batch_make_await(struct procedure *self, struct feed *feed, in
         batch->rests[i] = merge_source_rest(&feed->merge->sources[i]);
     batch->watermark = feed->merge->watermark;
     batch->closes_until = closes_until;
+    batch->follows_good_record = feed->merge->has_good_record;
     feed->has_news = false;
     pipe_batch_start(batch, feed->is_bounded ? 1 : ++feed->surveys);
     return ERROR_NONE;
@@ -247,13 +250,16 @@ static int64_t next_due(const struct feed *feed)
 static void rest_say(const struct feed *feed, const char *remedy)
 {
     const struct pipe_counts *counts = &feed->worker->counts;
+    bool is_unsorted = feed->options->is_unsorted;
+    const char *until = is_unsorted ? "" : "later records come or ";
     if (counts->open > 0 && feed->options->final != NULL)
-        pipe_say(feed->worker, "%lld window%s still open in %s, until later records come or %s",
+        pipe_say(feed->worker, "%lld window%s still open in %s, until %syou add %s",
                  (long long)counts->open, counts->open == 1 ? " is" : "s are", feed->options->state,
-                 remedy);
+                 until, remedy);
     if (counts->held > 0)
-        pipe_say(feed->worker, "%lld record%s held for --grace, until later records come or %s",
-                 (long long)counts->held, counts->held == 1 ? " is" : "s are", remedy);
+        pipe_say(feed->worker, "%lld record%s held for --%s, until %syou add %s",
+                 (long long)counts->held, counts->held == 1 ? " is" : "s are",
+                 is_unsorted ? "unsorted" : "grace", until, remedy);
 }
 
 static bool is_idle(const struct feed *feed)
@@ -272,7 +278,7 @@ static enum error quiet_await(struct procedure *self, struct feed *feed)
     if (options->idle_ms == 0 && feed->surveyed_ms - feed->grown_ms >= PATIENCE_MS / 2 &&
         partition->batch_count == 0 && next_due(feed) <= until && !feed->worker->has_noted_quiet) {
         feed->worker->has_noted_quiet = true;
-        rest_say(feed, "you add --idle");
+        rest_say(feed, options->is_unsorted ? "--close" : "--idle");
     }
     /* Also without input, or compaction might remove another writer's tombstone unread. */
     if (error == ERROR_NONE && partition->batch_count == 0)
@@ -309,7 +315,7 @@ static enum error finish_await(struct procedure *self, struct feed *feed)
         pipe_say(feed->worker,
                  "%s has grown meanwhile, and the closed windows lack the new records",
                  options->input);
-    rest_say(feed, "you add --close");
+    rest_say(feed, "--close");
     pipe_worker_stop(feed->worker);
     return ERROR_NONE;
 }
@@ -330,7 +336,9 @@ static enum error merge_make(struct feed *feed)
         (struct merge){.sources = sources,
                        .source_count = partition->source_count,
                        .grace_ms = feed->options->grace_ms,
-                       .sorts = feed->options->expire_ms > 0 && feed->options->grace_ms > 0,
+                       .sorts = feed->options->expire_ms > 0 &&
+                                (feed->options->grace_ms > 0 || feed->options->is_unsorted),
+                       .is_unsorted = feed->options->is_unsorted,
                        .watermark = partition->committed.watermark};
     merge_open(feed->merge);
     return ERROR_NONE;

@@ -9,6 +9,8 @@
 
 /* Earlier than any time, and safe to subtract a duration from. */
 #define PIPE_NO_TIME (INT64_MIN / 2)
+/* The year 5138. A state can store the span of any earlier time. */
+#define PIPE_TIME_MAX INT64_C(100000000000000)
 
 struct inbox_entry {
     int64_t offset, timestamp;

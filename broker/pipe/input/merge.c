@@ -119,7 +119,9 @@ static enum error head_take(struct merge *merge, struct merge_source *source, st
     struct inbox_entry entry = *inbox_entry(&source->queue, source->taken);
     const void *note = inbox_note(&source->queue, source->taken++).data;
     entry.source = (uint16_t)(source - merge->sources);
-    merge->bound = MAX(merge->bound, entry.time - merge->grace_ms);
+    merge->has_good_record |= entry.time != PIPE_NO_TIME;
+    if (!merge->is_unsorted)
+        merge->bound = MAX(merge->bound, entry.time - merge->grace_ms);
     if (merge->sorts)
         return hold(merge, source, entry, note);
     entry.watermark = merge->watermark = merge->bound;

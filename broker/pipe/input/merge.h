@@ -41,7 +41,9 @@ struct merge {
     int64_t grace_ms;
     bool sorts;
     int64_t watermark;
+    bool is_unsorted; /* No record moves the watermark, until the held ones are flushed. */
 
+    bool has_good_record;
     int64_t bound;     /* The watermark goes here when the held records before it have left. */
     uint32_t restored; /* The sources before this one have been taken up to begun.seen. */
     struct time_heap heads, held;

@@ -222,7 +222,7 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
     next.watermark = piece_watermark(piece);
     /* Until the first good record, the user may still correct a mistyped field. */
-    next.has_shape |= batch->watermark != PIPE_NO_TIME;
+    next.has_shape |= batch->watermark != PIPE_NO_TIME || batch->follows_good_record;
     next.program = batch->partition->worker->program_hash;
     next.ruled_out |= piece->ruled_out;
     next.has_state |= piece->changelog.record_count > 0;
@@ -321,6 +321,8 @@ enum error pipe_commit_await(struct procedure *self, struct piece *piece)
                                   : piece->changelog.record_count;
     worker->counts.dead += piece->dead.record_count;
     worker->counts.late += piece->late_count;
+    if (piece->late_count > 0)
+        worker->late_log.last = *piece->late;
     partition->has_committed = true;
     if (worker->options->until_end &&
         partition->sources->committed.offset >= partition->sources->reader.end)

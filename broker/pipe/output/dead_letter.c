@@ -77,6 +77,8 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
     if (piece->blames_program)
         return pipe_fail(worker, "%s. Check the program. If only this record is bad, add %s",
                          failure, skip);
+    if (options->dead == NULL && piece->late != NULL)
+        return pipe_late_fail(worker, piece->late, failure, skip);
     if (options->dead == NULL)
         return pipe_fail(worker, "%s. To go on without this record, add %s or --dead TOPIC",
                          failure, skip);

@@ -44,9 +44,10 @@ static enum error late_refuse(struct piece *piece, uint32_t index, const struct 
     char time[TIME_TEXT_BYTES], watermark[TIME_TEXT_BYTES];
     (void)snprintf(
         piece->cause, sizeof piece->cause,
-        "the record is late: its time is %s, but the windows up to %s are closed for good "
-        "(to count it, begin again with new topics and a longer --grace)",
+        "the record is late: its time is %s, but the windows up to %s are closed for good",
         text_time(visit->time, time), text_time(visit->watermark, watermark));
+    if (options_of(piece)->dead != NULL || index == piece->first)
+        piece->late = inbox_entry(&piece->batch->inbox, index);
     if (options_of(piece)->dead == NULL)
         return ERROR_MALFORMED;
     piece->late_count++;

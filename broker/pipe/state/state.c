@@ -82,9 +82,10 @@ enum error pipe_memory_check(struct pipe_worker *worker)
         worker, "the state %s%s needs more than %lld bytes of memory: raise --state-memory, or %s",
         worker->state.name, worker->options->table_count > 0 ? ", with the tables," : "",
         (long long)worker->options->state_memory_bytes,
-        pipe_is_timed(worker->options) ? "shorten the windows or --grace"
-        : worker->options->is_merged   ? "let keys --expire in a new state"
-                                       : "start more workers");
+        worker->options->is_unsorted ? "sort the input by time and begin again without --unsorted"
+        : pipe_is_timed(worker->options) ? "shorten the windows or --grace"
+        : worker->options->is_merged     ? "let keys --expire in a new state"
+                                         : "start more workers");
 }
 
 static int64_t bytes_of(const struct pipe_partition *partition)
@@ -100,7 +101,8 @@ static void deadline_note(struct pipe_partition *partition)
     if (partition->deadline == INT64_MAX)
         return;
     worker->counts.open = (int64_t)partition->state.value_count;
-    worker->counts.closing_ms = partition->deadline + worker->options->grace_ms;
+    worker->counts.closing_ms =
+        worker->options->is_unsorted ? INT64_MAX : partition->deadline + worker->options->grace_ms;
 }
 
 void pipe_state_drop(struct pipe_partition *partition)

@@ -28,7 +28,8 @@ struct pipe_batch {
     /* These three are for a merged pipe. The first two hold behind the batch: see merge.h. */
     int64_t *rests;
     int64_t watermark;
-    int64_t closes_until; /* The windows up to here close without a record. */
+    int64_t closes_until;     /* The windows up to here close without a record. */
+    bool follows_good_record; /* The merge has taken one, in this batch or before. */
     enum batch_stage stage;
     bool is_committing, is_committed;
     struct pipe_jobs *jobs; /* With --each. */
@@ -56,7 +57,8 @@ struct piece {
     size_t closing_bytes; /* It closes about so much of the state at most. */
     int64_t watermark;    /* The committed one, or the end of a later window that it closes. */
     int64_t late_count;
-    int64_t disorder_ms; /* A record has begun a session so far behind the watermark. */
+    const struct inbox_entry *late; /* The last late record, or without --dead its first record. */
+    int64_t disorder_ms;            /* A record has begun a session so far behind the watermark. */
 };
 
 /* The watermark behind the piece. */

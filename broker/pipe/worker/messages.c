@@ -7,7 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { QUIET_MS = 5000, LATE_QUIET_MS = 60000, MESSAGE_BYTES = 2048 };
+enum { QUIET_MS = 5000, MESSAGE_BYTES = 2048 };
 
 __attribute__((format(printf, 2, 0))) static void say(struct pipe_worker *worker,
                                                       const char *format, va_list arguments)
@@ -35,19 +35,6 @@ void pipe_warn(struct pipe_worker *worker, const char *format, ...)
     va_start(arguments, format);
     say(worker, format, arguments);
     va_end(arguments);
-}
-
-void pipe_late_say(struct pipe_worker *worker)
-{
-    int64_t now_ms = executor_monotonic_ms(worker->broker->executor);
-    long long count = worker->counts.late - worker->late_said;
-    if (count == 0 || (worker->late_said > 0 && !worker->is_stopping &&
-                       now_ms - worker->late_said_ms < LATE_QUIET_MS))
-        return;
-    pipe_say(worker, "%lld %slate record%s %s to %s", count, worker->late_said > 0 ? "more " : "",
-             count == 1 ? "" : "s", worker->committer->went, worker->options->dead);
-    worker->late_said = worker->counts.late;
-    worker->late_said_ms = now_ms;
 }
 
 enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)

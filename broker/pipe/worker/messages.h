@@ -12,9 +12,6 @@ void pipe_say(struct pipe_worker *worker, const char *format, ...)
 void pipe_warn(struct pipe_worker *worker, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Tells of new late records: at most once a minute, and when the worker stops. */
-void pipe_late_say(struct pipe_worker *worker);
-
 /* Stops the worker with status 1. Only the first failure is printed. Returns INTERRUPTED. */
 enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

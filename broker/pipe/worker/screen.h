@@ -13,7 +13,7 @@ struct pipe_counts {
     uint32_t partitions;
     int64_t late;       /* These are among the dead ones. */
     int64_t open, held; /* Windows, and records that wait for the grace. */
-    int64_t closing_ms; /* A record of this time closes the next window. */
+    int64_t closing_ms; /* A record of this time closes the next window. INT64_MAX: none does. */
 };
 
 struct pipe_screen {
