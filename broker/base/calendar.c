@@ -20,6 +20,22 @@ static int64_t days_before(int64_t year, int month)
     return 365 * year + leap_days + days[month - 1] + (month > 2 && is_leap(year));
 }
 
+int64_t calendar_month_start(int64_t month)
+{
+    int64_t since_0 = month + INT64_C(1970) * 12;
+    ASSERT(since_0 >= 0);
+    return days_before(since_0 / 12, (int)(since_0 % 12) + 1) - DAYS_BEFORE_1970;
+}
+
+int64_t calendar_month_of(int64_t day)
+{
+    /* 400 years have 4,800 months and 146,097 days. The guess is at most two months too late. */
+    int64_t month = day * 4800 / 146097 + 1;
+    while (calendar_month_start(month) > day)
+        month--;
+    return month;
+}
+
 static inline char *put_pair(char *out, uint32_t value, char behind)
 {
     out[0] = (char)('0' + value / 10);

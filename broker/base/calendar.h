@@ -18,6 +18,10 @@ size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR
 /* Takes that form, also with an offset such as "+02:00", "+0200" or "+02" for the Z. */
 bool calendar_parse(struct slice text, struct calendar_time *ret_time);
 
+/* Both count months and days from the first of January 1970, and take no year before 0. */
+int64_t calendar_month_start(int64_t month);
+int64_t calendar_month_of(int64_t day);
+
 enum calendar_form {
     CALENDAR_NONE,
     CALENDAR_INSTANT,

@@ -35,6 +35,7 @@ commands_sources = files(
     'pipe/command.c',
     'pipe/options.c',
     'pipe/options_merged.c',
+    'pipe/options_zone.c',
     'pipe/pipe.c',
     'pipe/progress.c',
     'recover/recover_backup.c',

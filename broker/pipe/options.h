@@ -18,6 +18,13 @@ enum pipe_view {
 
 enum pipe_from { PIPE_FROM_START, PIPE_FROM_END, PIPE_FROM_TIME };
 
+/* Windows are counted from 1970, or from a Monday, or in months. */
+enum pipe_calendar { PIPE_PLAIN, PIPE_WEEKS, PIPE_MONTHS };
+/* With PIPE_MONTHS, `window_ms` and `hop_ms` have this for each month: the longest one. */
+#define PIPE_MONTH_MS (INT64_C(31) * 86400000)
+
+struct zone;
+
 struct pipe_skip {
     uint32_t input;
     int32_t partition;
@@ -79,6 +86,9 @@ struct pipe_options {
     bool is_unsorted; /* No record moves the watermark. */
     struct tally_plan tally;
     int64_t window_ms, hop_ms, expire_ms, grace_ms, idle_ms;
+    enum pipe_calendar calendar;
+    const struct zone *zone; /* NULL: UTC, and times are printed with a Z. */
+    const char *zone_name;
     /* With a state: the options that give it its meaning, and their checksum, which is not 0. */
     const char *shape_text;
     uint32_t shape;

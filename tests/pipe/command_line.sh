@@ -49,6 +49,23 @@ needs a unit|a b --window 60000 --count
 takes at most 3660d|a b --window 9999999d --count
 more than 1000 windows|a b --window 1000s/1ms --count
 would leave records out|a b --window 1m/10m --count
+takes 1mo to 120mo|a b --window 0mo --count
+takes 1w to 522w|a b --window 99999999999999999999w --count
+1w, 1mo or 12mo|a b --window 1y --count
+mixes months|a b --window 1mo/1d --count
+mixes months|a b --window 90d/1mo --count
+--zone needs --window|a b --zone UTC --count
+no zone Europe/Berlim|a b --window 1d --zone Europe/Berlim --count
+no zone Europe in|a b --window 1d --zone Europe --count
+takes a name such as|a b --window 1d --zone ../zoneinfo/Europe/Berlin --count
+takes a name such as|a b --window 1d --zone Europe/../UTC --count
+takes a name such as|a b --window 1d --zone /etc/localtime --count
+takes a name such as|a b --window 1d --zone localtime --count
+takes a name such as|a b --window 1d --zone right/Europe/Berlin --count
+takes a name such as|a b --window 1d --zone +24:00 --count
+no abbreviation such as EST|a b --window 1d --zone EST --count
+no abbreviation such as UTC+1|a b --window 1d --zone UTC+1 --count
+lies west of Greenwich|a b --window 1d --zone Etc/GMT+1 --count
 takes no --expire|a b --window 1m --expire 1m --count
 --idle needs --window or --expire|a b --idle 1m --count
 needs --final for the results|a b --window 1m -- cat

@@ -23,4 +23,9 @@ void options_merged_read(struct command_line *line, struct pipe_options *options
 uint32_t option_input_find(const struct command_line *line, const struct pipe_options *options,
                            enum option_id id, struct slice topic);
 
+/* ---- options_zone.c ---- */
+
+/* The zone lives as long as the line. */
+const struct zone *option_zone_load(struct command_line *line, const char *name);
+
 #endif

@@ -140,12 +140,57 @@ static int64_t span_parse(const struct command_line *line, enum option_id id, co
     return ms;
 }
 
+static const struct {
+    const char *name;
+    int64_t ms, most;
+} calendar_units[] = {[PIPE_WEEKS] = {"w", INT64_C(7) * DAY_MS, DAYS_MAX / 7},
+                      [PIPE_MONTHS] = {"mo", PIPE_MONTH_MS, 120}};
+
+/* A window's length or its hop. */
+static int64_t length_parse(const struct command_line *line, const char *value,
+                            enum pipe_calendar *ret_calendar)
+{
+    const char *unit = value + strspn(value, "0123456789");
+    for (enum pipe_calendar calendar = PIPE_WEEKS; calendar <= PIPE_MONTHS; calendar++) {
+        if (strcmp(unit, calendar_units[calendar].name) != 0)
+            continue;
+        int64_t count = strtoll(value, NULL, 10), most = calendar_units[calendar].most;
+        if (count < 1 || count > most)
+            line_fail(line, "--window takes 1%s to %lld%s, not '%s'", unit, (long long)most, unit,
+                      value);
+        *ret_calendar = calendar;
+        return count * calendar_units[calendar].ms;
+    }
+    if (*unit != '\0' && strchr("MWYwy", *unit) != NULL)
+        line_fail(line, "--window takes a duration such as 10m, 2h, 1d, 1w, 1mo or 12mo, not '%s'",
+                  value);
+    *ret_calendar = PIPE_PLAIN;
+    return span_parse(line, OPTION_WINDOW, value);
+}
+
+static const char *length_text(struct tool *tool, const struct pipe_options *options, int64_t ms)
+{
+    int64_t unit_ms = calendar_units[options->calendar].ms;
+    if (options->calendar == PIPE_PLAIN || ms % unit_ms != 0)
+        return option_duration_text(tool, ms);
+    return tool_format(tool, "%lld%s", (long long)(ms / unit_ms),
+                       calendar_units[options->calendar].name);
+}
+
 static void window_read(struct command_line *line, struct pipe_options *options)
 {
     const char *value = line_value(line, OPTION_WINDOW, NULL);
     char *hop = tool_format(&line->tool, "%s", value);
-    options->window_ms = span_parse(line, OPTION_WINDOW, strsep(&hop, "/"));
-    options->hop_ms = hop == NULL ? options->window_ms : span_parse(line, OPTION_WINDOW, hop);
+    const char *length = strsep(&hop, "/");
+    enum pipe_calendar of_length, of_hop;
+    options->window_ms = length_parse(line, length, &of_length);
+    options->hop_ms = length_parse(line, hop == NULL ? length : hop, &of_hop);
+    options->calendar = of_length == PIPE_PLAIN ? of_hop : of_length;
+    if ((of_length == PIPE_MONTHS) != (of_hop == PIPE_MONTHS))
+        line_fail(line,
+                  "--window %s mixes months, whose lengths differ, with another unit: write it as "
+                  "in 3mo/1mo or 30d/1d",
+                  value);
     if (options->hop_ms > options->window_ms)
         line_fail(line, "--window %s would leave records out: write the length first, as in 10m/1m",
                   value);
@@ -154,6 +199,16 @@ static void window_read(struct command_line *line, struct pipe_options *options)
                   HOPS_MAX);
     if (line_has(line, OPTION_EXPIRE))
         line_fail(line, "a window closes at its end, so --window takes no --expire");
+}
+
+static void zone_read(struct command_line *line, struct pipe_options *options)
+{
+    options->zone_name = line_value(line, OPTION_ZONE, NULL);
+    if (options->zone_name == NULL)
+        return;
+    if (!pipe_is_timed(options) && !line_has(line, OPTION_TIME))
+        line_fail(line, "--zone needs --window, --expire or --time");
+    options->zone = option_zone_load(line, options->zone_name);
 }
 
 static void times_read(struct command_line *line, struct pipe_options *options)
@@ -168,6 +223,7 @@ static void times_read(struct command_line *line, struct pipe_options *options)
     options->idle_ms = span_parse(line, OPTION_IDLE, line_value(line, OPTION_IDLE, NULL));
     options->final = line_value(line, OPTION_FINAL, NULL);
     options->closes = line_has(line, OPTION_CLOSE);
+    zone_read(line, options);
     for (size_t i = 0; i < sizeof dependents / sizeof dependents[0]; i++) {
         if (line_has(line, dependents[i]) && !pipe_is_timed(options))
             line_fail(line, "--%s needs --window or --expire", option_rows[dependents[i]].name);
@@ -290,9 +346,11 @@ static void shape_make(struct tool *tool, struct pipe_options *options)
                            input_shape(tool, &options->inputs[i], options->input_count > 1));
     if (pipe_is_timed(options))
         text = tool_format(tool, "%s --%s %s", text, options->window_ms > 0 ? "window" : "expire",
-                           option_duration_text(tool, options->window_ms + options->expire_ms));
+                           length_text(tool, options, options->window_ms + options->expire_ms));
     if (options->hop_ms != options->window_ms)
-        text = tool_format(tool, "%s/%s", text, option_duration_text(tool, options->hop_ms));
+        text = tool_format(tool, "%s/%s", text, length_text(tool, options, options->hop_ms));
+    if (options->zone != NULL)
+        text = tool_format(tool, "%s --zone %s", text, options->zone_name);
     if (options->expire_ms > 0 && options->view == PIPE_VIEW_DECODED) /* For the held records. */
         text = tool_format(tool, "%s --view decoded", text);
     if (options->tallies)

@@ -2,16 +2,14 @@
 /* Fields are read from the stored bytes. Only --view decoded needs the record's line. */
 #include "pipe/input/stamp.h"
 
-#include "base/calendar.h"
 #include "base/report.h"
 #include "fs/formats/search_field.h"
+#include "pipe/input/time_text.h"
 #include "schema/json_print.h"
 #include "schema/json_scan.h"
 
 /* March 1973. Any time of today that is given in too large a unit lies before it. */
 #define NUMBER_MS_MIN INT64_C(100000000000)
-/* The year 1000. Go and .NET write the year 1 for a time that was never set. */
-#define TEXT_MS_MIN INT64_C(-30610224000000)
 
 enum { SHOWN_BYTES = 80, KEY_BYTES_MAX = 64 << 10 };
 
@@ -94,11 +92,10 @@ static enum error field_time_find(struct stamping *stamping, const struct pipe_i
             return field_refuse(stamping, input->time, text,
                                 "which seems to be a time in another unit: end the field of --time "
                                 "with :s, :ms, :us or :ns");
-    } else if (calendar_parse_typed(text, ret_ms) == CALENDAR_NONE || *ret_ms < TEXT_MS_MIN) {
-        return field_refuse(stamping, input->time, text,
-                            "which is no time such as 2026-12-26T15:30:00Z");
+        return ERROR_NONE;
     }
-    return ERROR_NONE;
+    const char *problem = time_text_parse(text, stamping->lines.options->zone, ret_ms);
+    return problem == NULL ? ERROR_NONE : field_refuse(stamping, input->time, text, problem);
 }
 
 static enum error time_find(struct stamping *stamping, const struct pipe_input *input,

@@ -211,13 +211,19 @@ static bool span_read(const struct pipe_options *options, const struct record *r
            ret_span->end < SPAN_MS_MAX;
 }
 
-/* A later tombstone may still remove a stranger. */
+/* A later tombstone may still remove a stranger. One that only the zone's rules have made a
+ * stranger gets an empty value. */
 static enum error record_store(struct pipe_partition *partition, const struct record *record)
 {
     struct stored stored = {.key = record->key, .value = record->value};
-    bool fits = span_read(partition->worker->options, record, &stored.span);
+    const struct pipe_options *options = partition->worker->options;
+    bool fits = span_read(options, record, &stored.span);
     if (!fits && !slice_is_null(record->value))
         return key_table_put(&partition->strangers, record->key, SLICE_NULL);
+    if (!slice_is_null(record->value) &&
+        !window_refit(options, record->key, partition->committed.watermark + options->grace_ms,
+                      &stored.span))
+        return key_table_put(&partition->strangers, record->key, SLICE_EMPTY);
     key_table_remove(&partition->strangers, record->key);
     /* The end of a session without a value is not written. */
     if (slice_is_null(record->value) &&
@@ -265,12 +271,21 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
     if (error != ERROR_NONE || partition->strangers.count == 0 ||
         !key_table_next(&partition->strangers, &(size_t){0}, &stranger))
         return error;
-    return pipe_fail(partition->worker,
-                     "the key \"%s\" of the state %s was written by hand or with other options "
-                     "(inputs, --by, --time, windows or counts): name a new state topic, or remove "
-                     "the key",
-                     report_escape(stranger.key.data, stranger.key.size, shown, sizeof shown),
-                     partition->worker->state.name);
+    (void)report_escape(stranger.key.data, stranger.key.size, shown, sizeof shown);
+    if (!slice_is_null(stranger.value))
+        return pipe_fail(partition->worker,
+                         "the window \"%s\" of the state %s was opened under other rules of the "
+                         "zone %s, and may hold records of its neighbour: install the same tzdata "
+                         "for all workers. After an update, begin again with new topics, or set "
+                         "TZDIR to the former database until such windows have closed",
+                         shown, partition->worker->state.name,
+                         partition->worker->options->zone_name);
+    return pipe_fail(
+        partition->worker,
+        "the key \"%s\" of the state %s was written by hand or with other options "
+        "(inputs, --by, --time, --zone, windows or counts): name a new state topic, or remove "
+        "the key",
+        shown, partition->worker->state.name);
 }
 
 enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *partition)

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Windows begin at multiples of their hop, counted from 1970 in UTC. */
+/* Windows begin at multiples of their hop on the zone's clock. That clock only runs forwards, so
+ * windows that follow each other there leave no gap in real time, and do not overlap. */
 #include "pipe/state/windows.h"
 
+#include "base/assertion.h"
+#include "base/calendar.h"
 #include "fs/formats/json.h"
 #include "schema/json_print.h"
 #include "schema/json_scan.h"
@@ -21,33 +24,97 @@ static int64_t floor_to(int64_t value, int64_t unit)
     return value - rest - (rest < 0 ? unit : 0);
 }
 
+/* ---- the scale ---- */
+
+/* A position on the scale is a local time since the origin, or with months the local month's number
+ * times PIPE_MONTH_MS. Weeks and months have DuckDB's origins, the first Monday and the first month
+ * of 2000. */
+enum { HOUR_MS = 3600000, MONDAY_DAY = 10959, JANUARY_MONTH = 360 };
+
+/* An hour that comes twice has its own windows each time, if these begin at least every hour. */
+static struct zone_clock clock_of(const struct pipe_options *options)
+{
+    return (struct zone_clock){options->zone, options->hop_ms <= HOUR_MS ? options->hop_ms : 0};
+}
+
+static int64_t origin_of(const struct pipe_options *options)
+{
+    return options->calendar == PIPE_WEEKS ? (int64_t)MONDAY_DAY * ZONE_DAY_MS : 0;
+}
+
+static int64_t position_at(const struct pipe_options *options, int64_t time)
+{
+    int64_t local = zone_clock_read(clock_of(options), time);
+    if (options->calendar != PIPE_MONTHS)
+        return local - origin_of(options);
+    int64_t month = calendar_month_of(floor_to(local, ZONE_DAY_MS) / ZONE_DAY_MS);
+    return (month - JANUARY_MONTH) * PIPE_MONTH_MS;
+}
+
+static int64_t time_at(const struct pipe_options *options, int64_t position)
+{
+    int64_t local =
+        options->calendar == PIPE_MONTHS
+            ? calendar_month_start(position / PIPE_MONTH_MS + JANUARY_MONTH) * ZONE_DAY_MS
+            : position + origin_of(options);
+    return zone_clock_reach(clock_of(options), local);
+}
+
+/* If the clock skips a whole hop, two windows would have one start, and so one key. Only the later
+ * one exists, which covers the other. */
+static struct span window_from(const struct pipe_options *options, int64_t start)
+{
+    int64_t position = floor_to(position_at(options, start), options->hop_ms);
+    return (struct span){start, time_at(options, position + options->window_ms)};
+}
+
+static bool is_plain(const struct pipe_options *options)
+{
+    return options->zone == NULL && options->calendar == PIPE_PLAIN;
+}
+
+/* ---- windows and their keys ---- */
+
 /* As in Flink and Kafka Streams, a record at exactly the printed end still extends a session. */
 struct span window_first(const struct pipe_options *options, int64_t time)
 {
     if (options->window_ms == 0)
         return options->expire_ms == 0 ? SPAN_NONE
                                        : (struct span){time, time + options->expire_ms + 1};
-    int64_t start = floor_to(time - options->window_ms, options->hop_ms) + options->hop_ms;
-    return (struct span){start, start + options->window_ms};
+    int64_t position = is_plain(options) ? time : position_at(options, time);
+    position = floor_to(position - options->window_ms, options->hop_ms) + options->hop_ms;
+    if (is_plain(options))
+        return (struct span){position, position + options->window_ms};
+    struct span window = window_from(options, time_at(options, position));
+    ASSERT(window.start <= time && time < window.end);
+    return window;
 }
 
 bool window_next(const struct pipe_options *options, int64_t time, struct span *window)
 {
-    window->start += options->hop_ms;
-    window->end += options->hop_ms;
-    return options->window_ms > 0 && window->start <= time;
+    if (options->window_ms == options->hop_ms)
+        return false;
+    if (is_plain(options)) {
+        window->start += options->hop_ms;
+        window->end += options->hop_ms;
+    } else {
+        int64_t position = floor_to(position_at(options, window->start), options->hop_ms);
+        *window = window_from(options, time_at(options, position + options->hop_ms));
+    }
+    return window->start <= time;
 }
 
-/* All times of one pipe have the same length, so they sort as text. */
+static bool shows_ms(const struct pipe_options *options)
+{
+    return options->expire_ms > 0 || options->window_ms % 1000 != 0 || options->hop_ms % 1000 != 0;
+}
+
+/* Without a zone, all times of one pipe sort as text. */
 static void time_add(const struct pipe_options *options, struct printed_time *printed, int64_t ms,
                      struct text *text)
 {
     if (printed->size == 0 || printed->ms != ms) {
-        bool has_ms =
-            options->expire_ms > 0 || options->window_ms % 1000 != 0 || options->hop_ms % 1000 != 0;
-        int64_t whole_ms = floor_to(ms, 1000);
-        const struct calendar_time time = {whole_ms / 1000, (int32_t)(ms - whole_ms) * 1000000};
-        printed->size = calendar_print(time, has_ms ? 3 : 0, printed->text);
+        printed->size = time_text_print(ms, options->zone, shows_ms(options), printed->text);
         printed->ms = ms;
     }
     text_add_bytes(text, printed->text, printed->size);
@@ -63,6 +130,20 @@ struct slice window_key(struct windows *windows, struct slice key, struct span w
     json_print_word(text, "@");
     time_add(windows->options, &windows->start, window.start, text);
     return text->failed ? SLICE_NULL : slice_from(text->bytes, text->size);
+}
+
+bool window_refit(const struct pipe_options *options, struct slice key, int64_t reached,
+                  struct span *window)
+{
+    char start[ZONED_TEXT_BYTES + 1] = "";
+    if (options->zone == NULL || options->window_ms == 0)
+        return true;
+    int64_t position = floor_to(position_at(options, window->start), options->hop_ms);
+    int64_t former_end = window->end;
+    (void)time_text_print(window->start, options->zone, shows_ms(options), start);
+    *window = window_from(options, window->start);
+    return time_at(options, position) == window->start && slice_ends_with(key, start) &&
+           (window->end == former_end || MIN(window->end, former_end) > reached);
 }
 
 /* ---- results ---- */

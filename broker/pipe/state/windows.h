@@ -3,7 +3,7 @@
 #ifndef BROKER_PIPE_STATE_WINDOWS_H
 #define BROKER_PIPE_STATE_WINDOWS_H
 
-#include "base/calendar.h"
+#include "pipe/input/time_text.h"
 #include "pipe/options.h"
 #include "pipe/output/outbox.h"
 #include "pipe/state/store.h"
@@ -12,7 +12,7 @@
 struct printed_time {
     int64_t ms;
     size_t size; /* 0: nothing is printed yet. */
-    char text[CALENDAR_TEXT_BYTES];
+    char text[ZONED_TEXT_BYTES];
 };
 
 /* For one piece. The owner sets the options, and zeroes the rest. */
@@ -31,6 +31,11 @@ bool window_next(const struct pipe_options *options, int64_t time, struct span *
 /* KEY@START, or without --window the key itself. It is valid until the next call. Null: out of
  * memory. */
 struct slice window_key(struct windows *windows, struct slice key, struct span window);
+
+/* Gives a stored window the end that the zone's rules have now. False: its start has moved, or an
+ * end that the records have `reached`, so it may hold those of another window. */
+bool window_refit(const struct pipe_options *options, struct slice key, int64_t reached,
+                  struct span *window);
 
 /* Notes the result of a key of the state. */
 void window_close(struct windows *windows, const struct stored *closed);
