@@ -30,6 +30,7 @@ client_library = build_target('client', files(
     'stats.c',
     'transaction.c',
     'transaction_adds.c',
+    'writing.c',
 ),
     include_directories: root_include, dependencies: handle_dep, target_type: room_type)
 client_dep = declare_dependency(link_with: client_library, include_directories: root_include,

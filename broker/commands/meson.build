@@ -13,6 +13,7 @@ commands_sources = files(
     'backup/progress.c',
     'backup/verify.c',
     'client_file.c',
+    'client_process.c',
     'diagnose/archive.c',
     'diagnose/diagnose.c',
     'files/command.c',

@@ -2,25 +2,9 @@
 /* Prepares the login and the runner of the program, and then runs the worker. */
 #include "commands/pipe/command.h"
 
-#include "commands/client_file.h"
-#include "commands/local_node.h"
+#include "commands/client_process.h"
 #include "commands/pipe/options.h"
 #include "commands/pipe/pipe.h"
-
-static void client_load(struct command_line *line, struct client_properties *client)
-{
-    struct failure failure = {0};
-    struct login *login = client->login = login_new();
-    if (login == NULL)
-        tool_fail(&line->tool, "out of memory");
-    if (client_file_read(line, login, &failure) != ERROR_NONE)
-        tool_fail(&line->tool, "%s", failure.where);
-    const char *brokers = line_value(line, OPTION_BROKERS, NULL);
-    if (brokers == NULL && login_value(login, "bootstrap.servers") == NULL)
-        brokers = local_node_brokers(&line->tool, client_file_protocol(login));
-    if (client_properties_finish(client, brokers, NULL, &failure) != ERROR_NONE)
-        tool_fail(&line->tool, "%s", failure.where);
-}
 
 /* With -X sasl.password="$PASSWORD", the secret is in the environment too. */
 static const char *const *secrets_list(struct tool *tool, const struct login *login)
@@ -59,7 +43,7 @@ int pipe_command_run(struct command_line *line)
     struct failure failure = {0};
     tool_prepare_process(tool);
     pipe_options_parse(line, &options);
-    client_load(line, &client);
+    client_process_properties(line, &client);
     if (!codec_from_name(client_property(&client, "compression.type", "none"), &options.codec))
         options.codec = CODEC_NONE;
     options.program.secrets = secrets_list(tool, client.login);

@@ -2,6 +2,7 @@
 /* Each message is one line, and replaces the line of progress. */
 #include "pipe/worker/messages.h"
 
+#include "client/writing.h"
 #include "handle/broker.h"
 
 #include <stdarg.h>
@@ -49,35 +50,10 @@ enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)
     return ERROR_INTERRUPTED;
 }
 
-static bool may_pass(enum error error)
-{
-    switch (error) {
-    case ERROR_PRODUCER_FENCED: /* A new epoch mends these. */
-    case ERROR_INVALID_PRODUCER_EPOCH:
-    case ERROR_INVALID_PRODUCER_ID_MAPPING:
-    case ERROR_INVALID_TXN_STATE:
-    case ERROR_TRANSACTION_ABORTABLE:
-    case ERROR_TRANSACTION_COORDINATOR_FENCED:
-    case ERROR_UNKNOWN_PRODUCER_ID:
-    case ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
-    case ERROR_DUPLICATE_SEQUENCE_NUMBER:
-    case ERROR_NOT_ENOUGH_REPLICAS: /* The cluster may recover from these. */
-    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
-    case ERROR_THROTTLING_QUOTA_EXCEEDED:
-    case ERROR_STORAGE:
-    case ERROR_UNKNOWN_SERVER:
-    case ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Only the catalog says that a topic is deleted. */
-    case ERROR_UNKNOWN_TOPIC_ID:
-        return true;
-    default:
-        return error_is_retriable(error);
-    }
-}
-
 bool pipe_is_refusal_of_marks(enum error error)
 {
     return error != ERROR_NONE && error != ERROR_INTERRUPTED && error != ERROR_OUT_OF_MEMORY &&
-           !may_pass(error);
+           !client_error_may_pass(error);
 }
 
 enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *verb,
@@ -96,7 +72,7 @@ enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *
             worker, "this user lacks WRITE on the transactional ids that begin with %s.", group);
     if (error == ERROR_UNSUPPORTED_VERSION)
         return pipe_fail(worker, "cannot %s %s: a pipe needs Kafka 2.5 or later", verb, topic);
-    if (!may_pass(error) || !worker->options->retries)
+    if (!client_error_may_pass(error) || !worker->options->retries)
         return pipe_fail(worker, "cannot %s %s: %s", verb, topic, error_text(error));
     pipe_warn(worker, "cannot %s %s yet, trying again: %s", verb, topic, error_text(error));
     return error;

@@ -3,15 +3,15 @@
 #include "pipe/worker/topics.h"
 
 #include "client/await.h"
+#include "client/writing.h"
 #include "handle/broker.h"
 #include "pipe/worker/checkpoint.h"
 #include "pipe/worker/messages.h"
-#include "wire/api_create_topics.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CREATE_TOPICS_VERSION = 7, LOOKS = 25, LOOK_MS = 200 };
+enum { LOOKS = 25, LOOK_MS = 200 };
 enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24, DAY_MS = 86400000 };
 /* The offsets of one commit must fit into one batch of the coordinator. */
 enum { MERGED_PARTITIONS_MAX = 2000 };
@@ -75,17 +75,9 @@ static int64_t retention_ms_of(const struct config_set *settings)
     return retention[0] == '\0' ? -1 : strtoll(retention, NULL, 10);
 }
 
-static enum error creation_error(struct client_request *request)
-{
-    const struct create_topics_response *response = request->response;
-    return response->topics_count == 1 ? error_from_kafka(response->topics->error_code)
-                                       : ERROR_NETWORK;
-}
-
 static enum error create_await(struct procedure *self, struct pipe_worker *worker,
                                struct pipe_topic *topic, const char *size_limit)
 {
-    struct client_request request;
     struct create_topics_request_creatable_topic_config configs[] = {
         /* Only a full segment is compacted, and a takeover reads the whole state. */
         {.name = slice_of("segment.bytes"), .value = slice_of("67108864")},
@@ -101,17 +93,7 @@ static enum error create_await(struct procedure *self, struct pipe_worker *worke
         .assignments = WIRE_EMPTY,
         .configs = configs + left_out,
         .configs_count = 2 - left_out + (size_limit[0] != '\0')};
-    enum error error = client_request_init(&request, worker->broker, SLICE_NULL, API_CREATE_TOPICS,
-                                           CREATE_TOPICS_VERSION);
-    if (error == ERROR_NONE) {
-        struct create_topics_request *body = request.body;
-        body->topics = &wanted;
-        body->topics_count = 1;
-        body->timeout_ms = PIPE_REQUEST_MS;
-        request.error_of = creation_error;
-        error = client_request_await(self, &request, PIPE_REQUEST_MS);
-    }
-    client_request_done(&request);
+    enum error error = client_topic_create_await(self, worker->broker, &wanted, PIPE_REQUEST_MS);
     if (error == ERROR_NONE)
         pipe_say(worker, "created the topic %s", topic->name);
     if (error == ERROR_NONE ||

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates a topic, and sorts the errors of a transaction. */
+#include "client/writing.h"
+
+#include "client/await.h"
+#include "handle/ask/request.h"
+
+enum { CREATE_TOPICS_VERSION = 7 };
+
+static enum error creation_error(struct client_request *request)
+{
+    const struct create_topics_response *response = request->response;
+    return response->topics_count == 1 ? error_from_kafka(response->topics->error_code)
+                                       : ERROR_NETWORK;
+}
+
+enum error client_topic_create_await(struct procedure *self, struct broker *broker,
+                                     struct create_topics_request_creatable_topic *topic,
+                                     int64_t timeout_ms)
+{
+    struct client_request request;
+    enum error error =
+        client_request_init(&request, broker, SLICE_NULL, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
+    if (error == ERROR_NONE) {
+        struct create_topics_request *body = request.body;
+        body->topics = topic;
+        body->topics_count = 1;
+        body->timeout_ms = (int32_t)timeout_ms;
+        request.error_of = creation_error;
+        error = client_request_await(self, &request, timeout_ms);
+    }
+    client_request_done(&request);
+    return error;
+}
+
+bool client_error_may_pass(enum error error)
+{
+    switch (error) {
+    case ERROR_PRODUCER_FENCED: /* A new epoch mends these. */
+    case ERROR_INVALID_PRODUCER_EPOCH:
+    case ERROR_INVALID_PRODUCER_ID_MAPPING:
+    case ERROR_INVALID_TXN_STATE:
+    case ERROR_TRANSACTION_ABORTABLE:
+    case ERROR_TRANSACTION_COORDINATOR_FENCED:
+    case ERROR_UNKNOWN_PRODUCER_ID:
+    case ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+    case ERROR_DUPLICATE_SEQUENCE_NUMBER:
+    case ERROR_NOT_ENOUGH_REPLICAS: /* The cluster may recover from these. */
+    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ERROR_THROTTLING_QUOTA_EXCEEDED:
+    case ERROR_STORAGE:
+    case ERROR_UNKNOWN_SERVER:
+    case ERROR_UNKNOWN_TOPIC_OR_PARTITION: /* Only the catalog says that a topic is deleted. */
+    case ERROR_UNKNOWN_TOPIC_ID:
+        return true;
+    default:
+        return error_is_retriable(error);
+    }
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* For a command that writes to a topic in transactions. Inside the monitor. */
+#ifndef BROKER_CLIENT_WRITING_H
+#define BROKER_CLIENT_WRITING_H
+
+#include "base/procedure.h"
+#include "wire/api_create_topics.h"
+
+struct broker;
+
+/* A foreign cluster may show the topic only later. TOPIC_ALREADY_EXISTS may be the answer to a
+ * repetition of the request. */
+enum error client_topic_create_await(struct procedure *self, struct broker *broker,
+                                     struct create_topics_request_creatable_topic *topic,
+                                     int64_t timeout_ms);
+
+/* Whether a transaction that has failed so may succeed later, in a new epoch. */
+bool client_error_may_pass(enum error error);
+
+#endif
