@@ -16,8 +16,8 @@ go_minimum=1.23
 
 build_packages=(gcc g++ libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
     libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
-    libcurl4-openssl-dev libexpat1-dev libevent-dev libprotobuf-dev libprotoc-dev librdkafka-dev uthash-dev libisal-dev jq kcat procps)
-image_packages=(binutils busybox ca-certificates curl netcat-openbsd)
+    libcurl4-openssl-dev libexpat1-dev libevent-dev libprotobuf-dev libprotoc-dev librdkafka-dev uthash-dev libisal-dev jq kcat procps tzdata)
+image_packages=(binutils busybox ca-certificates curl netcat-openbsd tzdata)
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(krb5-kdc krb5-admin-server logrotate logtail nginx postgresql prometheus rsyslog)

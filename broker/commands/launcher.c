@@ -56,6 +56,16 @@ static void authorities_choose(const char *top)
     free(own);
 }
 
+/* The system's time zones come first, because they get updates. */
+static void zones_choose(const char *top)
+{
+    if (getenv("TZDIR") != NULL || access("/usr/share/zoneinfo/Europe", F_OK) == 0)
+        return;
+    char *own = join(top, "/share/", "zoneinfo");
+    variable_set("TZDIR", own);
+    free(own);
+}
+
 /* The node looks for curl in PATH. Its launcher is not in bin/, where it would hide the user's. */
 static void path_extend(const char *top)
 {
@@ -90,6 +100,7 @@ int main(int argc, char **argv)
     if (access(program, F_OK) != 0)
         refuse(program, "is missing: keep the archive whole, and link to its programs");
     authorities_choose(top);
+    zones_choose(top);
     path_extend(top);
 
     char *loader = join(top, "/lib/names/", name);

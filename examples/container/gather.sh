@@ -3,7 +3,7 @@
 # Gathers the programs of a build and all that they need: gather.sh BUILD DIRECTORY [PROGRAM...]
 #   DIRECTORY/bin          the programs of the meson build directory BUILD, curl, and each PROGRAM of this system
 #   DIRECTORY/lib          their shared libraries and the loader
-#   DIRECTORY/share        ca-certificates.crt; in doc/, the licence and the version of each Debian package that a file came from
+#   DIRECTORY/share        ca-certificates.crt and zoneinfo; in doc/, the licence and the version of each Debian package that a file came from
 # The image (root.sh) and the archive (pack.sh) both start from this. Nothing gathered is run, so BUILD may be
 # for another processor.
 set -euo pipefail
@@ -83,4 +83,8 @@ copy_libraries_of "$directory"/{bin,lib}/*
 # Debian's own list: the machine that builds may trust more.
 awk 1 /usr/share/ca-certificates/mozilla/*.crt > "$directory/share/ca-certificates.crt"
 copied+=(/usr/share/ca-certificates/mozilla)
+# The installed directory also has copies with leap seconds, and a link to this machine's own zone.
+[ -e /usr/share/zoneinfo/tzdata.zi ] || refuse "tzdata is missing: run examples/install_packages.sh image"
+/usr/sbin/zic -b fat -d "$directory/share/zoneinfo" /usr/share/zoneinfo/tzdata.zi
+copied+=(/usr/share/zoneinfo/tzdata.zi)
 copy_licences

@@ -95,6 +95,7 @@ for store in ssl/cert.pem ssl/ca-bundle.pem pki/tls/certs/ca-bundle.crt ssl/cert
     install -D -m 644 authority.pem "$root/etc/$store"
     check "HTTPS trusts /etc/$store" fetches_keys
 done
+check_error 'a pipe finds its time zone' 'behind -- the program' inside "$top/bin/topicfs" pipe a b --window 1d --zone Europe/Berlin
 
 ln -s "$top/bin/topicfs" "$root/link"
 check 'a node starts at a name that only DNS knows, and mounts' start_from_archive

@@ -20,7 +20,8 @@ check 'any uid writes the directories for data and scripts' podman run --rm --us
 check 'curl and wget run, and the certificates and licences are there' podman exec kafka sh -c \
     'curl --version > /dev/null && command -v wget > /dev/null && grep -q CERTIFICATE /usr/lib/ssl/cert.pem &&
      test -s /usr/share/doc/libc6/copyright && grep -q "^busybox " /usr/share/doc/packages'
-check_same "so is the text of topicfs's own licence" /usr/share/common-licenses/Apache-2.0 <(podman exec kafka cat /usr/share/doc/topicfs/LICENSE)
+check_error 'a pipe finds its time zone' 'behind -- the program' podman exec kafka topicfs pipe a b --window 1d --zone Europe/Berlin
+check_same "the image has the text of topicfs's own licence" /usr/share/common-licenses/Apache-2.0 <(podman exec kafka cat /usr/share/doc/topicfs/LICENSE)
 podman cp kafka:/usr/bin/topicfs "$TEST_DIR/program"
 check 'the program keeps its symbols, for crash reports' grep -qw node_start <(nm "$TEST_DIR/program")
 start_docker_api
