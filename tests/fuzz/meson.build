@@ -53,6 +53,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'typed_text_fuzz': secure_dep,
         'voters_fuzz': daemon_dep,
         'web_request_fuzz': door_fixture_dep,
+        'zone_fuzz': pipe_dep,
         'zookeeper_fuzz': daemon_dep,
     }
     foreach name, dependency : fuzz_targets

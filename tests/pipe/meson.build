@@ -5,3 +5,4 @@ foreach name : [
 ]
     test('pipe_' + name, executable(name, name + '.c', dependencies: [pipe_dep, simulation_dep, cmocka]), suite: 'unit')
 endforeach
+executable('zone_driver', 'zone_driver.c', dependencies: pipe_dep)

@@ -114,7 +114,7 @@ static int64_t yearly_day(const struct yearly_change *change, int64_t year)
 static void years_add(struct zone *zone, const struct yearly_change begins[2],
                       const int32_t offsets[2])
 {
-    int64_t last_day = zone->starts[zone->count - 1] / ZONE_DAY_MS;
+    int64_t last_listed = zone->starts[zone->count - 1], last_day = last_listed / ZONE_DAY_MS;
     last_day = MAX(last_day, calendar_month_start(INT64_C(12) * (2 - 1970)));
     last_day = MIN(last_day, calendar_month_start(INT64_C(12) * (ZONE_LAST_YEAR - 1970)));
     for (int64_t year = 1970 + calendar_month_of(last_day) / 12 - 2; year <= ZONE_LAST_YEAR;
@@ -123,9 +123,10 @@ static void years_add(struct zone *zone, const struct yearly_change begins[2],
         for (int i = 0; i < 2; i++)
             times[i] =
                 yearly_day(&begins[i], year) * ZONE_DAY_MS + begins[i].clock_ms - offsets[!i];
-        int first = times[1] <= times[0];
-        change_add(zone, times[first], offsets[first]);
-        change_add(zone, times[!first], offsets[!first]);
+        for (int turn = 0, i = times[1] <= times[0]; turn < 2; turn++, i = !i) {
+            if (times[i] > last_listed)
+                change_add(zone, times[i], offsets[i]);
+        }
     }
 }
 
@@ -138,10 +139,8 @@ static bool rule_parse(const char *at, struct zone *zone)
     if (!name_take(&at) || !offset_take(&at, &offsets[0]))
         return false;
     zone->standard_ms = offsets[0];
-    if (*at == '\0') {
-        change_add(zone, ZONE_FIRST_MS, offsets[0]);
+    if (*at == '\0')
         return true;
-    }
     offsets[1] = offsets[0] + HOUR_MS;
     if (!name_take(&at) || (*at != ',' && !offset_take(&at, &offsets[1])) ||
         !is_offset(offsets[1]) || !yearly_take(&at, &begins[1]) || !yearly_take(&at, &begins[0]) ||

@@ -220,9 +220,9 @@ static enum error record_store(struct pipe_partition *partition, const struct re
     bool fits = span_read(options, record, &stored.span);
     if (!fits && !slice_is_null(record->value))
         return key_table_put(&partition->strangers, record->key, SLICE_NULL);
-    if (!slice_is_null(record->value) &&
-        !window_refit(options, record->key, partition->committed.watermark + options->grace_ms,
-                      &stored.span))
+    int64_t reached =
+        options->is_unsorted ? INT64_MAX : partition->committed.watermark + options->grace_ms;
+    if (!slice_is_null(record->value) && !window_refit(options, record->key, reached, &stored.span))
         return key_table_put(&partition->strangers, record->key, SLICE_EMPTY);
     key_table_remove(&partition->strangers, record->key);
     /* The end of a session without a value is not written. */
