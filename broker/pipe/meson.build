@@ -32,6 +32,8 @@ pipe_library = build_target('pipe', files(
     'work/decimal.c',
     'work/jobs.c',
     'work/program.c',
+    'work/run.c',
+    'work/sieve.c',
     'work/tally.c',
     'work/transform.c',
     'worker/batch.c',

@@ -37,9 +37,10 @@ enum { PIPE_OUTPUTS_MAX = 64, PIPE_TABLES_MAX = 16, PIPE_INPUTS_MAX = 16, PIPE_K
 struct pipe_input {
     const char *topic;
     const char *by[PIPE_KEY_FIELDS_MAX];
-    uint32_t by_count; /* 0: all records have the key "all". */
-    const char *time;  /* NULL: the record's timestamp. */
-    int time_exponent; /* A number in that field has units of 10^N milliseconds. */
+    uint32_t by_count;    /* 0: all records have the key "all". */
+    uint32_t by_optional; /* A bit for each field whose null is a part of the key. */
+    const char *time;     /* NULL: the record's timestamp. */
+    int time_exponent;    /* A number in that field has units of 10^N milliseconds. */
 };
 
 struct pipe_table_option {
@@ -48,7 +49,7 @@ struct pipe_table_option {
 };
 
 struct pipe_options {
-    struct child_runner *runner; /* Runs `program`. */
+    struct child_runner *runner; /* Runs `program`. NULL: the pipe has none. */
     struct child_program program;
 
     const char *input; /* The names of all inputs, with commas between. */
@@ -81,7 +82,8 @@ struct pipe_options {
     bool is_merged;       /* One worker reads all partitions. Otherwise the rest is zeros. */
     const char *protocol; /* Its members join the group with this name. */
     bool sets_keys;       /* The lines get the keys of `by`. */
-    bool tallies;         /* There is no program, and no runner. */
+    bool tallies;
+    bool sifts; /* The tally takes lines, from a program or with tables, and not the records. */
     bool closes;
     bool is_unsorted; /* No record moves the watermark. */
     struct tally_plan tally;

@@ -20,7 +20,8 @@ struct line_encoder;
 struct record_input {
     struct record record; /* Its fields lie in `room` or in what was written; offset is not set. */
     bool has_timestamp;   /* False: it is to be that of the write. */
-    struct slice named_topic; /* The field `topic` of a line of JSON, or null. */
+    struct slice named_topic;              /* The field `topic` of a line of JSON, or null. */
+    int64_t named_partition, named_offset; /* The same, but -1 if it lacks the field. */
     uint8_t *room;
     size_t room_size;
     char reason[480]; /* Why it is no record. */

@@ -497,6 +497,8 @@ static enum error object_read(struct slice line, struct record_input *input,
     if (reader.at < reader.end)
         return record_input_refuse(input, "something follows the object");
     input->named_topic = ret_place->topic;
+    input->named_partition = ret_place->partition;
+    input->named_offset = ret_place->offset;
     ret_place->has_payload = (seen & 1U << FIELD_PAYLOAD) != 0;
     return ERROR_NONE;
 }

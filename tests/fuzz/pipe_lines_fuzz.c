@@ -66,8 +66,9 @@ static void tally_try(const struct tally_plan *plan, const void *numbers)
 static void stamp_try(const char *path, const struct record *record, int variant)
 {
     const struct pipe_options options = {
-        .inputs = {{"in", {path, "key"}, 2, variant == 0 ? path : NULL, 3}},
-        .tally = {variant == 1, {{path, {"sum", "min", "max", "mean"}}}},
+        .inputs = {{"in", {path, "key"}, 2, variant == 2, variant == 0 ? path : NULL, 3}},
+        .tally = {variant == 1,
+                  {{path, {"sum", "min", "max", "mean"}, "count_x", record->key.size % 2 == 1}}},
         .sets_keys = true};
     struct inbox inbox = {0};
     struct stamping stamping = {.inbox = &inbox};

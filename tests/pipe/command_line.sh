@@ -69,8 +69,8 @@ lies west of Greenwich|a b --window 1d --zone Etc/GMT+1 --count
 takes no --expire|a b --window 1m --expire 1m --count
 --idle needs --window or --expire|a b --idle 1m --count
 needs --final for the results|a b --window 1m -- cat
-take no program|a b --count -- cat
---table needs a program|a b --count --table c=.key
+needs lines with offsets|a b --count --view values -- cat
+--keep needs a program|a b --count --table c=.key --keep
 name a topic for the results|a --count
 name only one|a b --final c --window 1m --count
 the same name|a b --sum .payload.x.y --sum .payload.x_y

@@ -47,11 +47,11 @@ int pipe_command_run(struct command_line *line)
     if (!codec_from_name(client_property(&client, "compression.type", "none"), &options.codec))
         options.codec = CODEC_NONE;
     options.program.secrets = secrets_list(tool, client.login);
-    if (!options.tallies &&
+    if (options.program.arguments[0] != NULL &&
         child_runner_open(&options.program, &options.runner, &failure) != ERROR_NONE)
         tool_fail(tool, "%s", failure.where);
     int status = pipe_run(&options, &client);
-    if (!options.tallies)
+    if (options.runner != NULL)
         child_runner_close(options.runner);
     client_properties_done(&client);
     command_tool_close(tool);

@@ -91,8 +91,8 @@ static void keep_read(const struct command_line *line, struct pipe_options *opti
     if (options->view == PIPE_VIEW_VALUES)
         line_fail(line, "with --keep an empty line ends a batch, but in --view values it is a "
                         "record; use --view kv");
-    for (char **word = options->program.arguments; options->state != NULL && *word != NULL;
-         word++) {
+    for (char **word = options->program.arguments;
+         options->state != NULL && !options->tallies && *word != NULL; word++) {
         if (strstr(*word, "/dev/fd/3") != NULL)
             line_fail(line, "with --keep there is no /dev/fd/3; open $STATE anew for each batch");
     }
@@ -109,16 +109,16 @@ static void keep_read(const struct command_line *line, struct pipe_options *opti
 static void program_read(struct command_line *line, struct pipe_options *options)
 {
     struct child_program *program = &options->program;
-    if (!options->tallies && line->program[0][0] == '\0')
+    if (line->program_count > 0 && line->program[0][0] == '\0')
         line_fail(line, "the program's name is empty");
     program->arguments = tool_allocate(&line->tool, line->program_count + 1, sizeof(char *));
-    if (!options->tallies)
+    if (line->program_count > 0)
         memcpy(program->arguments, line->program, line->program_count * sizeof(char *));
     program->limit_ms = duration_read(line, OPTION_LIMIT, "60s");
     program->logs_errors = choice_read(line, OPTION_STDERR) == 1;
     program->takes_value = options->each;
     program->is_sink = options->is_sink;
-    program->has_state = options->state != NULL;
+    program->has_state = options->state != NULL && !options->tallies;
     statuses_read(line, OPTION_OK, "0,1", program->is_ok);
     if (line_has(line, OPTION_RETRY))
         statuses_read(line, OPTION_RETRY, "2,75", program->means_retry);
@@ -242,7 +242,7 @@ static void tables_read(struct command_line *line, struct pipe_options *options)
         name_check(line, topic);
         if (options->view == PIPE_VIEW_JSON && path[1] == 't')
             line_fail(line, "in --view json a table's value is a string, and has no fields");
-        if (options->window_ms > 0 && path[1] == 'k')
+        if (options->window_ms > 0 && options->sets_keys && path[1] == 'k')
             line_fail(line, "with --window a key has a time in it, so --table needs another field");
         for (size_t other = 0; other < i; other++) {
             if (strcmp(options->tables[other].topic, topic) == 0)

@@ -43,14 +43,22 @@ static void quotes_remove(const char *path, char *ret_plain, char *ret_form)
     }
 }
 
-static const char *path_parse(struct command_line *line, enum option_id id, const char *path)
+/* A path that ends with a question mark is optional. */
+static const char *path_parse(struct command_line *line, enum option_id id, const char *path,
+                              bool *ret_is_optional)
 {
     char *plain = tool_allocate(&line->tool, strlen(path) + 1, 1);
     char *form = tool_allocate(&line->tool, strlen(path) + 1, 1);
     quotes_remove(path, plain, form);
-    if (option_is_path(form) && form[1] == 't')
-        line_fail(line, "--%s takes no field of a table; look that up in a first pipe",
-                  option_rows[id].name);
+    size_t size = strlen(form);
+    *ret_is_optional = size > 0 && form[size - 1] == '?';
+    if (*ret_is_optional)
+        plain[size - 1] = form[size - 1] = '\0';
+    if (id == OPTION_TIME && *ret_is_optional)
+        line_fail(line, "each record that counts needs a time, so --time takes no optional field; "
+                        "drop the other records with a program");
+    if (id == OPTION_TIME && option_is_path(form) && form[1] == 't')
+        line_fail(line, "--time takes no field of a table; look that up in a first pipe");
     if (!option_is_path(form) || !text_is_utf8(slice_of(path)))
         line_fail(line, "--%s takes a field such as .payload.%s, not '%s'", option_rows[id].name,
                   id == OPTION_BY     ? "shop, or .key, or all"
@@ -91,7 +99,9 @@ static void key_parse(struct command_line *line, struct pipe_input *input, char 
     while (rest != NULL) {
         if (input->by_count == PIPE_KEY_FIELDS_MAX)
             line_fail(line, "a key may have at most %d fields", PIPE_KEY_FIELDS_MAX);
-        input->by[input->by_count++] = path_parse(line, OPTION_BY, strsep(&rest, ","));
+        bool is_optional;
+        input->by[input->by_count] = path_parse(line, OPTION_BY, strsep(&rest, ","), &is_optional);
+        input->by_optional |= (uint32_t)is_optional << input->by_count++;
     }
 }
 
@@ -109,7 +119,7 @@ static void time_parse(struct command_line *line, struct pipe_input *input, char
         if (strcmp(unit, time_units[i]) == 0)
             *unit = '\0';
     }
-    input->time = path_parse(line, OPTION_TIME, value);
+    input->time = path_parse(line, OPTION_TIME, value, &(bool){false});
 }
 
 static void inputs_read(struct command_line *line, struct pipe_options *options)
@@ -253,7 +263,8 @@ static struct tally_field *field_get(const struct command_line *line, struct tal
     return field;
 }
 
-/* With several fields, the sum of .payload.items[0].price is sum_items_0_price. */
+/* The count of .payload.items[0].price is count_items_0_price. With several fields, the names of
+ * its other figures end so too. */
 static void names_extend(struct command_line *line, struct tally_plan *plan)
 {
     char *endings[TALLY_FIELDS_MAX];
@@ -272,7 +283,8 @@ static void names_extend(struct command_line *line, struct tally_plan *plan)
                 line_fail(line, "the results of .%s and .%s would have the same name",
                           plan->fields[other].path, field->path);
         }
-        for (int kind = 0; kind < TALLY_KINDS; kind++) {
+        field->count_name = tool_format(&line->tool, "count_%s", endings[i]);
+        for (int kind = 0; kind < TALLY_KINDS && plan->field_count > 1; kind++) {
             if (field->names[kind] != NULL)
                 field->names[kind] =
                     tool_format(&line->tool, "%s_%s", field->names[kind], endings[i]);
@@ -287,32 +299,60 @@ static void tally_read(struct command_line *line, struct pipe_options *options)
         enum option_id id = tally_options[kind];
         char **values = line_values(line, id, &count);
         for (size_t i = 0; i < count; i++) {
+            bool is_optional;
             struct tally_field *field =
-                field_get(line, &options->tally, path_parse(line, id, values[i]));
+                field_get(line, &options->tally, path_parse(line, id, values[i], &is_optional));
+            field->is_optional |= is_optional;
             field->names[kind] = option_rows[id].name;
             if (kind == TALLY_MEAN)
                 field->names[TALLY_SUM] = option_rows[OPTION_SUM].name;
         }
     }
-    if (options->tally.field_count > 1)
-        names_extend(line, &options->tally);
+    names_extend(line, &options->tally);
     options->tallies = options->tally.field_count > 0 || line_has(line, OPTION_COUNT_RECORDS);
+}
+
+static void sifting_read(const struct command_line *line, struct pipe_options *options)
+{
+    static const enum option_id for_programs[] = {
+        OPTION_KEEP,   OPTION_JOBS,  OPTION_OK,        OPTION_RETRY,
+        OPTION_STDERR, OPTION_LIMIT, OPTION_DROP_KEYS, OPTION_ALLOW_ROUNDING};
+    for (size_t i = 0; i < sizeof for_programs / sizeof for_programs[0]; i++) {
+        if (line_has(line, for_programs[i]) && line->program_count == 0)
+            line_fail(line, "--%s needs a program", option_rows[for_programs[i]].name);
+    }
+    options->sifts = line->program_count > 0 || line_has(line, OPTION_TABLE);
+    if (line->program_count > 0 && !options->each &&
+        (options->view == PIPE_VIEW_KV || options->view == PIPE_VIEW_VALUES))
+        line_fail(line, "a program before a count needs lines with offsets, which this view lacks; "
+                        "leave out --view, or use --view json");
+}
+
+/* A program with a state gets its keys before the look-ups. */
+static void table_path_check(const struct command_line *line, const struct pipe_options *options,
+                             const char *path)
+{
+    if (path[0] == 't' && !options->tallies)
+        line_fail(line, "--by takes a field of a table only for --count, --sum, --min, --max and "
+                        "--mean; look it up in a first pipe");
+    if (path[0] == 't' && !line_has(line, OPTION_TABLE))
+        line_fail(line, ".%s needs --table", path);
+}
+
+static void table_paths_check(const struct command_line *line, const struct pipe_options *options)
+{
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        for (uint32_t part = 0; part < options->inputs[i].by_count; part++)
+            table_path_check(line, options, options->inputs[i].by[part]);
+    }
+    for (uint32_t i = 0; i < options->tally.field_count; i++)
+        table_path_check(line, options, options->tally.fields[i].path);
 }
 
 static void tally_target_read(const struct command_line *line, struct pipe_options *options)
 {
-    static const enum option_id for_programs[] = {
-        OPTION_KEEP,  OPTION_JOBS,      OPTION_TABLE,
-        OPTION_OK,    OPTION_RETRY,     OPTION_STDERR,
-        OPTION_LIMIT, OPTION_DROP_KEYS, OPTION_ALLOW_ROUNDING};
     const char **target = pipe_is_timed(options) ? &options->final : &options->state;
-    if (line->program_count > 0)
-        line_fail(line, "--count, --sum, --min, --max and --mean take no program; filter the "
-                        "records in a first pipe");
-    for (size_t i = 0; i < sizeof for_programs / sizeof for_programs[0]; i++) {
-        if (line_has(line, for_programs[i]))
-            line_fail(line, "--%s needs a program", option_rows[for_programs[i]].name);
-    }
+    sifting_read(line, options);
     if (options->output_count + (*target != NULL) > 1)
         line_fail(line, "the results go to one topic, so name only one");
     if (options->output_count > 0)
@@ -337,7 +377,8 @@ static const char *input_shape(struct tool *tool, const struct pipe_input *input
                                              time_units[input->time_exponent / 3 + 2]);
 }
 
-/* States and checkpoints store the checksum of this text, so its form must stay. */
+/* States and checkpoints store the checksum of this text, so its form must stay. It does not say
+ * which fields are optional, so a pipe that has stopped at a null can go on. */
 static void shape_make(struct tool *tool, struct pipe_options *options)
 {
     const char *text = options->input;
@@ -371,6 +412,7 @@ void options_merged_read(struct command_line *line, struct pipe_options *options
     inputs_read(line, options);
     times_read(line, options);
     tally_read(line, options);
+    table_paths_check(line, options);
     if (options->tallies)
         tally_target_read(line, options);
     else if (line->program_count == 0)
@@ -390,7 +432,7 @@ void options_merged_read(struct command_line *line, struct pipe_options *options
         line_fail(line, "--by gives each line a key, which --view values lacks; use --view kv");
     /* The coordinator then refuses a mix of workers that would both read one partition. */
     options->protocol = tool_format(&line->tool, "merged:%s", options->input);
-    options->sets_keys = options->state != NULL || line_has(line, OPTION_BY);
+    options->sets_keys = !options->sifts && (options->state != NULL || line_has(line, OPTION_BY));
     if (options->state != NULL)
         shape_make(&line->tool, options);
 }

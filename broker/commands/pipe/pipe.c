@@ -57,7 +57,7 @@ static void program_finish(struct client_process *client)
 {
     struct pipe_worker *worker = worker_of(client);
     struct child_run last = {0};
-    if (!worker->options->tallies)
+    if (worker->options->runner != NULL)
         child_runner_finish(worker->options->runner, &last);
     if (last.outcome != CHILD_OK)
         (void)pipe_fail(worker, "%s", last.cause);

@@ -3,10 +3,14 @@
 #include "pipe/input/stamp.h"
 
 #include "base/report.h"
+#include "base/typed_text.h"
+#include "fs/formats/json.h"
 #include "fs/formats/search_field.h"
 #include "pipe/input/time_text.h"
+#include "pipe/lines/rounding.h"
 #include "schema/json_print.h"
 #include "schema/json_scan.h"
+#include "table/quoted.h"
 
 /* March 1973. Any time of today that is given in too large a unit lies before it. */
 #define NUMBER_MS_MIN INT64_C(100000000000)
@@ -19,6 +23,10 @@ static enum error line_field_get(struct stamping *stamping, const char *path,
                                  struct slice *ret_json)
 {
     struct text *line = &stamping->line;
+    if (!slice_is_null(stamping->sifted_line)) {
+        *ret_json = field_find(stamping->sifted_line, slice_of(path), &stamping->scratch);
+        return ERROR_NONE;
+    }
     enum error error = line->size > 0
                            ? ERROR_NONE
                            : pipe_lines_write(&stamping->lines, &(struct record_place){.topic = ""},
@@ -49,16 +57,52 @@ static enum error stored_field_get(struct stamping *stamping, const char *path,
     return ERROR_NONE;
 }
 
-static enum error field_get(struct stamping *stamping, const char *path, struct slice *ret_json)
+/* A missing field is null. */
+static enum error field_look(struct stamping *stamping, const char *path, struct slice *ret_json)
 {
-    enum error error = stamping->lines.view == PIPE_VIEW_DECODED
+    enum error error = stamping->lines.view == PIPE_VIEW_DECODED || path[0] == 't'
                            ? line_field_get(stamping, path, ret_json)
                            : stored_field_get(stamping, path, ret_json);
-    if (error == ERROR_NONE && slice_is_null(*ret_json))
-        return record_input_refuse(&stamping->lines.input, "the record has no field .%s", path);
-    if (error == ERROR_NONE && slice_equals_text(*ret_json, "null"))
-        return record_input_refuse(&stamping->lines.input, "the field .%s is null", path);
+    if (!slice_is_null(stamping->sifted_line) && rounding_may_concern(*ret_json)) {
+        text_add_bytes(&stamping->long_numbers, ret_json->data, ret_json->size);
+        json_print_word(&stamping->long_numbers, "\n");
+    }
     return error;
+}
+
+static bool is_absent(struct slice json)
+{
+    return slice_is_null(json) || slice_equals_text(json, "null");
+}
+
+static enum error absence_refuse(struct stamping *stamping, const char *path, struct slice json)
+{
+    bool is_printed =
+        stamping->lines.options->runner != NULL && !slice_is_null(stamping->sifted_line);
+    if (!slice_is_null(json))
+        return record_input_refuse(&stamping->lines.input, "the field .%s is null", path);
+    return record_input_refuse(&stamping->lines.input, "the %s has no field .%s",
+                               is_printed ? "program's line" : "record", path);
+}
+
+static enum error field_get(struct stamping *stamping, const char *path, struct slice *ret_json)
+{
+    enum error error = field_look(stamping, path, ret_json);
+    return error == ERROR_NONE && is_absent(*ret_json) ? absence_refuse(stamping, path, *ret_json)
+                                                       : error;
+}
+
+/* Extends the reason of a refusal. */
+static enum error optional_propose(struct stamping *stamping, const char *path, const char *effect)
+{
+    char *reason = stamping->lines.input.reason;
+    size_t size = strlen(reason), room = sizeof stamping->lines.input.reason - size;
+    if (strpbrk(path, "|\"'(),*?+ \t") == NULL) /* Otherwise it was typed with quotes. */
+        (void)snprintf(reason + size, room, ". To %s, write '.%s?' in the options", effect, path);
+    else
+        (void)snprintf(reason + size, room, ". To %s, put a ? behind the field in the options",
+                       effect);
+    return ERROR_MALFORMED;
 }
 
 /* Unlike field_text, it keeps the decimals of a number. */
@@ -121,36 +165,59 @@ static enum error time_find(struct stamping *stamping, const struct pipe_input *
 
 /* ---- the note ---- */
 
-static enum error number_add(struct stamping *stamping, const char *path)
+/* A CSV file has "" or a word such as "NA" where JSON has null. */
+static bool is_placeholder(struct slice text)
 {
-    struct slice text;
-    struct decimal number;
-    enum error error = field_get(stamping, path, &text);
-    if (error != ERROR_NONE)
-        return error;
-    text = unquoted(stamping, text);
-    if (!decimal_parse(text, &number))
-        return field_refuse(stamping, path, text, "which is no number below 10^38");
-    text_add_bytes(&stamping->inbox->notes, &number, sizeof number);
-    return ERROR_NONE;
+    enum quoted_word word = quoted_word_of(typed_trim(text));
+    return word == QUOTED_PLACEHOLDER || word == QUOTED_NAN;
 }
 
-static enum error key_part_find(struct stamping *stamping, const char *path, struct slice *ret_part)
+static enum error number_find(struct stamping *stamping, const struct tally_field *field,
+                              struct decimal *ret_number)
+{
+    struct slice json;
+    enum error error = field_look(stamping, field->path, &json);
+    if (error != ERROR_NONE)
+        return error;
+    struct slice text = unquoted(stamping, json);
+    if (decimal_parse(text, ret_number))
+        return ERROR_NONE;
+    if (!is_absent(json) && !is_placeholder(text))
+        return field_refuse(stamping, field->path, text, "which is no number below 10^38");
+    *ret_number = TALLY_NULL;
+    if (field->is_optional)
+        return ERROR_NONE;
+    (void)(is_absent(json) ? absence_refuse(stamping, field->path, json)
+                           : field_refuse(stamping, field->path, text, "which is no number"));
+    return optional_propose(stamping, field->path, "leave such values out of this figure alone");
+}
+
+/* The part is null if an optional field is absent. */
+static enum error key_part_find(struct stamping *stamping, const char *path, bool is_optional,
+                                struct slice *ret_part)
 {
     struct schema_tag claim;
     struct schema_datum datum;
     struct schema_problem problem;
     struct text *scratch = &stamping->scratch;
-    bool is_own = strcmp(path, "key") == 0;
+    bool is_decoded = stamping->lines.view == PIPE_VIEW_DECODED;
+    /* This view makes no record of a sifted line. */
+    bool is_own = strcmp(path, "key") == 0 && (!is_decoded || slice_is_null(stamping->sifted_line));
     *ret_part = stamping->record.key;
-    if (is_own && slice_is_null(*ret_part))
+    if (is_own && slice_is_null(*ret_part) && !is_optional)
         return record_input_refuse(&stamping->lines.input,
                                    "the record has no key: name a field with --by, or take all "
                                    "records together with --by all");
-    if (is_own && (stamping->lines.view != PIPE_VIEW_DECODED ||
+    if (is_own && (!is_decoded || slice_is_null(*ret_part) ||
                    !claim_read(&stamping->record, true, &claim, &datum)))
         return ERROR_NONE;
-    enum error error = field_get(stamping, path, ret_part);
+    enum error error = field_look(stamping, path, ret_part);
+    if (error == ERROR_NONE && is_absent(*ret_part) && !is_optional) {
+        (void)absence_refuse(stamping, path, *ret_part);
+        return optional_propose(stamping, path, "give such records the key null");
+    }
+    if (is_absent(*ret_part))
+        *ret_part = SLICE_NULL;
     if (error != ERROR_NONE || ret_part->size == 0)
         return error;
     scratch->size = 0;
@@ -163,26 +230,43 @@ static enum error key_part_find(struct stamping *stamping, const char *path, str
 }
 
 /* Several fields give an array of strings. */
-static enum error key_add(struct stamping *stamping, const struct pipe_input *input)
+static enum error key_add(struct stamping *stamping, const struct pipe_input *input,
+                          struct text *notes)
 {
-    struct text *notes = &stamping->inbox->notes;
     for (uint32_t i = 0; i < input->by_count; i++) {
         struct slice part;
-        enum error error = key_part_find(stamping, input->by[i], &part);
+        enum error error =
+            key_part_find(stamping, input->by[i], (input->by_optional & 1U << i) != 0, &part);
         if (error != ERROR_NONE)
             return error;
         if (part.size > KEY_BYTES_MAX)
             return field_refuse(stamping, input->by[i], part, "but a key may have only 64 KiB");
         if (input->by_count == 1) {
+            part = slice_is_null(part) ? slice_of("null") : part;
             text_add_bytes(notes, part.data, part.size);
             return ERROR_NONE;
         }
         json_print_word(notes, i == 0 ? "[" : ",");
-        if (!json_print_if_utf8(notes, part))
+        if (slice_is_null(part))
+            json_print_word(notes, "null");
+        else if (!json_print_if_utf8(notes, part))
             return field_refuse(stamping, input->by[i], part, "but a part of a key must be text");
     }
     json_print_word(notes, input->by_count == 0 ? "all" : "]");
     return ERROR_NONE;
+}
+
+static enum error note_add(struct stamping *stamping, struct text *notes)
+{
+    const struct pipe_options *options = stamping->lines.options;
+    for (uint32_t i = 0; i < options->tally.field_count; i++) {
+        struct decimal number;
+        enum error error = number_find(stamping, &options->tally.fields[i], &number);
+        if (error != ERROR_NONE)
+            return error;
+        text_add_bytes(notes, &number, sizeof number);
+    }
+    return key_add(stamping, &options->inputs[stamping->input], notes);
 }
 
 static enum error stamp_make(struct stamping *stamping, struct inbox_entry *entry)
@@ -192,9 +276,8 @@ static enum error stamp_make(struct stamping *stamping, struct inbox_entry *entr
     stamping->is_checked[0] = stamping->is_checked[1] = false;
     stamping->line.size = 0;
     enum error error = time_find(stamping, input, &entry->time);
-    for (uint32_t i = 0; i < options->tally.field_count && error == ERROR_NONE; i++)
-        error = number_add(stamping, options->tally.fields[i].path);
-    return error == ERROR_NONE && options->sets_keys ? key_add(stamping, input) : error;
+    return error == ERROR_NONE && options->sets_keys ? note_add(stamping, &stamping->inbox->notes)
+                                                     : error;
 }
 
 enum error stamps_make(void *context)
@@ -222,11 +305,40 @@ enum error stamps_make(void *context)
     return ERROR_NONE;
 }
 
+enum error stamp_line_read(struct stamping *stamping, struct slice line)
+{
+    struct pipe_lines *lines = &stamping->lines;
+    struct json_typed typed[2];
+    if (typed_trim(line).size == 0)
+        return ERROR_NOT_FOUND;
+    /* To make a record of a decoded line would need a schema. */
+    enum error error = lines->view == PIPE_VIEW_DECODED
+                           ? json_typed_read(line, &lines->input, typed)
+                           : pipe_lines_read(lines, line, true);
+    stamping->record = lines->input.record;
+    stamping->sifted_line = line;
+    stamping->is_checked[0] = lines->view == PIPE_VIEW_PARSED;
+    stamping->is_checked[1] = false;
+    return error;
+}
+
+enum error stamp_line_note(struct stamping *stamping, struct text *notes)
+{
+    size_t size = notes->size;
+    enum error error = note_add(stamping, notes);
+    if (error != ERROR_NONE)
+        notes->size = size;
+    return notes->failed || stamping->scratch.failed || stamping->long_numbers.failed
+               ? ERROR_OUT_OF_MEMORY
+               : error;
+}
+
 void stamping_done(struct stamping *stamping)
 {
     pipe_lines_done(&stamping->lines);
     text_done(&stamping->line);
     text_done(&stamping->scratch);
+    text_done(&stamping->long_numbers);
 }
 
 struct slice stamp_key(const struct pipe_options *options, struct slice note)

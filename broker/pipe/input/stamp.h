@@ -2,7 +2,8 @@
 /* Finds the time, the key and the numbers of each record, before the merge. One thread at a time.
  *
  * An entry's note has a struct decimal for each field of the tally, and then the key. A bad record
- * has the time PIPE_NO_TIME, and the reason as its note. So it closes no window. */
+ * has the time PIPE_NO_TIME, and the reason as its note. So it closes no window. In a pipe that
+ * sifts, a good record has no note: each line that comes of it gets one. */
 #ifndef BROKER_PIPE_INPUT_STAMP_H
 #define BROKER_PIPE_INPUT_STAMP_H
 
@@ -20,14 +21,21 @@ struct stamping {
     struct record record;
     bool is_checked[2]; /* Whether the record's value and its key are known to be JSON. */
     struct text line, scratch;
+    struct slice sifted_line; /* The fields are those of this line, unless it is null. */
+    struct text long_numbers; /* The fields of such lines that a program may have rounded. */
 };
 
 /* Takes a struct stamping. PENDING: the lines want schemas, and a further call goes on.
  * OUT_OF_MEMORY. */
 enum error stamps_make(void *context);
+/* These two take the place of stamps_make for a line of JSON that has come of a record. The first
+ * leaves the line's place in lines.input, and NOT_FOUND means a blank line. The second needs
+ * `input`, and adds the whole note or nothing. MALFORMED with a reason. OUT_OF_MEMORY. */
+enum error stamp_line_read(struct stamping *stamping, struct slice line);
+enum error stamp_line_note(struct stamping *stamping, struct text *notes);
 void stamping_done(struct stamping *stamping);
 
-/* For a good record of a pipe whose options have `sets_keys`. */
+/* For the note of a good line, or of a good record if the options have `sets_keys`. */
 struct slice stamp_key(const struct pipe_options *options, struct slice note);
 
 #endif

@@ -89,11 +89,15 @@ static size_t digits_copy(const char *text, char ret_digits[NUMBER_BYTES_MAX])
 }
 
 /* A short word counts only with an exponent: jq prints 1000000000000000001 as 1e+18. */
+bool rounding_may_concern(struct slice text)
+{
+    return text.size >= LONG_BYTES || (text.size > 0 && memchr(text.data, '+', text.size) != NULL);
+}
+
 static bool number_parse(struct slice word, struct number *ret_number)
 {
     char text[NUMBER_BYTES_MAX], *end;
-    if (!is_digit(word.data[0]) || word.size >= sizeof text ||
-        (word.size < LONG_BYTES && memchr(word.data, '+', word.size) == NULL))
+    if (!is_digit(word.data[0]) || word.size >= sizeof text || !rounding_may_concern(word))
         return false;
     memcpy(text, word.data, word.size);
     text[word.size] = '\0';

@@ -214,6 +214,15 @@ enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition
 
 /* ---- a piece ---- */
 
+static bool has_used_fields(const struct piece *piece)
+{
+    const struct pipe_batch *batch = piece->batch;
+    /* A dropped record has used none. But the places of a merge that sorts depend on its time. */
+    if (batch->partition->worker->options->sifts && !batch->partition->merge.sorts)
+        return piece->has_run || piece->late_count > 0;
+    return batch->watermark != PIPE_NO_TIME || batch->follows_good_record;
+}
+
 static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
 {
     const struct pipe_batch *batch = piece->batch;
@@ -222,7 +231,7 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
     next.watermark = piece_watermark(piece);
     /* Until the first good record, the user may still correct a mistyped field. */
-    next.has_shape |= batch->watermark != PIPE_NO_TIME || batch->follows_good_record;
+    next.has_shape |= has_used_fields(piece);
     next.program = batch->partition->worker->program_hash;
     next.ruled_out |= piece->ruled_out;
     next.has_state |= piece->changelog.record_count > 0;

@@ -3,8 +3,10 @@
 #include "pipe/work/aggregate.h"
 
 #include "base/report.h"
+#include "pipe/input/stamp.h"
 #include "pipe/lines/view.h"
 #include "pipe/state/changes.h"
+#include "pipe/work/sieve.h"
 #include "pipe/worker/messages.h"
 
 #include <stdio.h>
@@ -34,16 +36,44 @@ static enum error window_tally(struct piece *piece, const struct visit *visit, c
     return ERROR_INVALID_RECORD;
 }
 
+static enum error note_tally(struct piece *piece, struct visit visit, struct slice note)
+{
+    const struct pipe_options *options = piece->windows.options;
+    enum error error;
+    visit.key = stamp_key(options, note);
+    piece->has_run = true;
+    do
+        error = window_tally(piece, &visit, note.data);
+    while (error == ERROR_NONE && window_next(options, visit.time, &visit.span));
+    return error;
+}
+
+/* The errors of these two are those of visit_begin and of window_tally. */
 static enum error record_tally(struct piece *piece, uint32_t index)
 {
     struct visit visit;
     enum error error = visit_begin(piece, index, &visit);
-    if (error != ERROR_NONE)
-        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
-    piece->has_run = true;
-    do
-        error = window_tally(piece, &visit, inbox_note(&piece->batch->inbox, index).data);
-    while (error == ERROR_NONE && window_next(piece->windows.options, visit.time, &visit.span));
+    return error == ERROR_NONE ? note_tally(piece, visit, inbox_note(&piece->batch->inbox, index))
+                               : error;
+}
+
+/* A record counts with all its lines, or with none. */
+static enum error lines_tally(struct piece *piece, uint32_t index, size_t *position)
+{
+    const struct sieve *sieve = &piece->batch->sieve;
+    struct visit visit;
+    size_t count;
+    const struct sifted *lines = sifted_find(sieve, index, position, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i].is_bad) {
+            (void)snprintf(piece->cause, sizeof piece->cause, "%.*s",
+                           SLICE_PRINT(sifted_note(sieve, &lines[i])));
+            return ERROR_MALFORMED;
+        }
+    }
+    enum error error = count == 0 ? ERROR_NOT_FOUND : visit_begin(piece, index, &visit);
+    for (size_t i = 0; i < count && error == ERROR_NONE; i++)
+        error = note_tally(piece, visit, sifted_note(sieve, &lines[i]));
     return error;
 }
 
@@ -62,9 +92,13 @@ static enum error aggregate(void *context)
     const struct pipe_options *options = piece->windows.options;
     enum error error = ERROR_NONE;
     uint32_t count = 0;
+    size_t position = 0;
     while (error == ERROR_NONE && count < piece->count &&
            piece->changes.bytes < CHANGES_BYTES_MAX) {
-        error = record_tally(piece, piece->first + count);
+        error = options->sifts ? lines_tally(piece, piece->first + count, &position)
+                               : record_tally(piece, piece->first + count);
+        if (error == ERROR_NOT_FOUND) /* The record is dropped, or late. */
+            error = ERROR_NONE;
         count += error == ERROR_NONE;
     }
     if (error == ERROR_NONE || error == ERROR_MALFORMED)

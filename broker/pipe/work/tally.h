@@ -14,14 +14,22 @@ struct tally_plan {
         const char *path;
         /* The members of the value. NULL: it is not wanted. A mean comes with its sum. */
         const char *names[TALLY_KINDS];
+        const char *count_name; /* The member for the number of its values that are not null. */
+        bool is_optional;
     } fields[TALLY_FIELDS_MAX];
 };
 
 /* A zeroed one has no records. */
 struct tally {
     int64_t count;
-    struct decimal figures[][TALLY_MEAN]; /* By field and kind. */
+    struct tally_figures {
+        int64_t count;
+        struct decimal by_kind[TALLY_MEAN];
+    } fields[];
 };
+
+/* Stands for the null of an optional field. No number has this scale. */
+#define TALLY_NULL ((struct decimal){.scale = UINT8_MAX})
 
 size_t tally_size(const struct tally_plan *plan);
 
@@ -30,7 +38,7 @@ size_t tally_size(const struct tally_plan *plan);
 const char *tally_take(const struct tally_plan *plan, struct tally *tally,
                        const struct decimal *numbers);
 
-/* {"count":3,"sum":12.50} */
+/* {"count":3,"sum":12.50}, or with a null {"count":3,"count_tip":2,"sum":12.50} */
 void tally_print(const struct tally_plan *plan, const struct tally *tally, struct text *text);
 /* False: a member is missing, or is no number. */
 bool tally_parse(const struct tally_plan *plan, struct slice json, struct tally *ret_tally);

@@ -1,33 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* records --> lines and $STATE --> the program --> records and changes of the state
  *
- * Both conversions run on the pool. They go on where they were after a wait for schemas. */
+ * Both conversions run on the pool. */
 #include "pipe/work/transform.h"
 
 #include "base/report.h"
-#include "pipe/lines/schemas.h"
 #include "pipe/lines/tables.h"
 #include "pipe/state/changes.h"
 #include "pipe/state/state.h"
-#include "pipe/work/program.h"
+#include "pipe/work/run.h"
 #include "pipe/worker/messages.h"
 
 #include <stdio.h>
 
-enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100, LINE_EXTRA_BYTES = 100 };
+enum { SHOWN_KEY_BYTES = 100 };
 enum { REPEATED_BYTES_MAX = 64 << 20 }; /* The lines of one record in all its windows. */
 
 struct transform {
     struct piece *piece;
     const struct pipe_partition *partition;
     const struct pipe_options *options;
-    struct pipe_lines lines;
-    struct lookup_run lookups;
-    uint32_t shown;     /* The records in `input`, and the late ones between them. */
-    uint8_t last_input; /* The last record that was tried is from this input. */
-    struct text input, state, headers;
-    struct child_run run;
+    struct piece_run run;
+    uint32_t shown; /* The records in `input`, and the late ones between them. */
+    struct text headers;
     size_t output_taken, state_taken;
+    bool takes_state; /* The lines that are being taken are values of the state. */
     bool got_tombstone, made_tombstone;
 };
 
@@ -42,10 +39,10 @@ static enum error key_show(struct transform *transform, const struct visit *visi
     if (error != ERROR_NONE || !is_new)
         return error;
     if (!slice_is_null(row.value))
-        pipe_lines_write_state(&transform->lines, key, row.value, &transform->state);
+        pipe_lines_write_state(&transform->run.lines, key, row.value, &transform->run.state);
     else
         piece->ruled_out = partitioners_ruled_out(piece->ruled_out, key, transform->partition);
-    return transform->state.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    return transform->run.state.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 /* A header may name the schema of the key that was replaced. */
@@ -77,22 +74,23 @@ static enum error line_show(struct transform *transform, uint32_t index, const s
     if (piece->windows.key.failed || transform->headers.failed)
         return ERROR_OUT_OF_MEMORY;
     bool has_state = options->state != NULL;
-    const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
+    const char *problem = has_state ? pipe_lines_key_problem(&transform->run.lines, &record) : NULL;
     if (problem != NULL)
-        return record_input_refuse(&transform->lines.input, "%s", problem);
-    size_t begin = transform->input.size;
-    enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
+        return record_input_refuse(&transform->run.lines.input, "%s", problem);
+    size_t begin = transform->run.input.size;
+    enum error error =
+        pipe_lines_write(&transform->run.lines, &place, &record, &transform->run.input);
     if (error == ERROR_NONE && options->sets_keys)
-        pipe_lines_add_old_key(&transform->lines, old_key, &transform->input);
-    if (transform->input.failed)
+        pipe_lines_add_old_key(&transform->run.lines, old_key, &transform->run.input);
+    if (transform->run.input.failed)
         return ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE && options->table_count > 0)
-        error = lookup_line_extend(&transform->lookups, &record, &transform->input, begin,
-                                   &transform->lines.input);
+        error = lookup_line_extend(&transform->run.lookups, &record, &transform->run.input, begin,
+                                   &transform->run.lines.input);
     size_t repeats = options->window_ms == 0 ? 0 : (size_t)(options->window_ms / options->hop_ms);
-    if (error == ERROR_NONE && repeats * (transform->input.size - begin) > REPEATED_BYTES_MAX) {
-        transform->input.size = begin;
-        error = record_input_refuse(&transform->lines.input,
+    if (error == ERROR_NONE && repeats * (transform->run.input.size - begin) > REPEATED_BYTES_MAX) {
+        transform->run.input.size = begin;
+        error = record_input_refuse(&transform->run.lines.input,
                                     "its lines for %zu windows would exceed 64 MiB", repeats);
     }
     transform->got_tombstone |= error == ERROR_NONE && slice_is_null(record.value);
@@ -104,7 +102,7 @@ static enum error record_show(struct transform *transform, uint32_t index)
 {
     struct piece *piece = transform->piece;
     struct visit visit;
-    transform->last_input = inbox_entry(&piece->batch->inbox, index)->input;
+    transform->run.last_input = inbox_entry(&piece->batch->inbox, index)->input;
     enum error error = visit_begin(piece, index, &visit);
     if (error != ERROR_NONE)
         return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
@@ -114,7 +112,7 @@ static enum error record_show(struct transform *transform, uint32_t index)
         error = line_show(transform, index, &visit);
     while (error == ERROR_NONE && window_next(transform->options, visit.time, &visit.span));
     if (error == ERROR_MALFORMED)
-        (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->lines.input.reason);
+        (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->run.lines.input.reason);
     return error;
 }
 
@@ -123,13 +121,13 @@ static enum error input_make(void *context)
     struct transform *transform = context;
     struct piece *piece = transform->piece;
     enum error error = ERROR_NONE;
-    lookup_run_begin(&transform->lookups);
+    lookup_run_begin(&transform->run.lookups);
     while (error == ERROR_NONE && transform->shown < piece->count &&
-           transform->input.size + transform->state.size < INPUT_BYTES_MAX) {
+           transform->run.input.size + transform->run.state.size < RUN_INPUT_BYTES_MAX) {
         error = record_show(transform, piece->first + transform->shown);
         transform->shown += error == ERROR_NONE;
     }
-    lookup_run_end(&transform->lookups);
+    lookup_run_end(&transform->run.lookups);
     return error == ERROR_NONE || error == ERROR_MALFORMED ? piece_cut(piece, transform->shown)
                                                            : error;
 }
@@ -138,7 +136,7 @@ static enum error input_make(void *context)
 
 static enum error change_take(struct transform *transform)
 {
-    struct record_input *input = &transform->lines.input;
+    struct record_input *input = &transform->run.lines.input;
     struct slice key = input->record.key, former;
     char shown[SHOWN_KEY_BYTES];
     if (slice_is_null(key))
@@ -152,10 +150,12 @@ static enum error change_take(struct transform *transform)
     return key_table_put(&transform->piece->changes, key, input->record.value);
 }
 
-static enum error line_take(struct transform *transform, struct slice line, bool is_state)
+static enum error line_take(void *context, struct slice line)
 {
-    struct record_input *input = &transform->lines.input;
-    enum error error = pipe_lines_read(&transform->lines, line, is_state);
+    struct transform *transform = context;
+    bool is_state = transform->takes_state;
+    struct record_input *input = &transform->run.lines.input;
+    enum error error = pipe_lines_read(&transform->run.lines, line, is_state);
     if (error != ERROR_NONE)
         return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
     /* A join removes a key when both sides have come. */
@@ -165,34 +165,21 @@ static enum error line_take(struct transform *transform, struct slice line, bool
         return change_take(transform);
     if (!input->has_timestamp)
         input->record.timestamp = transform->piece->now_ms;
-    return outbox_add(&transform->piece->outputs[transform->lines.route], input->record);
+    return outbox_add(&transform->piece->outputs[transform->run.lines.route], input->record);
 }
 
 static enum error lines_take(struct transform *transform, const struct text *text, size_t *taken,
                              bool is_state)
 {
-    struct piece *piece = transform->piece;
-    enum error error = ERROR_NONE;
-    while (error == ERROR_NONE && *taken < text->size) {
-        const char *line = text->bytes + *taken, *end = memchr(line, '\n', text->size - *taken);
-        error = end == NULL
-                    ? record_input_refuse(&transform->lines.input, "it has no newline")
-                    : line_take(transform, slice_from(line, (size_t)(end - line)), is_state);
-        if (error == ERROR_NONE)
-            *taken += (size_t)(end - line) + 1;
-    }
-    if (error != ERROR_MALFORMED)
-        return error;
-    (void)snprintf(piece->cause, sizeof piece->cause, "a line of %s is refused: %s",
-                   text == &transform->run.output ? "the program's output" : "$STATE",
-                   transform->lines.input.reason);
-    return ERROR_INVALID_RECORD;
+    transform->takes_state = is_state;
+    return run_lines_take(&transform->run, text, taken, &transform->run.lines.input, line_take,
+                          transform);
 }
 
 /* Frees the input, which is needed no longer. */
 static enum error numbers_check(struct transform *transform)
 {
-    const struct child_run *run = &transform->run;
+    const struct child_run *run = &transform->run.child;
     struct piece *piece = transform->piece;
     struct slice state = slice_from(run->new_state.bytes, run->new_state.size);
     /* The lines to which the program has only appended are not its output. */
@@ -204,7 +191,7 @@ static enum error numbers_check(struct transform *transform)
         .written = {slice_from(run->output.bytes, run->output.size), state}};
     enum error error = rounding_check(&transform->partition->worker->rounding, &texts, piece->cause,
                                       sizeof piece->cause);
-    text_done(&transform->input);
+    text_done(&transform->run.input);
     piece->blames_program = error == ERROR_INVALID_RECORD;
     /* A sink has had its effect, and its output may be only a log. */
     return piece->blames_program && transform->options->is_sink ? ERROR_NONE : error;
@@ -214,13 +201,13 @@ static enum error output_take(void *context)
 {
     struct transform *transform = context;
     const struct pipe_options *options = transform->options;
-    const struct text *state = &transform->run.new_state;
-    enum error error = transform->input.size > 0 ? numbers_check(transform) : ERROR_NONE;
+    const struct text *state = &transform->run.child.new_state;
+    enum error error = transform->run.input.size > 0 ? numbers_check(transform) : ERROR_NONE;
     if (error == ERROR_NONE && state->size > 0 &&
-        !slice_equals(slice_from(state->bytes, state->size), transform->run.state))
+        !slice_equals(slice_from(state->bytes, state->size), transform->run.child.state))
         error = lines_take(transform, state, &transform->state_taken, true);
     if (error == ERROR_NONE && !options->is_sink)
-        error = lines_take(transform, &transform->run.output, &transform->output_taken,
+        error = lines_take(transform, &transform->run.child.output, &transform->output_taken,
                            options->output_count == 0);
     if (error == ERROR_NONE)
         error = piece_settle(transform->piece);
@@ -231,40 +218,15 @@ static enum error output_take(void *context)
 
 /* ---- the run ---- */
 
-static enum error convert_await(struct procedure *self, struct transform *transform,
-                                enum error (*convert)(void *context))
-{
-    for (;;) {
-        enum error error = work_result_await(self, WORK_REQUEST, convert, transform);
-        if (error != ERROR_PENDING)
-            return error;
-        struct pipe_worker *worker = transform->partition->worker;
-        error = pipe_schemas_await(self, worker, &worker->inputs[transform->last_input],
-                                   &transform->piece->batch->inbox, &transform->lines);
-        if (error != ERROR_NONE)
-            return error;
-    }
-}
-
 static enum error program_await(struct procedure *self, struct transform *transform)
 {
     struct piece *piece = transform->piece;
-    struct child_run *run = &transform->run;
-    struct pace *pace = &transform->partition->worker->pace;
-    run->input = slice_from(transform->input.bytes, transform->input.size);
-    run->state = slice_from(transform->state.bytes, transform->state.size);
-    run->needs_new_process = piece->is_last_try;
     enum error error = pipe_batch_turn_await(self, piece->batch);
     if (error == ERROR_NONE)
-        error = pipe_program_await(self, piece->batch, piece->first, run);
-    memcpy(piece->cause, run->cause, sizeof piece->cause);
-    piece->blames_program = run->blames_program;
-    if (run->outcome == CHILD_TOO_SLOW)
-        pace_note_timeout(pace, piece->count);
+        error = run_program_await(self, &transform->run);
     if (error != ERROR_NONE)
         return error;
     piece->has_run = true;
-    pace_note(pace, piece->count, run->took_us);
     if (piece->first + piece->count == piece->batch->inbox.count)
         pipe_batch_advance(piece->batch, BATCH_RUN);
     return ERROR_NONE;
@@ -274,7 +236,7 @@ static enum error program_await(struct procedure *self, struct transform *transf
 static void doubts_say(const struct transform *transform)
 {
     struct pipe_worker *worker = transform->partition->worker;
-    if (transform->run.has_ignored_state && !worker->has_noted_unread) {
+    if (transform->run.child.has_ignored_state && !worker->has_noted_unread) {
         worker->has_noted_unread = true;
         pipe_say(worker,
                  "the program has not read the old values in $STATE (/dev/fd/3), so a count or sum "
@@ -283,7 +245,7 @@ static void doubts_say(const struct transform *transform)
     }
     if (transform->piece->blames_program && atomic_exchange(&worker->rounding.kinds, 0) != 0)
         pipe_say(worker, "%s", transform->piece->cause);
-    if (transform->lines.has_ignored_topic && !worker->has_noted_topic) {
+    if (transform->run.lines.has_ignored_topic && !worker->has_noted_topic) {
         worker->has_noted_topic = true;
         pipe_say(worker,
                  "a line names another topic, but goes to %s, the only output. To route lines, "
@@ -302,35 +264,25 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
 {
     const struct pipe_partition *partition = piece->batch->partition;
     const struct pipe_options *options = partition->worker->options;
-    struct transform transform = {.piece = piece,
-                                  .partition = partition,
-                                  .options = options,
-                                  .lookups.tables = partition->worker->lookup};
-    pipe_lines_init(&transform.lines, options);
-    /* A text that grows step by step is copied, and leaves holes in the heap. */
-    const struct inbox *inbox = &piece->batch->inbox;
-    (void)text_reserve(&transform.input,
-                       piece->count * (inbox->bytes.size / inbox->count + LINE_EXTRA_BYTES));
-    enum error error = convert_await(self, &transform, input_make);
-    pipe_tables_note(partition->worker, &transform.lookups);
-    if (error == ERROR_NONE && transform.input.size > 0)
+    struct transform transform = {.piece = piece, .partition = partition, .options = options};
+    run_init(&transform.run, piece);
+    enum error error = run_convert_await(self, &transform.run, input_make, &transform);
+    pipe_tables_note(partition->worker, &transform.run.lookups);
+    if (error == ERROR_NONE && transform.run.input.size > 0)
         error = program_await(self, &transform);
     piece->now_ms = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE)
-        error = convert_await(self, &transform, output_take);
+        error = run_convert_await(self, &transform.run, output_take, &transform);
     if (error == ERROR_NONE)
         doubts_say(&transform);
     if (options->prints) {
-        text_add_bytes(&transform.run.output, piece->printed.bytes, piece->printed.size);
+        text_add_bytes(&transform.run.child.output, piece->printed.bytes, piece->printed.size);
         text_done(&piece->printed);
-        error = transform.run.output.failed ? ERROR_OUT_OF_MEMORY : error;
-        piece->printed = transform.run.output;
-        transform.run.output = (struct text){0};
+        error = transform.run.child.output.failed ? ERROR_OUT_OF_MEMORY : error;
+        piece->printed = transform.run.child.output;
+        transform.run.child.output = (struct text){0};
     }
-    child_run_done(&transform.run);
-    text_done(&transform.input);
-    text_done(&transform.state);
+    run_done(&transform.run);
     text_done(&transform.headers);
-    pipe_lines_done(&transform.lines);
     return error;
 }

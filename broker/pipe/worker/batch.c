@@ -11,6 +11,7 @@
 #include "pipe/state/state.h"
 #include "pipe/work/aggregate.h"
 #include "pipe/work/jobs.h"
+#include "pipe/work/sieve.h"
 #include "pipe/work/transform.h"
 #include "pipe/worker/messages.h"
 
@@ -162,13 +163,19 @@ static enum error piece_try_await(struct procedure *self, struct piece *piece)
 {
     struct pipe_partition *partition = piece->batch->partition;
     const struct pipe_options *options = partition->worker->options;
+    enum error error =
+        options->sifts && piece->count > 0 ? pipe_sieve_await(self, piece) : ERROR_NONE;
     /* The state in memory is the committed one, so a run has to wait for the last commit. */
-    enum error error = options->state == NULL ? ERROR_NONE : oldest_await(self, piece->batch);
+    if (error == ERROR_NONE && options->state != NULL)
+        error = oldest_await(self, piece->batch);
+    if (error != ERROR_NONE)
+        return error;
+    piece->now_ms = executor_wall_clock_ms(self->executor);
     piece->watermark = partition->committed.watermark;
     if (partition->deadline <= piece->watermark) /* The last piece has left windows to close. */
         piece->count = 0;
     bool has_work = piece->count > 0 || pipe_is_timed(options);
-    if (error == ERROR_NONE && piece->count > 0)
+    if (piece->count > 0)
         error = pipe_tables_await(self, piece->batch);
     if (error == ERROR_NONE && has_work)
         error = partition->worker->committer->follow_await(self, partition);
@@ -281,8 +288,9 @@ static void batch_ended(struct procedure *self)
 /* A batch that was fetched any earlier would only be smaller. */
 static bool wants_batch(const struct pipe_partition *partition)
 {
+    const struct pipe_options *options = partition->worker->options;
     return partition->batch_count == 0 ||
-           (partition->batch_count < BATCHES_MAX &&
+           (partition->batch_count < BATCHES_MAX + (options->sifts ? options->jobs - 1 : 0) &&
             batch_of(partition->batches.previous)->stage != BATCH_FETCHED);
 }
 
@@ -324,6 +332,8 @@ void pipe_batch_free(struct pipe_batch *batch)
     gate_leave(&batch->partition->worker->batches);
     pipe_jobs_free(batch);
     inbox_done(&batch->inbox);
+    text_done(&batch->sieve.lines);
+    text_done(&batch->sieve.notes);
     memory_free(batch->rests);
     memory_free(batch);
 }

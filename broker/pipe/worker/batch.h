@@ -17,6 +17,12 @@ enum batch_stage {
     BATCH_RUN      /* The next batch may run. */
 };
 
+/* What has come of the records of a batch's last run: see work/sieve.h. */
+struct sieve {
+    uint32_t end;             /* Of those records. */
+    struct text lines, notes; /* struct sifted, in the order of the records. */
+};
+
 struct pipe_batch {
     struct list link;
     struct pipe_partition *partition;
@@ -33,6 +39,7 @@ struct pipe_batch {
     enum batch_stage stage;
     bool is_committing, is_committed;
     struct pipe_jobs *jobs; /* With --each. */
+    struct sieve sieve;
 };
 
 /* Consecutive records of a batch, and what one transaction stores for them. It is the whole batch
@@ -47,7 +54,7 @@ struct piece {
     struct text printed;      /* For the worker's standard output. */
     struct key_table changes; /* The new state of each of its keys. */
     uint32_t ruled_out;       /* See partitioners_ruled_out. */
-    bool has_run;             /* The program has accepted a record. */
+    bool has_run;             /* The program has accepted a record, or the tally has counted one. */
     bool blames_program;      /* The failure must not make a dead letter. */
     uint32_t tries;           /* Not 0: its one record has failed for good, after so many. */
     char cause[CHILD_CAUSE_BYTES];

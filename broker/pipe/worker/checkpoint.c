@@ -48,13 +48,15 @@ struct slice checkpoint_metadata(const struct pipe_reader *reader,
         room, CHECKPOINT_TEXT_BYTES, "pipe dead=%u ruled_out=%u state=%d partitions=%u program=%x",
         leads ? checkpoint->dead_in_row : 0, checkpoint->ruled_out, checkpoint->has_state,
         reader->topic->first_partitions, checkpoint->program);
-    if (options->shape == 0 || (!checkpoint->has_shape && !checkpoint->has_state))
+    uint32_t shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0;
+    if (shape == 0 && checkpoint->watermark == PIPE_NO_TIME)
         return slice_of(room);
     size += (size_t)snprintf(
         room + size, CHECKPOINT_TEXT_BYTES - size,
-        " shape=%x watermark=%" PRId64 " seen=%" PRId64 " last=%" PRId64 "@%" PRId64,
-        options->shape, checkpoint->watermark, place->seen, place->last_time, place->last_offset);
-    if (leads && size + sizeof OPTIONS_WORD + strlen(options->shape_text) <= CHECKPOINT_TEXT_BYTES)
+        " shape=%x watermark=%" PRId64 " seen=%" PRId64 " last=%" PRId64 "@%" PRId64, shape,
+        checkpoint->watermark, place->seen, place->last_time, place->last_offset);
+    if (leads && shape != 0 &&
+        size + sizeof OPTIONS_WORD + strlen(options->shape_text) <= CHECKPOINT_TEXT_BYTES)
         (void)snprintf(room + size, CHECKPOINT_TEXT_BYTES - size, OPTIONS_WORD "%s",
                        options->shape_text);
     return slice_of(room);

@@ -280,6 +280,10 @@ static void worker_run(struct procedure *self)
         (void)pause_await(self, RETRY_MS);
     if (!worker->is_stopping)
         worker->committer->work_await(self, worker);
+    if (worker->options->sifts && worker->counts.read > 0 && !worker->has_sifted_line &&
+        !worker->has_failed)
+        pipe_say(worker, "the program has printed no line for %lld record%s, so none has counted",
+                 (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
     for (uint32_t i = 0; i < worker->options->input_count; i++)
@@ -313,7 +317,7 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     worker->pace = options->each
                        ? pace_begin(options->jobs, options->jobs, options->program.limit_ms)
                        : pace_begin(FIRST_RECORDS, 1, options->program.limit_ms);
-    if (options->tallies)
+    if (options->tallies && options->runner == NULL)
         worker->pace = (struct pace){.records = PACE_RECORDS_MAX, .bytes = TALLY_BATCH_BYTES};
     procedure_start(&worker->procedure, executor, worker_run, done);
 }

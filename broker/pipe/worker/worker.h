@@ -46,6 +46,7 @@ struct pipe_worker {
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
     bool has_noted_program, has_noted_topic, has_noted_marks, has_noted_quiet, has_noted_disorder;
+    bool has_sifted_line;
     struct late_log late_log;
     int64_t quiet_until_ms;
     struct pipe_counts counts;
