@@ -6,6 +6,7 @@ wait 3 s for more members.
     KAFKA_LIBS=JARS tests/bench/pipe.py --build build-release [--scale 0.1] [--older PROGRAM] [--only keep,lookup]
 
 filter   A whole command with --until-end on one partition, beside jq on the same lines in a file.
+sum      That filter and a sum by key and day in one pipe, beside the filter's pipe alone. So is grep.
 streams  cat beside Kafka Streams, on 6 partitions. Each is held with SIGSTOP while a backlog is written, and timed
          until its group has committed it. Two rounds warm them up. Memory is the peak of the worker's process.
 latency  From an append to the line in a committed reader of the output, at 10 records a second.
@@ -14,7 +15,7 @@ bounds   Processes and memory with 200 partitions, and the work of an idle pipe.
 keep     The latency of Python that needs 2 s to start, with --keep on 12 partitions, beside its own time for a batch.
 lookup   cat with a table of a million keys, beside cat without it. The start, which loads the table, is timed apart.
 postgres The guide's loader as a sink on one partition, beside one run of it on a file. It needs Debian's PostgreSQL.
-older-cat, older-filter, older-state, older-each, older-latency
+older-cat, older-filter, older-windows, older-state, older-each, older-latency
          This worker beside that of --older, in turns on the same node.
 """
 
@@ -32,7 +33,7 @@ import contenders
 import pipe_jobs
 import pipe_older
 import table
-from pipe_node import COUNT, FILTER, Node, expect, records, wait_until
+from pipe_node import COUNT, DAILY_SUM, FILTER, Node, expect, records, wait_until
 from table import Bench, Result
 
 MEBIBYTES = table.Unit("MiB", False)
@@ -59,6 +60,26 @@ def measure_filter(bench: Bench, node: Node) -> None:
         runs[1].append({"s": table.seconds_of("sh", "-c", '"$@" "$0" > "$0.out"', lines, *FILTER)})
         expect("filtered records", node.count(target), count // 2)
     table.print_row("a jq filter, beside jq on a file", runs, lambda run: count / run["s"], table.RECORDS_PER_SECOND, 0.6)
+
+
+def measure_sum(bench: Bench, node: Node) -> None:
+    def compare(title: str, partitions: int, full_count: int, *program: str) -> None:
+        count, source = 2 * int(full_count * bench.scale / 2), node.topic(partitions)
+        node.append(source, records(count, 1001))
+
+        def measure(sums: bool) -> Result:
+            target = node.topic(1 if sums else partitions)
+            end = DAILY_SUM if sums else ("--until-end",)
+            seconds = table.seconds_of(*node.pipe(source, target, *end, "--", *program))
+            expect("paid records", node.counted(target) if sums else node.count(target), count // 2)
+            return {"s": seconds}
+
+        table.print_row(f"{title} and a sum, beside the filter alone", bench.take_turns([True, False], measure),
+                        lambda run: count / run["s"], table.RECORDS_PER_SECOND, 0.8)
+
+    compare("jq on 1 partition", 1, 300_000, *FILTER)
+    compare("jq on 6 partitions", 6, 300_000, *FILTER)
+    compare("grep on 6 partitions", 6, 1_200_000, "grep", '"paid":true')
 
 
 def copy_rounds(node: Node, command: list[str], source: str, target: str) -> list[Result]:
@@ -149,8 +170,8 @@ def measure_bounds(bench: Bench, node: Node) -> None:
     expect("copied records", node.count(target), count)
 
 
-WORKS = {"filter": measure_filter, "streams": measure_streams, "latency": measure_latency, "keys": measure_keys,
-         "bounds": measure_bounds, "keep": pipe_jobs.measure_keep, "lookup": pipe_jobs.measure_lookup,
+WORKS = {"filter": measure_filter, "sum": measure_sum, "streams": measure_streams, "latency": measure_latency,
+         "keys": measure_keys, "bounds": measure_bounds, "keep": pipe_jobs.measure_keep, "lookup": pipe_jobs.measure_lookup,
          "postgres": pipe_jobs.measure_postgres, **pipe_older.WORKS}
 
 

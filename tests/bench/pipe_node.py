@@ -3,6 +3,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import select
@@ -16,6 +17,7 @@ import table
 from table import Bench
 
 FILTER = ("jq", "-c", "select(.payload.paid)")
+DAILY_SUM = ("--window", "1d", "--sum", ".payload.cents", "--close")
 COUNT = ("awk", "-F", "\t", '{ n[$1] += new ? 1 : $2 } END { for (key in n) print key "\\t" n[key] }',
          "/dev/fd/3", "new=1", "-")
 
@@ -69,6 +71,10 @@ class Node(contenders.Topicfs):
         with table.stopped_afterwards(worker):
             worker.launch(command)
             yield worker
+
+    def counted(self, topic: str) -> int:
+        """The records that the results of windows stand for."""
+        return sum(json.loads(line)["count"] for line in (self.mount / topic / "0").read_bytes().splitlines())
 
     def catch_up(self, worker: contenders.Contender, group: str, source: str, total: int) -> float:
         begun = time.monotonic()

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import contenders
 import table
-from pipe_node import COUNT, FILTER, Node, expect, records
+from pipe_node import COUNT, DAILY_SUM, FILTER, Node, expect, records
 from table import Bench, Result
 
 
@@ -32,6 +32,19 @@ def measure_copy(work: str, words: tuple[str, ...], full_count: int, passing: fl
         return {"s": seconds}
 
     print_rate(work, take_turns(bench, measure), count)
+
+
+def measure_windows(bench: Bench, node: Node) -> None:
+    count, source = int(1_200_000 * bench.scale), node.topic(6)
+    node.append(source, records(count, 1000))
+
+    def measure(program: pathlib.Path) -> Result:
+        target = node.topic(1)
+        seconds = table.seconds_of(*node.pipe(source, target, *DAILY_SUM, program=program))
+        expect("counted records", node.counted(target), count)
+        return {"s": seconds}
+
+    print_rate("a sum by key and day", take_turns(bench, measure), count)
 
 
 def measure_state(bench: Bench, node: Node) -> None:
@@ -64,6 +77,7 @@ def measure_latency(bench: Bench, node: Node) -> None:
 WORKS: dict[str, Callable[[Bench, Node], None]] = {
     "older-cat": functools.partial(measure_copy, "`cat`", ("--", "cat"), 800_000, 1),
     "older-filter": functools.partial(measure_copy, "a jq filter", ("--", *FILTER), 300_000, 0.5),
+    "older-windows": measure_windows,
     "older-state": measure_state,
     "older-each": functools.partial(measure_copy, "`cat` with `--each`", ("--each", "--", "cat"), 3000, 1),
     "older-latency": measure_latency,
