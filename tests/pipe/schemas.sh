@@ -26,6 +26,8 @@ pipe proto --state sums "${decoded[@]}" -- jq -sc --slurpfile old /dev/fd/3 '{ke
 check_equal 'the state is plain JSON' k=10012 "$(totals sums)"
 pipe avro,proto equal "${decoded[@]}" --by avro=.payload.cents --by proto=.payload.total --count
 check_equal 'a merged pipe finds decoded fields' '10000={"count":2} 5={"count":2} 7={"count":2}' "$(totals equal)"
+pipe avro,proto large "${decoded[@]}" --sum .payload.n -- jq -c '.payload.n = .payload.cents + .payload.total | select(.payload.n > 5)'
+check_equal 'a program before a sum needs no schema for its lines' 'k={"count":4,"sum":20014}' "$(totals large)"
 check_error 'an output must fit its schema' 'does not fit schema' pipe avro misfit "${decoded[@]}" -- jq -c '.payload.cents = "x"'
 reshape='.payload = {total: .payload.cents}'
 check_error 'a new shape gets a hint' 'payload_schema_id' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape"

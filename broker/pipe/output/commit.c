@@ -2,6 +2,7 @@
 /* Produce, TxnOffsetCommit with the member's generation, EndTxn. */
 #include "pipe/output/commit.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/messages.h"
@@ -80,6 +81,7 @@ static enum error outbox_send_await(struct procedure *self, struct piece *piece,
     enum error error = ERROR_NONE;
     for (const struct parcel *one = outbox->first; one != NULL && error == ERROR_NONE;
          one = one->next) {
+        ASSERT(one->batch != NULL); /* outbox_finish has made it. */
         const struct transaction_batch batch = {outbox->topic.id, one->partition, one->batch};
         client_transaction_send(&partition->transaction, &batch, PIPE_REQUEST_MS);
         error = call_await(self, partition);
@@ -227,6 +229,7 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
 {
     const struct pipe_batch *batch = piece->batch;
     struct pipe_checkpoint next = batch->partition->committed;
+    ASSERT(piece->late_count <= piece->dead.record_count);
     uint32_t failed = (uint32_t)(piece->dead.record_count - piece->late_count);
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
     next.watermark = piece_watermark(piece);
@@ -315,6 +318,7 @@ enum error pipe_commit_await(struct procedure *self, struct piece *piece)
     struct pipe_worker *worker = partition->worker;
     enum error error =
         piece->printed.size > 0 ? print_await(self, worker, &piece->printed) : ERROR_NONE;
+    ASSERT(partition->batches.next == &piece->batch->link && !piece->batch->is_committing);
     piece->batch->is_committing = true;
     const struct pipe_checkpoint next = checkpoint_after(piece);
     if (error == ERROR_NONE)

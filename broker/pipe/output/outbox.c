@@ -2,6 +2,7 @@
 /* Chooses each record's partition, and cuts the batches. */
 #include "pipe/output/outbox.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "record/partitioner.h"
 
@@ -27,6 +28,8 @@ static struct parcel *parcel_add(struct outbox *outbox, int32_t partition)
 enum error outbox_add(struct outbox *outbox, struct record record)
 {
     uint32_t count = outbox->topic.partition_count;
+    ASSERT(outbox->topic.name != NULL && count > 0);
+    ASSERT(outbox->last == NULL || outbox->last->batch == NULL); /* It is not finished. */
     if (outbox->open == NULL)
         outbox->open = memory_allocate_array(count, sizeof(struct parcel *));
     if (outbox->open == NULL)

@@ -3,6 +3,7 @@
  * So the size of the piece makes no difference. */
 #include "pipe/state/changes.h"
 
+#include "base/assertion.h"
 #include "pipe/input/stamp.h"
 #include "pipe/output/dead_letter.h"
 #include "pipe/state/state.h"
@@ -112,6 +113,8 @@ enum error change_open(struct piece *piece, const struct visit *visit, struct sl
 {
     bool expires = options_of(piece)->expire_ms > 0;
     enum error error = ERROR_NONE;
+    /* A closed window never changes. */
+    ASSERT(!pipe_is_timed(options_of(piece)) || visit->span.end > visit->watermark);
     if (slice_is_null(key)) /* See window_key. */
         return ERROR_OUT_OF_MEMORY;
     *ret_row = key_table_row(&piece->changes, key);
@@ -127,6 +130,7 @@ enum error change_open(struct piece *piece, const struct visit *visit, struct sl
 
 enum error piece_cut(struct piece *piece, uint32_t count)
 {
+    ASSERT(count <= piece->count);
     if (count > 0 || piece->count == 0) {
         piece->count = count;
         return ERROR_NONE;

@@ -3,6 +3,8 @@
  * record that extends a session costs the heap nothing. */
 #include "pipe/state/store.h"
 
+#include "base/assertion.h"
+
 enum { STALE_DEADLINES_MIN = 1024 };
 
 struct timing {
@@ -104,6 +106,8 @@ enum error store_set(struct store *store, const struct stored *stored)
 {
     struct key_row row = key_table_row(&store->table, stored->key);
     bool is_new = row.extra == NULL;
+    ASSERT(stored->span.start <= stored->span.end);
+    ASSERT(store->value_count > 0 || slice_is_null(row.value));
     store->value_count -= !slice_is_null(row.value);
     if (slice_is_null(stored->value) && stored->span.end == PIPE_NO_TIME) {
         if (!is_new)

@@ -2,6 +2,7 @@
 /* Programs have a class of threads to themselves, so a slow one holds up no other work. */
 #include "pipe/work/program.h"
 
+#include "base/assertion.h"
 #include "pipe/worker/messages.h"
 
 #include <stdio.h>
@@ -46,6 +47,7 @@ static enum error execute_await(struct procedure *self, struct pipe_batch *batch
     (void)snprintf(partition, sizeof partition, "TOPICFS_PARTITION=%d", place.partition);
     (void)snprintf(offset, sizeof offset, "TOPICFS_OFFSET=%lld",
                    (long long)inbox_record(&batch->inbox, first).offset);
+    ASSERT(options->runner != NULL);
     run->variables = variables;
     run->output_bytes_max = run->state_bytes_max = OUTPUT_BYTES_MAX;
     pipe_batch_advance(batch, BATCH_RUNNING);

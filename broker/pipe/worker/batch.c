@@ -2,6 +2,7 @@
 /* Halves a batch until its failing record is alone, and commits the good pieces in order. */
 #include "pipe/worker/batch.h"
 
+#include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "pipe/lines/tables.h"
@@ -120,6 +121,7 @@ int64_t piece_watermark(const struct piece *piece)
 static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t count)
 {
     const struct pipe_worker *worker = batch->partition->worker;
+    ASSERT(first <= batch->inbox.count && count <= batch->inbox.count - first);
     struct piece piece = {.batch = batch,
                           .first = first,
                           .count = count,
@@ -279,6 +281,7 @@ static void batch_ended(struct procedure *self)
         for (struct list *link = batch->link.next; link != &partition->batches; link = link->next)
             procedure_cancel(&batch_of(link)->procedure);
     }
+    ASSERT(partition->batch_count > 0 && (is_oldest(batch) || !batch->is_committed));
     list_remove(&batch->link);
     partition->batch_count--;
     pipe_batch_free(batch);
@@ -320,6 +323,7 @@ void pipe_batch_start(struct pipe_batch *batch, int64_t end)
     struct pipe_worker *worker = partition->worker;
     if (batch->inbox.count > 0)
         worker->pace.record_bytes = batch->inbox.bytes.size / batch->inbox.count;
+    ASSERT(batch->inbox.count <= batch->records_max);
     worker->records_left -= batch->inbox.count;
     batch->end = end;
     list_push(&partition->batches, &batch->link);

@@ -2,6 +2,7 @@
 /* The feeder finds the partition's place, and then fetches one batch after the other. */
 #include "pipe/worker/partition.h"
 
+#include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "pipe/input/feed.h"
@@ -100,6 +101,7 @@ static void partition_run(struct procedure *self)
         partition->deadline = INT64_MAX;
         procedure_start_child(&partition->feeder, self, feeder_run, NULL);
         (void)children_await(self);
+        ASSERT(partition->batch_count == 0); /* A batch would still use the state. */
         pipe_feed_done(partition);
         pipe_state_drop(partition);
         partition->is_ready = false;
@@ -187,6 +189,7 @@ void pipe_partition_stop(struct pipe_partition *partition)
 
 void pipe_partition_free(struct pipe_partition *partition)
 {
+    ASSERT(!procedure_is_running(&partition->procedure) && partition->batch_count == 0);
     list_remove(&partition->link);
     client_transaction_done(&partition->transaction);
     key_table_done(&partition->busy_keys);
