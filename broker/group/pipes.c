@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognises the offsets of pipes by their metadata. */
+/* Recognises the offsets of pipes and loads by their metadata. */
 #include "group/pipes.h"
 
 #include "group/logs.h"
@@ -7,6 +7,7 @@
 /* A worker takes any metadata without this prefix for a reset (pipe/worker/checkpoint.c). */
 #define WORKER_PREFIX "pipe dead="
 #define RESET_METADATA "pipe reset"
+#define LOAD_PREFIX "load rows=" /* See commands/load/ledger.c. */
 
 static bool is_of_pipe(const struct group_offset_entry *entry)
 {
@@ -16,10 +17,17 @@ static bool is_of_pipe(const struct group_offset_entry *entry)
             strcmp(metadata, RESET_METADATA) == 0);
 }
 
+static bool is_of_load(const struct group_offset_entry *entry)
+{
+    return offset_is_committed(entry) &&
+           strncmp(entry->committed.metadata, LOAD_PREFIX, strlen(LOAD_PREFIX)) == 0;
+}
+
 bool pipe_offset_is_kept(const struct group *group, const struct group_offset_entry *entry)
 {
     struct group_logs *logs = group->coordinator->logs;
-    if (group->leaving || !is_of_pipe(entry)) /* A leaving group is only an outdated copy. */
+    /* A leaving group is only an outdated copy. */
+    if (group->leaving || !(is_of_pipe(entry) || is_of_load(entry)))
         return false;
     /* A topic may have been deleted while the group had no coordinator. */
     return logs == NULL || logs->has_topic(logs, slice_of(entry->topic));

@@ -6,6 +6,7 @@
 #include "commands/backup/command.h"
 #include "commands/files/command.h"
 #include "commands/files/verbs.h"
+#include "commands/load/command.h"
 #include "commands/mirror/command.h"
 #include "commands/mount/run.h"
 #include "commands/node_command.h"
@@ -73,6 +74,24 @@ const struct option_row option_rows[OPTION_COUNT] = {
         .help = "Print only the first lines"},
     [OPTION_MAY_EXIST] = {.letter = 'p', .help = "Succeed if it exists"},
     [OPTION_RECURSIVE] = {.letter = 'r', .help = "Also remove a directory"},
+
+    [OPTION_KEY] = {"key", "COLUMN", .help = "Make this column the key of each record"},
+    [OPTION_SEPARATOR] = {"separator", "CHARACTER", .hints = "tab",
+        .help = "Read CSV with this separator, such as ';' or tab"},
+    [OPTION_SKIP_LINES] = {"skip", "LINES", .max = INT32_MAX,
+        .help = "Leave out so many lines above the names"},
+    [OPTION_NAMES] = {"names", "NAME,...", .help = "Name the columns of a file that has no names"},
+    [OPTION_UNEVEN] = {"uneven",
+        .help = "Accept short rows, and empty fields behind the last column"},
+    [OPTION_ENCODING] = {"encoding", "NAME", .hints = "windows-1252,utf-8,utf-16le,utf-16be",
+        .help = "Read a file without a byte order mark so, such as windows-1252"},
+    [OPTION_ARRAY] = {"array", "PATH", .hints = "none",
+        .help = "Take the rows from this array of JSON, such as .items, or from none"},
+    [OPTION_AGAIN] = {"again", .help = "Store all rows, although the topic has got some before"},
+    [OPTION_REST] = {"rest",
+        .help = "Store only the rows that the file has gained since its last load"},
+    [OPTION_LOAD_TIMEOUT] = {"timeout", "SECONDS", .min = 1, .max = 1000000,
+        .help = "Give up after so long without progress (default: 120)"},
 
     [OPTION_GROUP] = {"group", "NAME", .yields = true,
         .help = "Share the work and keep the offsets in this group (default: IN:OUT)"},
@@ -354,6 +373,14 @@ static const struct command_row commands[] = {
      .missing = "the cluster's address and a mount point are needed", .offer = OFFER_DIRECTORIES,
      .options = {OPTION_FOREGROUND, OPTION_MOUNT, OPTION_MOUNT_BROKERS, OPTION_MOUNT_FILE,
                  OPTION_MOUNT_CONFIG, OPTION_PROPERTY, OPTION_FSTAB, ALWAYS}},
+    {"load", "FILE TOPIC", "Stores the rows of a CSV or JSON file in a topic, exactly once",
+     "It takes CSV, TSV, a JSON array and JSON lines, and - is standard input. It checks the whole "
+     "file first. After an interruption, the same command stores the rest. See topicfs-load(1).",
+     .run = load_command_run, .refuses_repeats = true, .operands_min = 2, .operands_max = 2,
+     .missing = "name the file and the topic", .offer = OFFER_FILES,
+     .options = {OPTION_KEY, OPTION_SEPARATOR, OPTION_SKIP_LINES, OPTION_NAMES, OPTION_UNEVEN,
+                 OPTION_ENCODING, OPTION_ARRAY, OPTION_DRY_RUN, OPTION_AGAIN, OPTION_REST,
+                 OPTION_LOAD_TIMEOUT, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
     {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count",
      "Passes a topic through a program into another, exactly once",
      "The program runs once for each batch, and reads and writes a record a line:\n"

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A row that reaches the end of the window is cut again when the window has more. */
+#include "commands/load/csv.h"
+
+#include "base/memory.h"
+
+/* The classes of bytes. Most have none. */
+enum { ENDS_FIELD = 1, NEEDS_ESCAPE = 2, NEEDS_CHECK = 4, STOPS_QUOTED = 8 };
+
+enum cut { CUT_WHOLE, CUT_SHORT, CUT_IN_QUOTES, CUT_BEHIND_QUOTE, CUT_TOO_WIDE };
+
+struct cutting {
+    const uint8_t *at, *end;
+    const uint8_t *classes;
+    unsigned seen; /* The classes of the field's bytes. */
+    int64_t inner_lines;
+    bool needs_check, has_value;
+};
+
+bool csv_open(struct csv_reader *reader, struct load_input *input)
+{
+    *reader = (struct csv_reader){
+        .input = input, .fields = memory_allocate_raw(CSV_COLUMNS_MAX * sizeof *reader->fields)};
+    return reader->fields != NULL || input_refuse(input, 0, "out of memory");
+}
+
+void csv_close(struct csv_reader *reader)
+{
+    memory_free(reader->fields);
+}
+
+bool csv_start(struct csv_reader *reader, uint8_t separator, int64_t skip)
+{
+    uint8_t *classes = reader->classes;
+    for (int byte = 0; byte < 256; byte++)
+        classes[byte] = byte < ' ' || byte == '\\' ? NEEDS_ESCAPE : byte >= 0x80 ? NEEDS_CHECK : 0;
+    classes['"'] = NEEDS_ESCAPE | STOPS_QUOTED;
+    /* The NUL behind the window ends each search. */
+    classes['\0'] = classes['\r'] = classes['\n'] = NEEDS_ESCAPE | STOPS_QUOTED | ENDS_FIELD;
+    classes[separator] |= ENDS_FIELD;
+    reader->separator = separator;
+    reader->empty_rows = 0;
+    return input_rewind(reader->input) && input_skip_lines(reader->input, skip);
+}
+
+static inline void run_pass(struct cutting *cutting, unsigned stops)
+{
+    const uint8_t *at = cutting->at;
+    unsigned seen = cutting->seen;
+    for (unsigned class; ((class = cutting->classes[*at]) & stops) == 0; at++)
+        seen |= class;
+    cutting->at = at;
+    cutting->seen = seen;
+}
+
+static inline void bare_pass(struct cutting *cutting)
+{
+    run_pass(cutting, ENDS_FIELD);
+    while (*cutting->at == '\0' && cutting->at < cutting->end) {
+        cutting->seen |= NEEDS_CHECK;
+        cutting->at++;
+        run_pass(cutting, ENDS_FIELD);
+    }
+}
+
+/* Stops at the closing quote. False: the window ends first. */
+static inline bool quoted_pass(struct cutting *cutting)
+{
+    for (;;) {
+        run_pass(cutting, STOPS_QUOTED);
+        const uint8_t *at = cutting->at;
+        if (at == cutting->end)
+            return false;
+        if (at[0] == '"' && at[1] != '"')
+            return true;
+        cutting->inner_lines += at[0] == '\n' || (at[0] == '\r' && at[1] != '\n');
+        cutting->seen |= NEEDS_ESCAPE | NEEDS_CHECK;
+        cutting->at += at[0] == '"' ? 2 : 1;
+    }
+}
+
+/* Stops at the row's line end. */
+static enum cut row_cut(struct csv_reader *reader, struct cutting *cutting)
+{
+    for (reader->count = 0; reader->count < CSV_COLUMNS_MAX; cutting->at++) {
+        bool is_quoted = *cutting->at == '"';
+        const uint8_t *start = cutting->at += is_quoted;
+        cutting->seen = 0;
+        if (!is_quoted)
+            bare_pass(cutting);
+        else if (!quoted_pass(cutting))
+            return CUT_IN_QUOTES;
+        reader->fields[reader->count++] =
+            (struct csv_field){slice_from(start, (size_t)(cutting->at - start)), is_quoted,
+                               (cutting->seen & NEEDS_ESCAPE) == 0};
+        cutting->has_value |= cutting->at > start;
+        cutting->needs_check |= (cutting->seen & NEEDS_CHECK) != 0;
+        cutting->at += is_quoted;
+        if (*cutting->at == reader->separator)
+            continue;
+        if (cutting->end - cutting->at < 2 && !reader->input->is_whole) /* CR may get its LF. */
+            return CUT_SHORT;
+        bool is_end = cutting->at == cutting->end || *cutting->at == '\n' || *cutting->at == '\r';
+        return is_end ? CUT_WHOLE : CUT_BEHIND_QUOTE;
+    }
+    return CUT_TOO_WIDE;
+}
+
+static bool cut_refuse(struct csv_reader *reader, enum cut cut)
+{
+    struct load_input *input = reader->input;
+    if (cut == CUT_TOO_WIDE)
+        return input_refuse(input, input->line, "the row has more than %d fields", CSV_COLUMNS_MAX);
+    if (cut == CUT_BEHIND_QUOTE)
+        return input_refuse(input, input->line,
+                            "text follows the closing quote of field %u. A quote inside a quoted "
+                            "value must be doubled",
+                            reader->count);
+    if (cut == CUT_IN_QUOTES && input->is_whole)
+        return input_refuse(input, input->line, "a quote is not closed");
+    return input_refuse(input, input->line, "%sthe row is longer than %d MiB",
+                        cut == CUT_IN_QUOTES ? "a quote is not closed, or " : "", LOAD_ROW_MIB);
+}
+
+/* Spreadsheets write an empty row as its separators. A lone "" is the null of a single column. */
+static bool is_empty(const struct csv_reader *reader, const struct cutting *cutting)
+{
+    const struct csv_field *first = reader->fields;
+    if (reader->count > 1)
+        return !cutting->has_value;
+    if (first->is_quoted || reader->keeps_blank_lines)
+        return !first->is_quoted && !cutting->has_value;
+    return strspn((const char *)first->text.data, " \t") >= first->text.size;
+}
+
+bool csv_next(struct csv_reader *reader)
+{
+    struct load_input *input = reader->input;
+    while (input_peek(input) >= 0) {
+        struct cutting cutting = {.at = input->at, .end = input->end, .classes = reader->classes};
+        enum cut cut = row_cut(reader, &cutting);
+        if ((cut == CUT_SHORT || cut == CUT_IN_QUOTES) && !input->is_whole &&
+            input_held(input) <= LOAD_ROW_BYTES_MAX) {
+            if (!input_more(input))
+                return false;
+            continue;
+        }
+        if (cut != CUT_WHOLE)
+            return cut_refuse(reader, cut);
+        const uint8_t *end = cutting.at;
+        if (cutting.needs_check &&
+            !input_check_text(input, input->line, slice_from(input->at, (size_t)(end - input->at))))
+            return false;
+        bool is_pair = end[0] == '\r' && end[1] == '\n';
+        reader->line_end = is_pair ? "CR LF" : *end == '\r' ? "CR" : *end == '\n' ? "LF" : NULL;
+        reader->line = input->line;
+        input->line += cutting.inner_lines + 1;
+        input->at = end + (end < input->end) + is_pair;
+        if (!is_empty(reader, &cutting))
+            return true;
+        reader->empty_rows++;
+    }
+    return false;
+}
+
+struct slice csv_field_part(const struct csv_field *field, size_t *position)
+{
+    const uint8_t *start = field->text.data + *position;
+    size_t size = field->text.size - *position;
+    const uint8_t *quote = field->is_quoted ? memchr(start, '"', size) : NULL;
+    if (quote != NULL)
+        size = (size_t)(quote - start) + 1;
+    *position += size + (quote != NULL);
+    return slice_from(start, size);
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A file as UTF-8 text in a moving window. It unpacks gzip, and can be read several times.
+ * One thread at a time. */
+#ifndef BROKER_COMMANDS_LOAD_INPUT_H
+#define BROKER_COMMANDS_LOAD_INPUT_H
+
+#include "base/slice.h"
+
+#include <sys/stat.h>
+#include <zlib.h>
+
+/* The limit of a row, and of the record that is made of it. */
+enum { LOAD_ROW_MIB = 8, LOAD_ROW_BYTES_MAX = LOAD_ROW_MIB << 20 };
+enum { LOAD_READ_BYTES = 128 << 10, LOAD_PROBLEM_BYTES = 1024 };
+
+enum load_encoding { LOAD_UTF8, LOAD_UTF16_LE, LOAD_UTF16_BE, LOAD_WINDOWS_1252, LOAD_ENCODINGS };
+
+extern const char *const load_encoding_names[LOAD_ENCODINGS];
+
+struct load_input {
+    /* Set before input_open; the rest is zeroed. */
+    const char *name;
+    enum load_encoding encoding; /* The file's first bytes may overrule it. */
+    size_t read_bytes;           /* From 1 to LOAD_READ_BYTES. */
+
+    /* The reader moves `at`, and counts the lines. A NUL lies at `end`. */
+    const uint8_t *at, *end;
+    int64_t line;
+    bool is_whole; /* The file ends at `end`. */
+    bool is_gzip;
+    size_t mark_bytes;                /* Of the byte order mark. */
+    char problem[LOAD_PROBLEM_BYTES]; /* The first one, or empty. */
+    struct stat opened;
+
+    int descriptor;
+    gzFile file;
+    uint8_t *window, *raw;
+    size_t raw_size; /* The bytes of an unfinished character. */
+};
+
+/* A function of the readers that returns false has set the problem, unless it says otherwise. */
+
+/* Takes the descriptor over. A pipe is first copied to a temporary file. Call input_close in any
+ * case. */
+bool input_open(struct load_input *input, int descriptor);
+void input_close(struct load_input *input);
+
+/* Goes back to line 1, with an empty window. */
+bool input_rewind(struct load_input *input);
+
+/* Keeps the bytes from `at`, and adds more or sets is_whole. The bytes move. There must be no more
+ * of them than LOAD_ROW_BYTES_MAX. */
+bool input_more(struct load_input *input);
+
+/* The next byte, which stays unread. -1: the end, or a problem. */
+int input_peek(struct load_input *input);
+
+/* Passes whole lines, which may end with CR, LF or both. */
+bool input_skip_lines(struct load_input *input, int64_t count);
+
+/* Refuses a row with a NUL, or with bytes that the encoding does not have. */
+bool input_check_text(struct load_input *input, int64_t line, struct slice row);
+
+/* Refuses a file that was written to since input_open. */
+bool input_check_unchanged(struct load_input *input);
+
+/* The bytes of the file that were read. */
+int64_t input_position(const struct load_input *input);
+
+/* Sets the problem, and returns false. Line 0 stands for the whole file. */
+bool input_refuse(struct load_input *input, int64_t line, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static inline bool input_has_failed(const struct load_input *input)
+{
+    return input->problem[0] != '\0';
+}
+
+static inline size_t input_held(const struct load_input *input)
+{
+    return (size_t)(input->end - input->at);
+}
+
+#endif

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of a load whose file has been checked, and the steps that store it. */
+#ifndef BROKER_COMMANDS_LOAD_LOAD_H
+#define BROKER_COMMANDS_LOAD_LOAD_H
+
+#include "client/transaction.h"
+#include "commands/backup/progress.h"
+#include "commands/client_process.h"
+#include "commands/load/ledger.h"
+#include "pipe/output/outbox.h"
+
+enum { LOAD_REQUEST_MS = 30000 };
+
+struct load {
+    /* From the command line and the check. */
+    struct tool *tool;
+    const char *path;
+    struct load_source source;
+    struct load_digest whole;
+    size_t largest_bytes; /* Of a batch with the largest record alone. */
+    int64_t largest_line;
+    bool is_again, is_rest;
+    int64_t patience_ms; /* It gives up after so long without progress. */
+    enum codec codec;
+    struct pipe_topic topic;
+    struct progress progress;
+
+    /* The rest is used inside the monitor. */
+    struct client_process process;
+    struct procedure procedure;
+    struct client_transaction transaction;
+    enum error call_error;
+    struct ledger_groups groups;
+    struct ledger_entry known; /* The last one seen in the group of the records. */
+    int64_t stored_rows;       /* So many of the first rows are in the topic. */
+    int64_t added_rows;        /* This run has stored so many. */
+    int64_t failing_since_ms, pause_ms;
+    bool is_stopping, has_failed, is_complete;
+};
+
+/* store.c: connects, and stores the rows that the topic lacks. False: it has said why not. */
+bool load_store(struct load *load);
+
+/* ---- calls.c ---- */
+
+void load_say(struct load *load, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Only the first failure is printed. Returns INTERRUPTED. */
+enum error load_refuse(struct load *load, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Judges the result of an attempt to `verb` the topic. True: it has paused, and the caller tries
+ * again. Otherwise an error has ended the load. */
+bool load_retry_await(struct procedure *self, struct load *load, enum error error, const char *verb,
+                      const char *right);
+
+void load_transaction_init(struct load *load);
+
+/* Waits for the call of client/transaction.h that was just begun. */
+enum error load_call_await(struct procedure *self, struct load *load);
+
+/* Waits for commits that are under way. */
+enum error load_entry_await(struct procedure *self, struct load *load, const char *group,
+                            struct ledger_entry *ret_entry);
+
+/* Ends the open transaction of any load of these records, and then reads how far they have come. */
+enum error load_fence_await(struct procedure *self, struct load *load,
+                            struct ledger_entry *ret_entry);
+
+/* ---- start.c ---- */
+
+/* Finds or creates the topic, checks it, and brings the source to the first row that it lacks.
+ * False: the load has ended. */
+bool load_start_await(struct procedure *self, struct load *load);
+
+#endif

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Each chunk of rows is one transaction, with its entry in the ledger. The next chunk is read while
+ * it is sent. */
+#include "commands/load/load.h"
+
+#include "base/assertion.h"
+#include "client/await.h"
+#include "handle/broker.h"
+
+/* A chunk grows while the cluster is quick. On a slow link it must not outlast its transaction. */
+enum { CHUNK_BYTES_MIN = 64 << 10, CHUNK_BYTES_FIRST = 512 << 10, CHUNK_BYTES_MAX = 8 << 20 };
+enum { QUICK_MS = 1000, SLOW_MS = 5000, ABORT_MS = 3000, WORK_THREADS = 2 };
+enum { TURN_BYTES = 900000 }; /* Rows without a key then go to the next partition. */
+
+/* The groups read nothing. With an offset beyond the end, they raise no alert for their lag. */
+#define LEDGER_OFFSET INT64_C(1000000000000000)
+
+struct load_chunk {
+    struct procedure reader;
+    struct load *load;
+    size_t wanted_bytes;
+    int64_t timestamp;
+    uint32_t turn;
+
+    struct outbox outbox;
+    struct load_digest end;
+    int64_t position; /* In the file. */
+};
+
+/* ---- reading ---- */
+
+static bool rows_add(struct load_chunk *chunk)
+{
+    struct load *load = chunk->load;
+    struct load_source *source = &load->source;
+    const struct load_row *row = &source->row;
+    struct outbox *outbox = &chunk->outbox;
+    uint32_t parcels = 0;
+    for (size_t bytes = 0; bytes < chunk->wanted_bytes && parcels < TRANSACTION_PARTITIONS_MAX &&
+                           source->digest.rows < load->whole.rows;) {
+        if (!load_source_next(source))
+            return false;
+        const struct parcel *last = outbox->last;
+        const struct record record = {
+            .timestamp = chunk->timestamp,
+            .key = row->key.size > 0 ? slice_from(row->key.bytes, row->key.size) : SLICE_NULL,
+            .value = slice_from(row->value.bytes, row->value.size),
+            .headers = SLICE_EMPTY};
+        outbox->source =
+            (int32_t)((chunk->turn + bytes / TURN_BYTES) % load->topic.partition_count);
+        if (outbox_add(outbox, record) != ERROR_NONE)
+            return input_refuse(&source->input, 0, "out of memory");
+        bytes += batch_builder_record_size_max(record.key, record.value);
+        parcels += outbox->last != last;
+    }
+    chunk->turn = (uint32_t)outbox->source + 1;
+    return source->digest.rows < load->whole.rows || digest_equals(source->digest, load->whole);
+}
+
+static void chunk_fill(void *context)
+{
+    struct load_chunk *chunk = context;
+    struct load_input *input = &chunk->load->source.input;
+    if (!rows_add(chunk))
+        (void)input_refuse(input, 0, "the file has changed while it was read");
+    else if (input_check_unchanged(input) && outbox_finish(&chunk->outbox) != ERROR_NONE)
+        (void)input_refuse(input, 0, "out of memory");
+    chunk->end = chunk->load->source.digest;
+    chunk->position = input_position(input);
+}
+
+static void chunk_read_run(struct procedure *self)
+{
+    (void)work_await(self, WORK_COLD, chunk_fill, container_of(self, struct load_chunk, reader));
+}
+
+static void chunk_read(struct load *load, struct load_chunk *chunk, size_t bytes, uint32_t turn)
+{
+    outbox_done(&chunk->outbox);
+    *chunk = (struct load_chunk){.load = load,
+                                 .wanted_bytes = bytes,
+                                 .timestamp = executor_wall_clock_ms(load->procedure.executor),
+                                 .turn = turn,
+                                 .outbox = {.topic = load->topic, .codec = load->codec}};
+    procedure_start_child(&chunk->reader, &load->procedure, chunk_read_run, NULL);
+}
+
+/* ---- sending ---- */
+
+static enum error topic_check_await(struct procedure *self, struct load *load)
+{
+    struct broker *broker = load->process.broker;
+    struct slice name = slice_of(load->topic.name);
+    enum error error = client_refresh_await(self, broker, FOREIGN_TOPIC, name, LOAD_REQUEST_MS);
+    const struct catalog_topic *topic = catalog_topic_find(broker->catalog, name);
+    if (error == ERROR_NONE && (topic == NULL || !uuid_equals(&topic->id, &load->topic.id)))
+        return load_refuse(load, "the topic %s was deleted", load->topic.name);
+    return error;
+}
+
+/* Without an epoch, another load may have stored rows, or a failed commit may have taken effect. */
+static enum error epoch_renew_await(struct procedure *self, struct load *load,
+                                    const struct ledger_entry *attempted)
+{
+    struct ledger_entry present;
+    enum error error = load_fence_await(self, load, &present);
+    if (error != ERROR_NONE || load_ledger_equals(&present, &load->known))
+        return error;
+    if (!load_ledger_equals(&present, attempted) && !digest_equals(present.stored, load->whole))
+        return present.stored.rows == 0
+                   ? load_refuse(load, "the topic %s or the group %s was deleted", load->topic.name,
+                                 load->groups.of_records)
+                   : load_refuse(load, "another load of the same rows into %s has taken over",
+                                 load->topic.name);
+    load->known = present;
+    return ERROR_NONE;
+}
+
+static enum error transaction_await(struct procedure *self, struct load *load,
+                                    const struct load_chunk *chunk,
+                                    const struct ledger_entry *entry, const char **ret_right)
+{
+    struct client_transaction *transaction = &load->transaction;
+    const char *groups[] = {load->groups.of_records, load->groups.of_name};
+    char metadata[LEDGER_TEXT_BYTES];
+    enum error error = ERROR_NONE;
+    *ret_right = "WRITE";
+    for (const struct parcel *one = chunk->outbox.first; one != NULL && error == ERROR_NONE;
+         one = one->next) {
+        const struct transaction_batch batch = {load->topic.id, one->partition, one->batch};
+        client_transaction_send(transaction, &batch, LOAD_REQUEST_MS);
+        error = load_call_await(self, load);
+    }
+    for (size_t i = 0; i < sizeof groups / sizeof groups[0] && error == ERROR_NONE; i++) {
+        const struct transaction_offset offset = {.group = slice_of(groups[i]),
+                                                  .topic = slice_of(load->topic.name),
+                                                  .offset = LEDGER_OFFSET,
+                                                  .metadata =
+                                                      slice_of(load_ledger_write(entry, metadata))};
+        *ret_right = "READ";
+        client_transaction_send_offset(transaction, &offset, LOAD_REQUEST_MS);
+        error = load_call_await(self, load);
+    }
+    if (error != ERROR_NONE)
+        return error;
+    client_transaction_commit(transaction, LOAD_REQUEST_MS);
+    error = load_call_await(self, load);
+    /* A signal does not undo a commit that was answered. */
+    if (load->call_error == ERROR_NONE)
+        load->known = *entry;
+    return error;
+}
+
+static bool chunk_store_await(struct procedure *self, struct load *load,
+                              const struct load_chunk *chunk, uint64_t run)
+{
+    const struct ledger_entry entry = {chunk->end, load->whole, run}, before = load->known;
+    const char *right = "READ";
+    enum error error = ERROR_NONE;
+    do {
+        if (error != ERROR_NONE)
+            error = topic_check_await(self, load);
+        if (error == ERROR_NONE && !load->transaction.has_epoch)
+            error = epoch_renew_await(self, load, &entry);
+        if (error == ERROR_NONE && load_ledger_equals(&load->known, &before))
+            error = transaction_await(self, load, chunk, &entry, &right);
+    } while (load_retry_await(self, load, error, "write to", right));
+    if (!load_ledger_equals(&load->known, &before))
+        load->stored_rows = load->known.stored.rows;
+    if (load_ledger_equals(&load->known, &entry))
+        load->added_rows += chunk->outbox.record_count;
+    return error == ERROR_NONE;
+}
+
+static size_t chunk_bytes_after(size_t bytes, int64_t took_ms)
+{
+    if (took_ms < QUICK_MS && bytes < CHUNK_BYTES_MAX)
+        return 2 * bytes;
+    return took_ms > SLOW_MS && bytes > CHUNK_BYTES_MIN ? bytes / 2 : bytes;
+}
+
+static void chunks_store_await(struct procedure *self, struct load *load)
+{
+    struct load_chunk chunks[2] = {0};
+    struct load_input *input = &load->source.input;
+    uint64_t run = executor_random(self->executor);
+    size_t bytes = CHUNK_BYTES_FIRST;
+    chunk_read(load, chunks, bytes, (uint32_t)(run % load->topic.partition_count));
+    for (int i = 0; children_await(self) == ERROR_NONE && load->stored_rows < load->whole.rows;
+         i = !i) {
+        if (input_has_failed(input)) {
+            (void)load_refuse(load, "%s", input->problem);
+            break;
+        }
+        ASSERT(chunks[i].outbox.record_count == chunks[i].end.rows - load->stored_rows);
+        if (chunks[i].end.rows < load->whole.rows)
+            chunk_read(load, &chunks[!i], bytes, chunks[i].turn);
+        int64_t began_ms = executor_monotonic_ms(self->executor);
+        if (!chunk_store_await(self, load, &chunks[i], run))
+            break;
+        bytes = chunk_bytes_after(bytes, executor_monotonic_ms(self->executor) - began_ms);
+        progress_show(&load->progress, "storing", chunks[i].position, input->opened.st_size);
+    }
+    (void)children_await(self);
+    outbox_done(&chunks[0].outbox);
+    outbox_done(&chunks[1].outbox);
+}
+
+static void load_run(struct procedure *self)
+{
+    struct load *load = container_of(self, struct load, procedure);
+    load->failing_since_ms = executor_monotonic_ms(self->executor);
+    load_transaction_init(load);
+    bool has_started = load_start_await(self, load);
+    load->progress = (struct progress){.is_on_screen = load->progress.is_on_screen};
+    if (has_started && load->stored_rows < load->whole.rows)
+        chunks_store_await(self, load);
+    load->is_complete = has_started && load->stored_rows == load->whole.rows;
+    /* An open transaction holds the topic's readers back. If this fails, its time runs out. */
+    if (load->transaction.is_open) {
+        procedure_shield(self, true);
+        client_transaction_abort(&load->transaction, ABORT_MS);
+        (void)load_call_await(self, load);
+    }
+    client_transaction_done(&load->transaction);
+}
+
+/* ---- the process ---- */
+
+static void load_ended(struct procedure *self)
+{
+    client_process_end(&container_of(self, struct load, procedure)->process);
+}
+
+static void cluster_started(struct client_process *process, const char *problem)
+{
+    struct load *load = container_of(process, struct load, process);
+    if (problem != NULL && !load->is_stopping)
+        (void)load_refuse(load, "%s", problem);
+    if (load->has_failed || load->is_stopping)
+        client_process_end(process);
+    else
+        procedure_start(&load->procedure, process->broker->executor, load_run, load_ended);
+}
+
+static void stop_asked(struct client_process *process)
+{
+    struct load *load = container_of(process, struct load, process);
+    load->is_stopping = true;
+    procedure_cancel(&load->procedure);
+    if (!procedure_is_running(&load->procedure))
+        client_process_end(process);
+}
+
+static void cluster_throttled(struct client_process *process, const char *line)
+{
+    load_say(container_of(process, struct load, process), "%s", line);
+}
+
+bool load_store(struct load *load)
+{
+    struct failure failure = {0};
+    load->process = (struct client_process){.properties = load->process.properties,
+                                            .id = "topicfs-load",
+                                            .work_threads = WORK_THREADS,
+                                            .started = cluster_started,
+                                            .stop = stop_asked,
+                                            .throttled = cluster_throttled};
+    enum error error = client_process_run(&load->process, &failure);
+    progress_clear(&load->progress);
+    if (error != ERROR_NONE)
+        (void)load_refuse(load, "%s",
+                          failure.code == ERROR_NONE ? error_text(error) : failure.where);
+    if (load->is_complete)
+        return true;
+    if (load->stored_rows > 0 || !load->has_failed)
+        load_say(load, "stopped after %lld of %lld rows.%s", (long long)load->stored_rows,
+                 (long long)load->whole.rows,
+                 input_has_failed(&load->source.input) ? "" : " The same command stores the rest");
+    return false;
+}

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the first rows once with each separator. A wrong guess would store wrong records without an
+ * error, so every doubt is a refusal that names an option. */
+#include "commands/load/survey.h"
+
+#include "base/typed_text.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <strings.h>
+
+enum { SAMPLE_ROWS = 200, SAMPLE_BYTES = 4 << 20, TITLE_ROWS = 50, JUDGED_COLUMNS = 256 };
+
+#define USUAL_SEPARATORS ",;\t|"
+#define RARE_SEPARATORS " :^~\x01\x1f" /* These are proposed, and never taken. */
+#define OR_NAMES_FIRST "If line %lld has the names, add --skip %lld"
+
+bool csv_may_separate(int byte)
+{
+    return byte > 0 && byte < 0x80 && !isalnum(byte) && strchr("\"\r\n", byte) == NULL;
+}
+
+const char *csv_separator_text(uint8_t separator, char out[SEPARATOR_TEXT_BYTES])
+{
+    if (separator == '\t')
+        return "tab";
+    (void)snprintf(out, SEPARATOR_TEXT_BYTES, separator < ' ' ? "$'\\x%02x'" : "'%c'", separator);
+    return out;
+}
+
+/* A problem ends the sample. The check of the whole file meets it again, if the separator is right.
+ */
+static bool sample_next(struct csv_reader *reader, uint32_t rows, bool *ret_is_broken)
+{
+    struct load_input *input = reader->input;
+    if (rows == SAMPLE_ROWS || (rows > 2 && input_position(input) > SAMPLE_BYTES))
+        return false;
+    bool has_row = csv_next(reader);
+    *ret_is_broken = input_has_failed(input);
+    input->problem[0] = '\0';
+    return has_row;
+}
+
+/* ---- the separator ---- */
+
+struct reading {
+    uint8_t separator;
+    uint32_t rows, first_width;
+    uint32_t like_first; /* The rows with as many fields as the first, which is among them. */
+    uint32_t pairs;      /* The rows with several fields, and as many as the row before. */
+    uint32_t last_width;
+    int64_t first_line, last_run_line; /* From that line on, all rows have the last width. */
+    uint32_t rows_before_run;
+    bool is_broken, is_aligned;
+};
+
+static bool reading_make(struct csv_reader *reader, uint8_t separator, int64_t skip,
+                         struct reading *ret_reading)
+{
+    struct reading reading = {.separator = separator};
+    if (!csv_start(reader, separator, skip))
+        return false;
+    for (; sample_next(reader, reading.rows, &reading.is_broken); reading.rows++) {
+        struct slice first = reader->fields->text;
+        if (reading.rows == 0) {
+            reading.first_width = reader->count;
+            reading.first_line = reader->line;
+            first = typed_trim(first);
+            reading.is_aligned = memmem(first.data, first.size, "  ", 2) != NULL;
+        }
+        reading.like_first += reader->count == reading.first_width;
+        reading.pairs += reader->count > 1 && reader->count == reading.last_width;
+        if (reader->count != reading.last_width) {
+            reading.last_run_line = reader->line;
+            reading.rows_before_run = reading.rows;
+        }
+        reading.last_width = reader->count;
+    }
+    *ret_reading = reading;
+    return true;
+}
+
+static bool fits(const struct reading *reading)
+{
+    return reading->first_width > 1 && reading->like_first == reading->rows && !reading->is_broken;
+}
+
+static bool is_better(const struct reading *one, const struct reading *other)
+{
+    if (fits(one) != fits(other))
+        return fits(one);
+    if (one->pairs != other->pairs)
+        return one->pairs > other->pairs;
+    return one->first_width > other->first_width;
+}
+
+static bool title_refuse(struct load_input *input, int64_t first_line, int64_t names_line)
+{
+    return input_refuse(input, first_line,
+                        "this seems to be a title. If the names are in line %lld, add --skip "
+                        "%lld. " OR_NAMES_FIRST,
+                        (long long)names_line, (long long)names_line - 1, (long long)first_line,
+                        (long long)first_line - 1);
+}
+
+/* No usual separator makes a table. A rare one may. */
+static bool single_column_check(struct csv_reader *reader, const struct reading *best, int64_t skip)
+{
+    char text[SEPARATOR_TEXT_BYTES];
+    struct reading rare;
+    if (best->is_aligned)
+        return input_refuse(reader->input, best->first_line,
+                            "the columns seem to be aligned with blanks. Export the data as CSV. "
+                            "If the file has one column, add --separator ','");
+    for (const char *one = RARE_SEPARATORS; *one != '\0'; one++) {
+        if (!reading_make(reader, (uint8_t)*one, skip, &rare))
+            return false;
+        if (fits(&rare) && rare.rows > 1)
+            return input_refuse(
+                reader->input, 0,
+                "for %u columns add --separator %s, and for one add --separator ','",
+                rare.first_width, csv_separator_text(rare.separator, text));
+    }
+    return true;
+}
+
+/* With uneven rows, the most even reading must not hide another one that also splits the names. */
+static bool is_rival(const struct reading *one, const struct reading *best)
+{
+    return one->first_width > 1 && (fits(one) || (!fits(best) && best->first_width > 1 &&
+                                                  one->first_width >= best->first_width));
+}
+
+static bool separator_find(struct csv_reader *reader, const struct load_options *options,
+                           struct csv_shape *shape, struct reading *ret_best)
+{
+    struct reading all[sizeof USUAL_SEPARATORS - 1], *best = all;
+    const size_t count = sizeof all / sizeof all[0];
+    char texts[2][SEPARATOR_TEXT_BYTES];
+    for (size_t i = 0; i < count; i++) {
+        if (!reading_make(reader, (uint8_t)USUAL_SEPARATORS[i], shape->skip, &all[i]))
+            return false;
+        if (is_better(&all[i], best))
+            best = &all[i];
+    }
+    for (const struct reading *one = all; one < all + count; one++) {
+        if (one != best && is_rival(one, best))
+            return input_refuse(reader->input, 0,
+                                "two separators fit. Add --separator %s for %u columns, or "
+                                "--separator %s for %u",
+                                csv_separator_text(best->separator, texts[0]), best->first_width,
+                                csv_separator_text(one->separator, texts[1]), one->first_width);
+    }
+    *ret_best = *best;
+    shape->separator = best->separator;
+    return best->first_width > 1 || best->pairs > 0 || options->names != NULL ||
+           single_column_check(reader, best, shape->skip);
+}
+
+/* ---- the row of names ---- */
+
+enum cell { CELL_EMPTY, CELL_NUMBER, CELL_TEXT };
+
+/* Dates, times and amounts count as numbers, and the usual words for null as empty. */
+static enum cell cell_of(struct slice text)
+{
+    static const char *const nulls[] = {"", "NA", "N/A", "NaN", "null", "None", "\\N", "?", "-"};
+    bool has_digit = false;
+    text = typed_trim(text);
+    for (size_t i = 0; i < sizeof nulls / sizeof nulls[0]; i++) {
+        if (text.size == strlen(nulls[i]) &&
+            strncasecmp((const char *)text.data, nulls[i], text.size) == 0)
+            return CELL_EMPTY;
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        has_digit |= isdigit(text.data[i]) != 0;
+        if (strchr(has_digit ? "0123456789+-.,:/ %eETZ" : "+-.$", text.data[i]) == NULL)
+            return CELL_TEXT;
+    }
+    return has_digit ? CELL_NUMBER : CELL_TEXT;
+}
+
+struct column {
+    enum cell first, second;
+    uint32_t numbers, texts; /* From the third row on. */
+};
+
+struct top {
+    struct column columns[JUDGED_COLUMNS];
+    uint32_t width, filled; /* Of the first row. */
+    int64_t first_line, second_line;
+    int64_t fuller_line; /* The first of the rows with the most values, if that is not the first. */
+    uint32_t fuller_filled;
+    bool is_fuller_text, is_second_text;
+    bool has_series; /* The numbers of the first row are years in order, or count from 0. */
+};
+
+/* -1: it is no whole number of up to four digits. */
+static int small_number(struct slice text)
+{
+    int number = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        if (!isdigit(text.data[i]) || text.size > 4)
+            return -1;
+        number = 10 * number + text.data[i] - '0';
+    }
+    return number;
+}
+
+static bool has_series(const struct csv_reader *reader)
+{
+    int count = 0, last = 0;
+    bool are_years = true, are_indexes = true;
+    for (uint32_t i = 0; i < reader->count; i++) {
+        if (cell_of(reader->fields[i].text) != CELL_NUMBER)
+            continue;
+        int number = small_number(reader->fields[i].text);
+        are_years &= number >= 1700 && number <= 2200 && number > last;
+        are_indexes &= number == count++;
+        last = number;
+    }
+    return count >= 3 && (are_years || (are_indexes && reader->fields->text.size == 0));
+}
+
+static void row_note(struct top *top, const struct csv_reader *reader, uint32_t row)
+{
+    uint32_t filled = 0, texts = 0;
+    for (uint32_t i = 0; i < reader->count && i < JUDGED_COLUMNS; i++) {
+        struct column *column = &top->columns[i];
+        enum cell cell = cell_of(reader->fields[i].text);
+        filled += reader->fields[i].text.size > 0;
+        texts += cell == CELL_TEXT;
+        if (row < 2)
+            *(row == 0 ? &column->first : &column->second) = cell;
+        column->numbers += row >= 2 && cell == CELL_NUMBER;
+        column->texts += row >= 2 && cell == CELL_TEXT;
+    }
+    if (row == 0) {
+        top->width = reader->count < JUDGED_COLUMNS ? reader->count : JUDGED_COLUMNS;
+        top->filled = top->fuller_filled = filled;
+        top->first_line = reader->line;
+        top->has_series = has_series(reader);
+    } else if (row == 1) {
+        top->second_line = reader->line;
+        top->is_second_text = texts == filled && filled >= top->filled;
+    }
+    if (row < TITLE_ROWS && filled > top->fuller_filled) {
+        top->fuller_line = reader->line;
+        top->fuller_filled = filled;
+        top->is_fuller_text = texts == filled;
+    }
+}
+
+/* A spreadsheet pads a title with separators. The index of pandas and R has no name either. */
+static bool has_padded_title(const struct top *top, bool has_index)
+{
+    if (top->fuller_line == 0 || (has_index && top->filled + 1 == top->fuller_filled))
+        return false;
+    return 2 * top->filled <= top->fuller_filled || top->is_fuller_text;
+}
+
+static bool top_judge(struct load_input *input, const struct top *top)
+{
+    bool has_name = false, has_number = false, has_second_name = false;
+    long long line = top->first_line;
+    for (const struct column *one = top->columns; one < top->columns + top->width; one++) {
+        bool is_numeric = one->texts == 0 && (one->numbers > 0 || one->second == CELL_NUMBER);
+        has_name |= one->first == CELL_TEXT && one->second != CELL_TEXT && is_numeric;
+        has_number |= one->first == CELL_NUMBER;
+        has_second_name |= one->second == CELL_TEXT && is_numeric && one->numbers > 1;
+    }
+    bool has_index = top->columns->first == CELL_EMPTY;
+    if (has_padded_title(top, has_index))
+        return title_refuse(input, line, top->fuller_line);
+    if (has_second_name && top->is_second_text)
+        return input_refuse(input, top->second_line,
+                            "this row seems to hold names or units. If it has the names, add "
+                            "--skip %lld. If it has units, add --skip %lld --names NAME,... If it "
+                            "is data, add --skip %lld",
+                            (long long)top->second_line - 1, (long long)top->second_line, line - 1);
+    if (has_number && !has_name && !top->has_series)
+        return input_refuse(input, line,
+                            "this seems to be data, and not the names of %u column%s. If so, add "
+                            "--names NAME,... " OR_NAMES_FIRST,
+                            top->width, top->width == 1 ? "" : "s", line, line - 1);
+    return true;
+}
+
+static bool names_check(struct csv_reader *reader, const struct csv_shape *shape,
+                        const struct reading *best, bool is_uneven)
+{
+    struct top top = {0};
+    bool is_broken;
+    uint32_t run = best->rows - best->rows_before_run;
+    /* One more field in each row may be a trailing separator. */
+    bool is_narrow = best->first_width == 1 || best->first_width + 1 < best->last_width ||
+                     best->rows_before_run > 1;
+    if (!is_uneven && is_narrow && best->first_width < best->last_width && run > 1 &&
+        best->rows_before_run <= TITLE_ROWS)
+        return title_refuse(reader->input, best->first_line, best->last_run_line);
+    if (!csv_start(reader, shape->separator, shape->skip))
+        return false;
+    for (uint32_t rows = 0; sample_next(reader, rows, &is_broken); rows++)
+        row_note(&top, reader, rows);
+    return top_judge(reader->input, &top);
+}
+
+/* ---- all of it ---- */
+
+/* Excel's line "sep=;", which may stand in quotes. */
+static uint8_t declared_separator(struct load_input *input)
+{
+    while (input_held(input) < sizeof "\"sep=;\"" && !input->is_whole && input_more(input)) {
+    }
+    bool is_quoted = *input->at == '"';
+    const char *text = (const char *)input->at + is_quoted;
+    if (strncasecmp(text, "sep=", 4) != 0 || !csv_may_separate(text[4]) ||
+        (is_quoted && text[5] != '"'))
+        return 0;
+    char next = text[5 + is_quoted];
+    return next == '\r' || next == '\n' || next == text[4] ? (uint8_t)text[4] : 0;
+}
+
+bool csv_survey(struct csv_reader *reader, const struct load_options *options,
+                struct csv_shape *ret_shape)
+{
+    struct reading best;
+    if (!input_rewind(reader->input))
+        return false;
+    uint8_t declared = declared_separator(reader->input);
+    *ret_shape =
+        (struct csv_shape){.separator = options->separator != 0 ? options->separator : declared,
+                           .skip = declared != 0 && options->skip == 0 ? 1 : options->skip,
+                           .is_declared = declared != 0};
+    if (input_has_failed(reader->input) ||
+        !(ret_shape->separator == 0
+              ? separator_find(reader, options, ret_shape, &best)
+              : reading_make(reader, ret_shape->separator, ret_shape->skip, &best)))
+        return false;
+    return options->has_skip || options->names != NULL ||
+           names_check(reader, ret_shape, &best, options->is_uneven);
+}

@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Only one row at a time is in memory. This file finds where it ends, and reads the punctuation
+ * around the rows. json_scan checks the rest. */
+#include "commands/load/values.h"
+
+#include "base/escape.h"
+#include "schema/json_scan.h"
+
+#include <stdio.h>
+
+/* ---- one value ---- */
+
+static bool is_blank(int byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+int values_peek(struct load_input *input)
+{
+    int byte;
+    while (is_blank(byte = input_peek(input))) {
+        input->at++;
+        input->line += byte == '\n' || (byte == '\r' && input_peek(input) != '\n');
+    }
+    return byte;
+}
+
+/* Behind the opening quote. A control character ends it too, so that the error names its line. */
+static const uint8_t *string_end(const uint8_t *at, const uint8_t *end, bool *ret_is_broken)
+{
+    for (;;) {
+        at += plain_run(at, (size_t)(end - at), '"');
+        if (end - at < 2)
+            return end;
+        if (*at != '\\') {
+            *ret_is_broken = *at != '"';
+            return at + 1;
+        }
+        at += 2;
+    }
+}
+
+/* It checks nothing. `end` means that the value may go on. */
+static const uint8_t *value_end(const uint8_t *at, const uint8_t *end)
+{
+    bool is_broken = false;
+    if (*at != '"' && *at != '{' && *at != '[') {
+        for (at++; at<end && * at> ' ' && strchr(",:]}", *at) == NULL;)
+            at++;
+        return at;
+    }
+    int64_t depth = 0;
+    do {
+        uint8_t byte = *at++;
+        if (byte == '"')
+            at = string_end(at, end, &is_broken);
+        depth += (byte == '{' || byte == '[') - (byte == '}' || byte == ']');
+    } while (depth > 0 && at < end && !is_broken);
+    return at;
+}
+
+/* json_scan counts the lines from the start of the value. */
+static bool scan_refuse(struct load_input *input, const struct schema_problem *problem)
+{
+    static const char head[] = "no JSON, line ";
+    const char *why = strstr(problem->reason, ": ");
+    if (strncmp(problem->reason, head, strlen(head)) != 0 || why == NULL)
+        return input_refuse(input, input->line, "%s", problem->reason);
+    long long lines = strtoll(problem->reason + strlen(head), NULL, 10) - 1;
+    return input_refuse(input, input->line + lines, "the JSON is broken%s", why);
+}
+
+/* The text is valid until the window moves. */
+static bool value_take(struct load_input *input, struct slice *ret_text)
+{
+    struct schema_problem problem;
+    struct json_counts counts;
+    const uint8_t *end;
+    if (values_peek(input) < 0)
+        return input_refuse(input, input->line, "the JSON is cut off");
+    while ((end = value_end(input->at, input->end)) == input->end && !input->is_whole &&
+           input_held(input) <= LOAD_ROW_BYTES_MAX) {
+        if (!input_more(input))
+            return false;
+    }
+    struct slice text = *ret_text = slice_from(input->at, (size_t)(end - input->at));
+    enum error error = json_scan(text, SCHEMA_DEPTH_MAX, &counts, &problem);
+    if (text.size > LOAD_ROW_BYTES_MAX && (error != ERROR_INVALID_RECORD || problem.is_cut_off))
+        return input_refuse(input, input->line, "the value is longer than %d MiB", LOAD_ROW_MIB);
+    if (error != ERROR_NONE && (memchr(text.data, '\0', text.size) != NULL ||
+                                (error == ERROR_INVALID_RECORD && strstr(problem.reason, "UTF-8"))))
+        (void)input_check_text(input, input->line, text);
+    if (error != ERROR_NONE)
+        return scan_refuse(input, &problem);
+    for (const uint8_t *at = text.data; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++)
+        input->line++;
+    input->at = end;
+    return true;
+}
+
+/* ---- punctuation ---- */
+
+static bool mark_take(struct load_input *input, int mark)
+{
+    if (values_peek(input) != mark)
+        return false;
+    input->at++;
+    return true;
+}
+
+static bool mark_refuse(struct load_input *input, const char *expected)
+{
+    return input_refuse(input, input->line, "the JSON is %s: expected %s",
+                        input_peek(input) < 0 ? "cut off" : "broken", expected);
+}
+
+/* Goes to the next element or member. False: the container has ended, or a problem. */
+static bool item_next(struct load_input *input, int closing, bool *is_first)
+{
+    bool needs_comma = !*is_first;
+    *is_first = false;
+    if (mark_take(input, closing) || input_has_failed(input))
+        return false;
+    return !needs_comma || mark_take(input, ',') ||
+           mark_refuse(input, closing == ']' ? "',' or ']'" : "',' or '}'");
+}
+
+/* Gives the member's name as it is spelled, and goes to its value. A name that does not fit, or has
+ * a dot, is no step of a path and becomes empty. */
+static bool member_next(struct load_input *input, bool *is_first, char ret_name[VALUES_PATH_BYTES])
+{
+    struct slice text;
+    if (!item_next(input, '}', is_first))
+        return false;
+    if (values_peek(input) != '"')
+        return mark_refuse(input, "a name in double quotes");
+    if (!value_take(input, &text))
+        return false;
+    bool is_step = text.size <= VALUES_PATH_BYTES && memchr(text.data, '.', text.size) == NULL;
+    *(char *)mempcpy(ret_name, text.data + 1, is_step ? text.size - 2 : 0) = '\0';
+    return mark_take(input, ':') || mark_refuse(input, "':'");
+}
+
+/* ---- values that are no rows ---- */
+
+/* The arrays of objects or arrays that a value holds. */
+struct finds {
+    char path[VALUES_PATH_BYTES]; /* Of the value that is being read. */
+    char longest[VALUES_PATH_BYTES];
+    int64_t longest_count;
+    int64_t others; /* The values beside such arrays. */
+    uint32_t count;
+};
+
+static bool array_pass(struct load_input *input, struct finds *finds, bool has_path)
+{
+    struct slice text;
+    int64_t count = 0, containers = 0;
+    for (bool is_first = true; item_next(input, ']', &is_first) && value_take(input, &text);
+         count++)
+        containers += text.data[0] == '{' || text.data[0] == '[';
+    if (!has_path || containers < count || count == 0) {
+        finds->others++;
+    } else if (finds->count++ == 0 || count > finds->longest_count) {
+        finds->longest_count = count;
+        memcpy(finds->longest, finds->path, sizeof finds->longest);
+    }
+    return !input_has_failed(input);
+}
+
+/* Checks a value of any size. `depth` is VALUES_DEPTH_MAX or more where no path leads. */
+static bool value_pass(struct load_input *input, struct finds *finds, uint32_t depth)
+{
+    char name[VALUES_PATH_BYTES];
+    struct slice text;
+    if (mark_take(input, '['))
+        return array_pass(input, finds, depth <= VALUES_DEPTH_MAX);
+    if (depth > VALUES_DEPTH_MAX || !mark_take(input, '{')) {
+        finds->others++;
+        return value_take(input, &text);
+    }
+    size_t size = strlen(finds->path), room = sizeof finds->path - size;
+    for (bool is_first = true; member_next(input, &is_first, name);) {
+        bool fits = (size_t)snprintf(finds->path + size, room, ".%s", name) < room;
+        if (!value_pass(input, finds, fits && name[0] != '\0' ? depth + 1 : VALUES_DEPTH_MAX + 1))
+            return false;
+    }
+    finds->path[size] = '\0';
+    return !input_has_failed(input);
+}
+
+/* Goes to the value of that member. False: the object has ended, or a problem. */
+static bool member_seek(struct load_input *input, struct slice wanted, bool is_first)
+{
+    char name[VALUES_PATH_BYTES];
+    struct finds unused = {0};
+    while (member_next(input, &is_first, name)) {
+        if (slice_equals_text(wanted, name))
+            return true;
+        if (!value_pass(input, &unused, 0))
+            return false;
+    }
+    return false;
+}
+
+/* ---- the array ---- */
+
+static bool array_enter(struct values *values)
+{
+    struct load_input *input = values->input;
+    bool is_found = true;
+    for (uint32_t i = 0; is_found && i < values->depth; i++)
+        is_found = mark_take(input, '{') && member_seek(input, values->steps[i], true);
+    values->is_inside = values->is_first = true;
+    return (is_found && mark_take(input, '[')) ||
+           input_refuse(input, input->line, "there is no array at %s", values->path);
+}
+
+static bool array_leave(struct values *values)
+{
+    struct load_input *input = values->input;
+    values->is_inside = false;
+    for (uint32_t i = values->depth; i-- > 0 && !input_has_failed(input);) {
+        if (member_seek(input, values->steps[i], false))
+            return input_refuse(input, input->line, "the object has the name %.*s twice",
+                                SLICE_PRINT(values->steps[i]));
+    }
+    return !input_has_failed(input);
+}
+
+/* False: the end, or a problem. */
+static bool row_seek(struct values *values)
+{
+    struct load_input *input = values->input;
+    for (;;) {
+        if (values->is_inside && item_next(input, ']', &values->is_first))
+            return true;
+        if ((values->is_inside && !array_leave(values)) || values_peek(input) < 0)
+            return false;
+        if (values->path[0] == '\0') {
+            values->count++;
+            return true;
+        }
+        if (values->count++ > 0 && values->options->array == NULL)
+            return input_refuse(input, input->line,
+                                "more follows the array. If each array is a row, add --array "
+                                "none. If their elements are the rows, add --array . If the file "
+                                "is CSV, add --separator");
+        if (!array_enter(values))
+            return false;
+    }
+}
+
+/* ---- rows ---- */
+
+static const uint8_t *marks_pass(const uint8_t *at)
+{
+    while (is_blank(*at) || *at == ',' || *at == ':')
+        at++;
+    return at;
+}
+
+/* The string is valid, and has its quotes. */
+static bool string_add(struct text *out, const uint8_t *at, const uint8_t *end)
+{
+    uint8_t bytes[4];
+    for (at++, end--; at < end;) {
+        size_t size = plain_run(at, (size_t)(end - at), '"');
+        text_add_bytes(out, at, size);
+        at += size + 1;
+        if (at > end)
+            break;
+        size = unescape_json(&at, end, bytes);
+        if (size == 0)
+            return false;
+        text_add_bytes(out, bytes, size);
+    }
+    return true;
+}
+
+/* Of two members with one name the last counts, as in jq. */
+static bool key_take(struct values *values, struct slice row_text, struct load_row *row)
+{
+    const uint8_t *end = row_text.data + row_text.size, *key = NULL, *key_end = NULL;
+    for (const uint8_t *at = row_text.data + 1; *row_text.data == '{' && *marks_pass(at) != '}';) {
+        const uint8_t *name = marks_pass(at), *name_end = value_end(name, end);
+        const uint8_t *value = marks_pass(name_end);
+        at = value_end(value, end);
+        if (string_add(&row->key, name, name_end) && row->key.size > 0 &&
+            slice_equals_text(slice_from(row->key.bytes, row->key.size), values->options->key)) {
+            key = value;
+            key_end = at;
+        }
+        row->key.size = 0;
+    }
+    if (key == NULL || *key == 'n')
+        return true;
+    if (*key == '{' || *key == '[' || (*key == '"' && !string_add(&row->key, key, key_end)))
+        return input_refuse(values->input, row->line, "the key %s is neither text nor a number",
+                            values->options->key);
+    if (*key != '"')
+        text_add_bytes(&row->key, key, (size_t)(key_end - key));
+    return true;
+}
+
+bool values_next(struct values *values, struct load_row *row)
+{
+    struct slice text;
+    if (!row_seek(values))
+        return false;
+    (void)values_peek(values->input);
+    row->line = values->input->line;
+    if (!value_take(values->input, &text))
+        return false;
+    const uint8_t *at = text.data, *end = at + text.size;
+    bool has_lines = values->input->line > row->line || memchr(at, '\r', text.size) != NULL;
+    while (at < end) {
+        size_t size = has_lines ? 0 : text.size;
+        while (at + size < end && at[size] != '\n' && at[size] != '\r')
+            size++;
+        text_add_bytes(&row->value, at, size);
+        for (at += size; at < end && is_blank(*at);)
+            at++;
+    }
+    return values->options->key == NULL || key_take(values, text, row);
+}
+
+bool values_start(struct values *values)
+{
+    values->is_inside = false;
+    values->count = 0;
+    return input_rewind(values->input);
+}
+
+/* ---- opening ---- */
+
+static bool path_set(struct values *values, const char *path)
+{
+    if (strcmp(path, "none") == 0)
+        return true;
+    if (path[0] != '.' || strlen(path) >= sizeof values->path)
+        return false;
+    memcpy(values->path, path, strlen(path) + 1);
+    for (const char *at = values->path; *at == '.' && path[1] != '\0'; values->depth++) {
+        size_t size = strcspn(++at, ".");
+        if (size == 0 || values->depth == VALUES_DEPTH_MAX)
+            return false;
+        values->steps[values->depth] = slice_from(at, size);
+        at += size;
+    }
+    return true;
+}
+
+bool values_path_is_valid(const char *path)
+{
+    struct values values = {0};
+    return path_set(&values, path);
+}
+
+/* A single object is a row, or wraps the rows. The second is sure only if it holds nothing else. */
+static bool wrapper_survey(struct values *values)
+{
+    struct load_input *input = values->input;
+    struct finds finds = {0};
+    if (!value_pass(input, &finds, 0))
+        return false;
+    if (finds.count == 0 || values_peek(input) >= 0)
+        return !input_has_failed(input);
+    if (finds.count == 1 && finds.others == 0)
+        return path_set(values, finds.longest);
+    return input_refuse(input, 0,
+                        "this is one object. For the %lld row%s of its %sarray, add --array '%s'. "
+                        "For the object as one row, add --array none",
+                        (long long)finds.longest_count, finds.longest_count == 1 ? "" : "s",
+                        finds.count > 1 ? "longest " : "", finds.longest);
+}
+
+bool values_open(struct values *values, struct load_input *input,
+                 const struct load_options *options, bool is_lines)
+{
+    *values = (struct values){.options = options, .input = input};
+    if (options->array != NULL)
+        return path_set(values, options->array) || input_refuse(input, 0, "the path is malformed");
+    if (!input_rewind(input))
+        return false;
+    if (values_peek(input) != '[')
+        return is_lines || wrapper_survey(values);
+    /* A name such as rows.jsonl is sometimes given to one array. */
+    struct finds unused = {0};
+    if (is_lines && value_pass(input, &unused, 0) && values_peek(input) >= 0)
+        return true;
+    return !input_has_failed(input) && path_set(values, ".");
+}
+
+void values_describe(const struct values *values, struct text *out)
+{
+    if (values->path[0] == '\0')
+        text_add(out, "%s", values->count == 1 ? "one JSON value" : "JSON lines");
+    else
+        text_add(out, "a JSON array%s%s", values->depth > 0 ? " at " : "",
+                 values->depth > 0 ? values->path : "");
+}

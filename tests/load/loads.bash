@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+# Loads into the cluster at $BOOTSTRAP.
+# shellcheck shell=bash
+
+needs kcat
+
+load() { "$TOPICFS" load -b "$BOOTSTRAP" "$@"; }
+
+# numbers FIRST LAST: a file with these rows.
+numbers() { echo id,shop,note && seq "$1" "$2" | awk '{print $1 ",s" $1 % 7 ",a note that makes the row longer"}'; }
+
+# The ids of a topic's committed records, in order.
+ids() { kcat -C -eq -b "$BOOTSTRAP" -X isolation.level=read_committed -t "$1" | cut -d '"' -f 4 | sort -n; }
+
+# has_ids TOPIC LAST: it has the rows from 1 to LAST, each once.
+has_ids() { cmp <(ids "$1") <(seq "$2"); }
+
+has_rows() { [ -n "$(kcat -C -eq -c 1 -b "$BOOTSTRAP" -X isolation.level=read_committed -t "$1")" ]; }
+
+# slow_start FILE TOPIC [OPTION...]: starts a load, and waits for its first commit. Sets $LOAD.
+# The script has limited the client id "slow" to $slow_rate, so a file of 100,000 rows is not finished by then.
+# shellcheck disable=SC2034
+slow_rate=producer_byte_rate=100000
+slow_start() {
+    env --default-signal=INT "$TOPICFS" load -b "$BOOTSTRAP" -X client.id=slow "$@" > "$TEST_DIR/slow.log" 2>&1 &
+    LOAD=$!
+    wait_for 60 has_rows "$2" 2> /dev/null
+}
+
+# says WORDS TEXT COMMAND...: the command succeeds, and prints the text.
+says() {
+    local said
+    if said=$("${@:3}" 2>&1) && [[ $said == *"$2"* ]]; then pass "$1"; else fail "$1: $said"; fi
+}

@@ -1,0 +1,122 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A load stores each row once, whatever interrupts it, and a refused load stores nothing.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/load/loads.bash"
+
+start_node offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1
+cd "$TEST_DIR" || finish
+limit() { echo "$slow_rate" > "$MOUNT/.users/ANONYMOUS/client-quotas/slow"; }
+lift() { slow_rate=producer_byte_rate=1000000000 limit; }
+count() { wc -l < "$MOUNT/$1/.all"; }
+
+# ---- a finished file ----
+numbers 1 3 > small.csv
+says 'a load creates its topic' 'stored 3 rows in small' load small.csv small
+check_equal 'a row is an object' '{"id":"1","shop":"s1","note":"a note that makes the row longer"}' "$(head -n 1 "$MOUNT/small/0")"
+says 'a second load stores nothing' 'add --again' load small.csv small
+says 'nor do the same rows from a pipe' 'add --again' load - small < <(gzip < small.csv)
+check 'so each row is there once' has_ids small 3
+numbers 1 5 > small.csv
+check_error 'a file that has grown is refused' 'add --rest' load small.csv small
+says '--rest stores its new rows' 'stored 2 rows' load small.csv small --rest
+numbers 6 7 > small.csv
+check_error '--rest refuses another file' 'does not begin with' load small.csv small --rest
+says "the next day's file of that name is loaded" 'keeps the 5 rows' load small.csv small
+check 'and no row is there twice' has_ids small 7
+says '--again stores a file once more' 'stored 2 rows' load small.csv small --again
+check_equal 'behind the others' 9 "$(count small)"
+rmdir "$MOUNT/small" && mkdir "$MOUNT/small"
+says 'a new topic of that name gets the rows' 'stored 2 rows' load small.csv small
+echo id,shop > names.csv
+says 'names alone are no rows' 'stored 0 rows' load names.csv none
+check_equal 'the groups of a load have no lag' 0 "$(awk 'NR > 1 {print $5}' "$MOUNT/.groups/load:small:file:small.csv/.lag")"
+append_line "$MOUNT/.groups/load:small:file:small.csv/small/0" 0
+check_error 'a reset of such a group is noticed' 'delete the group' load small.csv small
+
+# ---- refusals ----
+numbers 1 100000 > big.csv
+{ cat big.csv && echo '1,"open'; } > open.csv
+check_error 'a mistake in the last line is found first' 'open.csv, line 100002: a quote is not closed' load open.csv refused
+{ cat big.csv && printf '1,2,%01100000d\n' 0; } > long.csv
+check_error 'so is a row beyond the default limit' 'long.csv, line 100002: the record needs' load long.csv refused
+check_error 'a missing file is named' 'absent.csv: No such file' load absent.csv refused
+check_error 'an unknown encoding is named' "not 'ebcdic'" load big.csv refused --encoding ebcdic
+check_equal 'a dry run prints the first records' 2 "$(load big.csv refused --dry-run=2 | wc -l)"
+check_not 'none of them has created the topic' test -e "$MOUNT/refused"
+mkdir "$MOUNT"/{narrow,table}
+printf 'a,b\nx,y\nx,%02000d\n' 0 > wide.csv
+needed=$(echo 1000 > "$MOUNT/narrow/.config/max.message.bytes" && load wide.csv narrow 2>&1 | sed -n 's/.*line 3: the record needs \([0-9]*\) .*/\1/p')
+check_empty "a row beyond the topic's limit stores nothing" cat "$MOUNT/narrow/.all"
+echo "$needed" > "$MOUNT/narrow/.config/max.message.bytes"
+says 'the size in the message is enough' 'stored 2 rows' load wide.csv narrow
+echo compact > "$MOUNT/table/.config/cleanup.policy"
+check_error 'a compacted topic needs a key' 'add --key' load small.csv table
+
+# ---- partitions ----
+for name in keyed spread; do mkdir "$MOUNT/$name" && echo 3 > "$MOUNT/$name/.config/partitions"; done
+check 'a column is the key' load big.csv keyed --key shop
+check 'rows without a key are loaded too' load big.csv spread -X compression.type=lz4
+is_ordered() { test -s "$1" && cut -d '"' -f 4 "$1" | sort -nc; }
+for part in {keyed,spread}/{0,1,2}; do check "$part has rows in the file's order" is_ordered "$MOUNT/$part"; done
+for name in keyed spread; do check "$name has each row once" has_ids "$name" 100000; done
+printf 's3\tlast\n' >> "$MOUNT/keyed/.kv/all"
+check_equal 'a key has the partition that other writers choose' 1 "$(grep -lP '^s3\t' "$MOUNT"/keyed/.kv/[012] | wc -l)"
+
+# ---- interruptions ----
+limit
+check 'a slow load begins' slow_start big.csv stopped
+kill -INT "$LOAD"
+check_not 'Ctrl-C stops it' wait "$LOAD"
+check 'and it says how far it came' grep -q "stopped after $(count stopped) of 100000 rows" slow.log
+lift
+check 'the same command stores the rest' load big.csv stopped
+check 'once' has_ids stopped 100000
+
+limit
+check 'a load begins before it is killed' slow_start big.csv killed
+kill -KILL "$LOAD" && wait "$LOAD"
+mkdir changed && sed '2s/note/text/' big.csv > changed/big.csv
+check_error 'a changed file is refused' 'changed since an interrupted load' load changed/big.csv killed
+check_error 'so are other options' 'changed since an interrupted load' load big.csv killed --key id
+sed '$s/note/text/' big.csv > changed/big.csv
+check_error 'so is a change behind the stored rows' 'changed since an interrupted load' load changed/big.csv killed
+says 'after kill -9 the command stores the rest' 'now has all 100000' load big.csv killed
+check 'once' has_ids killed 100000
+
+check 'a load begins before a crash' slow_start big.csv crashed
+kill_node
+start_node offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1
+lift
+check 'and outlives the node' wait "$LOAD"
+check 'with each row once' has_ids crashed 100000
+
+limit
+cp big.csv moving.csv
+check 'a load begins on a file that will change' slow_start moving.csv moved
+printf 7 | dd of=moving.csv bs=1 seek=$(($(stat -c %s moving.csv) - 3)) conv=notrunc status=none
+lift
+check_not 'it stops' wait "$LOAD"
+check 'and says why' grep -q 'has changed while it was read' slow.log
+check 'the unchanged file stores the rest' load big.csv moved
+check 'once' has_ids moved 100000
+
+limit
+check 'a load begins on a topic that will go' slow_start big.csv doomed
+rmdir "$MOUNT/doomed" && mkdir "$MOUNT/doomed"
+lift
+check_not 'it stops' wait "$LOAD"
+check 'and says why' grep -q 'was deleted' slow.log
+check 'a new load begins at the first row' load big.csv doomed
+check 'and has all' has_ids doomed 100000
+
+# ---- several at once ----
+pids=()
+for i in 1 2 3; do
+    load big.csv shared > "shared$i.log" 2>&1 &
+    pids+=($!)
+done
+for i in 1 2 3; do wait "${pids[i - 1]}" || check 'a load that fails names its rival' grep -q 'has taken over' "shared$i.log"; done
+check 'three loads at once store each row once' has_ids shared 100000
+stop_node
+finish
