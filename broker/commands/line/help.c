@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Prints a row of the table as --help. */
+#include "base/assertion.h"
 #include "commands/line/line.h"
 #include "config/node/settings.h"
 #include "health/reference.h"
@@ -74,6 +75,25 @@ static void details_print(const struct command_row *row)
     wrapped_print(row->details, 0);
 }
 
+static void examples_print(const struct command_row *row)
+{
+    for (const struct example_row *at = row->examples; at != NULL && at->line != NULL; at++)
+        tool_print("\n  # %s\n  %s\n", at->purpose, at->line);
+}
+
+static void options_print(struct tool *tool, const struct command_row *row, const char *title)
+{
+    const struct group_row *group = row->groups;
+    for (const enum option_id *id = row->options; *id != OPTION_NONE; id++) {
+        if (group != NULL && group->first == *id)
+            tool_print("\n%s:\n", group++->title);
+        else if (id == row->options)
+            tool_print("\n%s:\n", title);
+        option_print(tool, row, *id);
+    }
+    ASSERT(group == NULL || group->title == NULL); /* The groups are in the order of the options. */
+}
+
 static void row_print(struct command_line *line)
 {
     struct tool *tool = &line->tool;
@@ -81,16 +101,16 @@ static void row_print(struct command_line *line)
     const struct command_row *shown = row->operands == NULL ? &any_verb_row : row;
     usage_print(tool->name, row);
     wrapped_print(tool_format(tool, "%s.", row->summary), 0);
+    examples_print(row);
     if (row->verbs != NULL) {
         tool_print("\nCommands, each with its own --help:\n");
         for (const struct command_row *verb = row->verbs; verb->name != NULL; verb++)
             entry_print(verb->name, VERB_COLUMNS, verb->summary);
     }
-    tool_print("\nOptions%s:\n", row == &program_row ? " of a node"
-                                 : shown == row      ? ""
-                                                     : " of the commands that ask a cluster");
-    for (const enum option_id *id = shown->options; *id != OPTION_NONE; id++)
-        option_print(tool, shown, *id);
+    options_print(tool, shown,
+                  row == &program_row ? "Options of a node"
+                  : shown == row      ? "Options"
+                                      : "Options of the commands that ask a cluster");
     details_print(row);
     if (row != line->command)
         details_print(line->command);

@@ -357,6 +357,35 @@ static const struct command_row aside_verbs[] = {
     {0},
 };
 
+static const struct example_row pipe_examples[] = {
+    {"Keep the paid orders.",
+     "topicfs pipe orders paid -- jq -c 'select(.payload.state == \"paid\")'"},
+    {"Sum the paid orders of a complete input for each shop and local day.",
+     "topicfs pipe orders daily --by .payload.shop --time .payload.at \\\n"
+     "      --window 1d --zone Europe/Berlin --sum .payload.total \\\n"
+     "      --unsorted --close -- jq -c 'select(.payload.state == \"paid\")'"},
+    {"Keep a running count for each shop.",
+     "topicfs pipe orders counts --by .payload.shop --count"},
+    {"Look up each order's customer in another topic.",
+     "topicfs pipe orders named --table customers=.payload.customer \\\n"
+     "      -- jq -c '.payload.name = .tables.customers.name'"},
+    {"See what a program makes of ten records, and store nothing.",
+     "topicfs pipe orders --dry-run -- jq -c .payload"},
+    {0},
+};
+
+static const struct group_row pipe_groups[] = {
+    {"Starting and stopping", OPTION_DRY_RUN},
+    {"Counts and sums", OPTION_BY},
+    {"Windows and sessions", OPTION_TIME},
+    {"Look-ups and state", OPTION_TABLE},
+    {"The program and its lines", OPTION_VIEW},
+    {"Failures", OPTION_DEAD},
+    {"The cluster", OPTION_BROKERS},
+    {"Help", OPTION_HELP},
+    {0},
+};
+
 static const struct command_row commands[] = {
     {"status", "", "Shows a cluster's health, its nodes, and the work in progress",
      "It needs DESCRIBE on the cluster. Exit status 3: the cluster is not healthy.",
@@ -383,22 +412,23 @@ static const struct command_row commands[] = {
                  OPTION_LOAD_TIMEOUT, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
     {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count",
      "Passes a topic through a program into another, exactly once",
-     "The program runs once for each batch, and reads and writes a record a line:\n"
-     "topicfs pipe orders paid -- jq -c 'select(.payload.paid)'\n"
-     "Start the same command again to share the work. Counts and sums need no program:\n"
-     "topicfs pipe orders per-minute --by .payload.shop --window 1m --count\n"
-     "See topicfs-pipe(1) and topicfs-windows(7).",
+     "The program runs once for each batch, and reads and writes a record a line. A pipe runs "
+     "until you stop it, and later goes on where it was. Start the same command again to share the "
+     "work. See topicfs-pipe(1) and topicfs-windows(7).",
      .run = pipe_command_run, .is_daemon = true, .takes_program = true, .refuses_empty = true,
      .refuses_repeats = true, .operands_min = 1, .operands_max = 2,
      .missing = "name the topics, and behind -- the program",
-     .options = {OPTION_VIEW, OPTION_DROP_KEYS, OPTION_ALLOW_ROUNDING, OPTION_EACH, OPTION_KEEP,
-                 OPTION_JOBS, OPTION_TABLE, OPTION_STATE, OPTION_STATE_MEMORY, OPTION_BY,
-                 OPTION_COUNT_RECORDS, OPTION_SUM, OPTION_MIN, OPTION_MAX, OPTION_MEAN, OPTION_TIME,
-                 OPTION_WINDOW, OPTION_ZONE, OPTION_EXPIRE, OPTION_GRACE, OPTION_IDLE, OPTION_FINAL,
-                 OPTION_CLOSE, OPTION_UNSORTED, OPTION_DEAD,
-                 OPTION_DEAD_LIMIT, OPTION_SKIP, OPTION_OK, OPTION_RETRY,
-                 OPTION_STDERR, OPTION_LIMIT, OPTION_DRY_RUN, OPTION_FROM, OPTION_UNTIL_END,
-                 OPTION_GROUP, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
+     .examples = pipe_examples, .groups = pipe_groups,
+     .options = {OPTION_DRY_RUN, OPTION_FROM, OPTION_UNTIL_END, OPTION_GROUP,
+                 OPTION_BY, OPTION_COUNT_RECORDS, OPTION_SUM, OPTION_MIN, OPTION_MAX, OPTION_MEAN,
+                 OPTION_TIME, OPTION_WINDOW, OPTION_ZONE, OPTION_EXPIRE, OPTION_UNSORTED,
+                 OPTION_CLOSE, OPTION_GRACE, OPTION_IDLE, OPTION_FINAL,
+                 OPTION_TABLE, OPTION_STATE, OPTION_STATE_MEMORY,
+                 OPTION_VIEW, OPTION_DROP_KEYS, OPTION_ALLOW_ROUNDING, OPTION_EACH, OPTION_KEEP,
+                 OPTION_JOBS,
+                 OPTION_DEAD, OPTION_DEAD_LIMIT, OPTION_SKIP, OPTION_OK, OPTION_RETRY,
+                 OPTION_STDERR, OPTION_LIMIT,
+                 OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
     {"backup", NULL, "Checks the backup, and restores from it",
      "topicfs mount URL DIRECTORY shows a backup as files. See topicfs-backup(7).",
      backup_verbs, .run = backup_command_run, .refuses_empty = true, .options = {ALWAYS}},

@@ -66,6 +66,17 @@ struct option_row {
 
 enum { COMMAND_OPTIONS_MAX = 56, OPERANDS_ANY = INT32_MAX };
 
+/* The help shows it with a comment above. A long one has its own backslashes and newlines. */
+struct example_row {
+    const char *purpose, *line;
+};
+
+/* In the help, a group has the command's options from `first` up to the next group. */
+struct group_row {
+    const char *title;
+    enum option_id first;
+};
+
 struct aside_command;
 struct backup_command;
 struct command_line;
@@ -77,6 +88,9 @@ struct command_row {
     const char *summary, *details;
     const struct command_row *verbs; /* A row without a name ends them. */
     const char *missing;             /* The message for too few operands. */
+    /* Either may be NULL. A row of zeros ends them. */
+    const struct example_row *examples;
+    const struct group_row *groups;
     /* A verb's row gives its function to the `run` of its command. */
     int (*run)(struct command_line *line);
     union {
