@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The command line of topicfs-iceberg. It imports pyiceberg late, so that --help works without the library."""
 import argparse
+import importlib.metadata
 import os
 import re
 import shlex
@@ -10,6 +11,7 @@ from pathlib import Path
 from iceberg_messages import REMEDIES, Failure, Refusal, warn
 
 DATA_HOME = Path(os.environ.get("XDG_DATA_HOME") or os.path.expanduser("~/.local/share")) / "topicfs"
+REQUIREMENTS = Path(__file__).with_name("requirements.txt")
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -50,9 +52,19 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
+def check_library() -> None:
+    """An older pyiceberg imports well, and then gives wrong answers."""
+    def release_of(version: str) -> list[int]:
+        return [int(number) for number in re.findall(r"\d+", version)[:2]]
+
+    found, needed = importlib.metadata.version("pyiceberg"), REQUIREMENTS.read_text().partition("==")[2].split()[0]
+    if release_of(found) < release_of(needed):
+        raise ImportError(f"it has pyiceberg {found}, and this command needs {needed}")
+
+
 def explain_installation(error: ImportError) -> None:
     environment = shlex.quote(str(DATA_HOME / "venv"))
-    requirements = shlex.quote(str(Path(__file__).with_name("requirements.txt")))
+    requirements = shlex.quote(str(REQUIREMENTS))
     warn(f"{sys.executable} lacks a library: {error}. These commands install pyiceberg for your user:")
     print(f"    python3 -m venv {environment}\n    {environment}/bin/pip install -r {requirements}", file=sys.stderr)
 
@@ -60,6 +72,7 @@ def explain_installation(error: ImportError) -> None:
 def main() -> int:
     arguments = parse_arguments()
     try:
+        check_library()
         from iceberg_append import Run
         from iceberg_catalog import open_catalog
         from iceberg_current import CurrentRun

@@ -12,6 +12,7 @@ REMEDIES = {
     "cut": "keep the table's rows and append the records that replaced them",
     "new-topic": "keep the table's rows and append this topic's records",
     "rollback": "append those rows again",
+    "missing-rows": "append the records that the table lacks",
     "deleted-rows": "go on without those rows",
     "lost-values": "go on without those values",
     "misfit": "store such values rounded or as null, with an _error",

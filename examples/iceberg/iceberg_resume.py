@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decides at which offsets a run goes on, and refuses if the topic no longer continues the table."""
 from dataclasses import dataclass, field
-from typing import Any, Iterator
+from typing import Any, Collection, Iterator
 
 import pyarrow as arrow
 import pyarrow.compute as compute
@@ -10,7 +10,7 @@ from pyiceberg.table import Table
 from pyiceberg.table.snapshots import ancestors_of
 
 from iceberg_catalog import stored_progress
-from iceberg_identity import Row, column_names, table_rows
+from iceberg_identity import Row, canonical, column_names, key_of, table_rows
 from iceberg_messages import CURRENT_STATE_REMEDIES, REMEDIES, Refusal, refuse_unless_accepted, warn
 from iceberg_progress import PROGRESS_KEY, Position, Progress, Span
 from iceberg_repeats import note_displaced
@@ -32,21 +32,27 @@ def rows_in(table: Table, span: Span) -> Iterator[Row]:
     return table_rows(table, And(*terms))
 
 
-def agree(one: Any, other: Any) -> bool:
+def agree(one: Any, other: Any, nulls_count: bool) -> bool:
     """Compares only the parts that have the same type on both sides, because the schemas may have changed."""
     if type(one) is not type(other):
-        return True
+        return not nulls_count or (canonical(one) is None) == (canonical(other) is None)
     if isinstance(one, dict):
-        return all(agree(value, other.get(name)) for name, value in one.items())
+        return all(agree(value, other.get(name), nulls_count) for name, value in one.items())
     if isinstance(one, (list, tuple)):
-        return len(one) == len(other) and all(map(agree, one, other))
+        return len(one) == len(other) and all(agree(*items, nulls_count) for items in zip(one, other))
     return one == other or repr(one) == repr(other)  # NaN does not equal itself.
 
 
-def same_record(in_log: Row, in_table: Row) -> bool:
+def same_record(in_log: Row, in_table: Row, columns: Collection[str] = ()) -> bool:
+    """In the given columns a null also differs from a value, unless an _error may explain it."""
     is_plain = in_log["_schema_id"] is None
     names = {"_timestamp", "_key", "_headers", "_tombstone", "_json", "_text", "_bytes"} if is_plain else set(in_log) - {"_error"}
-    return all(agree(in_log.get(name), in_table.get(name)) for name in names)
+    if "_key" in columns and (key_of(in_log) is None) != (key_of(in_table) is None):
+        return False
+    if not is_plain and (in_log["_error"] is not None or "_error" in in_table):
+        columns = ()
+    # A key moves to other columns when it gets a schema.
+    return all(agree(in_log.get(name), in_table.get(name), name in columns and not name.startswith("_key")) for name in names)
 
 
 @dataclass
@@ -99,7 +105,7 @@ class Resumption:
     def check_rollback(self, progress: Progress) -> None:
         """A rollback leaves the property as it is, but always removes the rows of the last commit."""
         span = progress.last_rows
-        if span is None or any(rows_in(self.table, span)):
+        if span is None or (any(rows_in(self.table, span)) and not self.are_displaced(progress, span)):
             return
         problem = (f"the table lacks its last rows, offsets {span.first} to {span.last} of partition {span.partition}. "
                    "It was rolled back, or they were deleted.")
@@ -107,6 +113,13 @@ class Resumption:
         progress.last_rows = None
         if "rollback" in self.accepted:
             self.rewind(progress, list(progress.positions))
+
+    def are_displaced(self, progress: Progress, span: Span) -> bool:
+        """True if the span's rows are only those of lost records, which had the same offsets and times."""
+        if progress.displaced is None or progress.topic_id != self.topic_id:
+            return False
+        return any(not is_common for offset in (span.first, span.last)
+                   for _, is_common in self.compare(span.partition, offset, offset + 1))
 
     def check_identity(self, progress: Progress) -> None:
         if progress.topic_id != self.topic_id:
@@ -158,7 +171,7 @@ class Resumption:
         self.refuse(problems, "retention")
 
     def rewind(self, progress: Progress, partitions: list[int]) -> None:
-        """Goes back to the last record that both the log and the table have. So a restored topic repeats no rows."""
+        """Goes back to the end of the records that both the log and the table have. So a restored topic repeats no rows."""
         if partitions and self.is_current:
             self.restart(progress)
             return
@@ -179,15 +192,34 @@ class Resumption:
                 progress.positions[partition] = Position(self.read_again[partition])
 
     def after_common_records(self, partition: int, end: int) -> Position:
-        for file in reversed(self.files[partition]):
-            last = max((offset for batch in file.batches(0, end) for offset in self.common_offsets(batch)), default=None)
-            if last is not None:
-                return Position(last + 1, self.topic.first_mark(partition, last, last + 1))
-        return Position(0)
+        """A common record proves nothing about the earlier ones: a corrected program repeats most of its output."""
+        last_common = first_missing = None
+        missing = skipped = 0
+        for offset, is_common in self.compare(partition, 0, end):
+            if is_common:
+                last_common, skipped = offset, missing
+            else:
+                first_missing, missing = first_missing if missing else offset, missing + 1
+        if skipped > 0:
+            assert first_missing is not None
+            problem = (f"partition {partition}: the table has the record at offset {last_common}, but lacks {skipped} of the earlier ones, "
+                       f"first at offset {first_missing}. They are new, or their rows were changed or deleted.")
+            self.refuse([problem], "missing-rows", "deleted-rows")
+            if "missing-rows" in self.accepted:
+                return Position(first_missing)
+        if last_common is None:
+            return Position(0)
+        return Position(last_common + 1, self.topic.first_mark(partition, last_common, last_common + 1))
 
-    def common_offsets(self, batch: arrow.RecordBatch) -> Iterator[int]:
-        records: dict[int, Row] = {}
-        for row in rows_in(self.table, span_of(batch)):
-            records = records or {record["_offset"]: record for record in batch.to_pylist()}
-            if row["_offset"] in records and same_record(records[row["_offset"]], row):
-                yield row["_offset"]
+    def compare(self, partition: int, start: int, end: int) -> Iterator[tuple[int, bool]]:
+        """Yields each record's offset, and whether the table has that record there."""
+        columns = column_names(self.table).keys()
+        for file in self.files[partition]:
+            for batch in file.batches(start, end):
+                records: dict[int, Row] = {}
+                common = set()
+                for row in rows_in(self.table, span_of(batch)):
+                    records = records or {record["_offset"]: record for record in batch.to_pylist()}
+                    if row["_offset"] in records and same_record(records[row["_offset"]], row, columns):
+                        common.add(row["_offset"])
+                yield from ((offset, offset in common) for offset in batch["_offset"].to_pylist())

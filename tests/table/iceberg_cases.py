@@ -319,6 +319,55 @@ def test_made_anew(pair: Pair) -> None:
         pair.run(status=3)
 
 
+def test_corrected(pair: Pair) -> None:
+    """The last record comes out as before. A rollback leaves rows with the offsets and times of the corrected ones."""
+    pair.numbers(1, 2, 3, 0)
+    pair.run()
+    pair.make_anew()
+    pair.numbers(1, 20, 30, 0)
+    assert "lacks 2 of the earlier ones, first at offset 1" in pair.run("--accept", "new-topic", status=3)
+    pair.rewrite()
+    uncorrected = pair.table().current_snapshot().snapshot_id
+    pair.run("--accept", "new-topic", "--accept", "missing-rows")
+    assert pair.run().startswith("appended 0 rows")
+    pair.expect([0, 1, 2, 3, 20, 30])
+    pair.table().manage_snapshots().rollback_to_snapshot(uncorrected).commit()
+    pair.expire()
+    assert "--accept rollback" in pair.run(status=3)
+    pair.run("--accept", "rollback", "--accept", "missing-rows")
+    pair.expect([0, 1, 2, 3, 20, 30])
+
+
+def test_corrected_nulls(pair: Pair) -> None:
+    """Each correction only replaces a null."""
+    pair.register(record("Row", n=["null", "int"]))
+    pair.write({"n": None}, file=".decoded/0", ts=1_775_001_600_000)
+    pair.numbers(1)
+    pair.run()
+    pair.make_anew()
+    pair.numbers(0, file=".decoded/0")
+    pair.numbers(1, key="new")
+    pair.run("--accept", "new-topic", status=3)
+    assert "appended 2 rows" in pair.run("--accept", "new-topic", "--accept", "similar")
+
+
+def test_restored_after_deletion(pair: Pair) -> None:
+    pair.numbers(0, 1, 2)
+    pair.run()
+    pair.table().delete("_offset = 1")
+    pair.make_anew()
+    pair.numbers(0, 1, 2, 3)
+    assert "--accept deleted-rows" in pair.run("--accept", "new-topic", status=3)
+    pair.run("--accept", "new-topic", "--accept", "deleted-rows")
+    pair.expect([0, 2, 3])
+
+
+def test_old_library(pair: Pair) -> None:
+    with mock.patch("importlib.metadata.version", return_value="0.10.0"):
+        output = pair.run(status=1)
+    assert "pyiceberg 0.10.0" in output and "pip install" in output, output
+
+
 def test_retention(pair: Pair) -> None:
     pair.numbers(0, 1)
     pair.purge(1)
