@@ -21,14 +21,25 @@ static bool allows_decimal_comma(const struct tally *tally)
 }
 
 /* One "1,23" among many values like "1,234" may be a mistake. */
-static bool proves_decimal_comma(const struct tally *tally)
+static bool suggests_decimal_comma(const struct tally *tally)
 {
     return allows_decimal_comma(tally) &&
            (tally->comma.has_sure_group ||
             10 * tally->comma.fraction_count > tally->grouped_count + tally->comma.dotted_count);
 }
 
-/* Values like "1.234" and "1,234" follow the other fields of their object. */
+/* "2,2" may be a list. But a field with many lists would also have a longer one. */
+static bool proves_decimal_comma(const struct tally *tally)
+{
+    enum { MANY = 10 };
+    const struct comma_tally *comma = &tally->comma;
+    uint64_t votes = comma->fraction_count >= MANY ? comma->fraction_count : comma->amount_count;
+    return suggests_decimal_comma(tally) &&
+           (comma->has_sure_group || comma->has_sure_fraction || comma->dotted_count > 0 ||
+            3 * (votes + tally->grouped_count) >= tally->count - tally->word_count);
+}
+
+/* Values like "1.234", "1,234" and "2,2" follow the other fields of their object. */
 static void neighbours_ask(struct tally *tally)
 {
     bool has_comma = false, has_point = tally->notation.thousands == ',';
@@ -37,9 +48,9 @@ static void neighbours_ask(struct tally *tally)
     while (object->fields == NULL && object->parent != NULL) /* It is a list. */
         object = object->parent;
     for (const struct tally *field = object->fields; field != NULL; field = field->hh.next) {
-        bool proves = field->comma.fraction_count > 0 && proves_decimal_comma(field);
-        has_comma |= proves;
-        has_many_commas |= proves && 10 * field->comma.fraction_count > field->number_count;
+        has_comma |= field->comma.fraction_count > 0 && suggests_decimal_comma(field);
+        has_many_commas |=
+            proves_decimal_comma(field) && 10 * field->comma.fraction_count > field->number_count;
         has_point |= is_numeric(field) && (field->comma.point_count > 0 || field->has_sure_group);
     }
     tally->is_in_doubt = has_comma && (has_point || !has_many_commas);
@@ -78,7 +89,7 @@ static void numbers_prove(struct tally *tally, enum column_kind kind)
     if (is_open && proves_decimal_comma(tally))
         tally->notation.thousands = '.';
     else if (is_open && allows_decimal_comma(tally) &&
-             tally->grouped_count + tally->comma.dotted_count > 0)
+             tally->grouped_count + tally->comma.dotted_count + tally->comma.fraction_count > 0)
         neighbours_ask(tally);
     if (tally->notation.thousands == '.')
         numbers_recount(tally);

@@ -205,6 +205,16 @@ static bool vote_grouped_number(struct tally *tally, struct slice text)
     return true;
 }
 
+/* The text is a number with a decimal comma, but may also be a list of two numbers. */
+static void vote_comma_fraction(struct comma_tally *comma, struct slice text)
+{
+    size_t before = (size_t)((const uint8_t *)memchr(text.data, ',', text.size) - text.data);
+    size_t behind = text.size - before - 1;
+    comma->fraction_count++;
+    comma->amount_count += behind == 2 || behind != before;
+    comma->has_sure_fraction |= text.data[0] == '-' || (behind > 1 && text.data[before + 1] == '0');
+}
+
 /* `is_number`: the string is a number if a point stands before its decimals. */
 static void vote_decimal_comma(struct tally *tally, struct slice text, bool is_number)
 {
@@ -230,7 +240,8 @@ static void vote_decimal_comma(struct tally *tally, struct slice text, bool is_n
         (!is_number && quoted_has_code_prefix(slice_of(digits))))
         return;
     comma->count += !is_number;
-    comma->fraction_count += !is_number && commas > 0;
+    if (!is_number && commas > 0)
+        vote_comma_fraction(comma, text);
     comma->dotted_count += is_number && points > 0;
     /* With three points it may be an IP address. */
     comma->has_sure_group |= points == 2 || (points > 0 && commas > 0);

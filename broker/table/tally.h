@@ -33,11 +33,13 @@ enum guess {
 struct comma_tally {
     uint64_t count;          /* They are numbers only in this notation. */
     uint64_t fraction_count; /* The part of `count` that has a comma, such as "1,5". */
+    uint64_t amount_count;   /* The part of those that looks unlike a pair: "21,5" or "12,50". */
     uint64_t dotted_count;   /* Such as "1.234", which is a number in both notations. */
     uint64_t point_count;    /* Such as "1.5", which is no number in this one. */
     int32_t whole_digits, scale;
-    bool has_sure_group; /* Such as "1.234.567" or "1.234,5". */
-    bool has_list;       /* Such as "1,2,3". */
+    bool has_sure_group;    /* Such as "1.234.567" or "1.234,5". */
+    bool has_sure_fraction; /* Such as "1,05" or "-1,5", which are no lists. */
+    bool has_list;          /* Such as "1,2,3". */
 };
 
 struct tally {

@@ -80,7 +80,7 @@ check_equal 'commas between thousands are read' 245060907,244068898 "$(query log
 # ---- local numbers and dates ----
 mkdir towns
 town() { printf '{"people":"%s","share":"%s","de":"%s","us":"%s"}\n' "$@" >> towns/0 && propose towns; }
-town 987 1,5 31.12.2025 '12/31/2025 12:05 AM'
+town 987 1,50 31.12.2025 '12/31/2025 12:05 AM'
 town 1.234 -2,25 1.2.2026 '1/2/2026 3:04:05 pm' 12.000 1.000 '5 Jan 2026' 2026/01/01
 check_equal 'the notation that the data proves is read' '14221,999.25,2026-02-01,2025-12-31 00:05:00,2026-01-02 15:04:05,0' \
     "$(query towns 'sum(people), sum(share), max(de), min(us), max(us), count(_error)')"

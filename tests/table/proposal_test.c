@@ -48,6 +48,14 @@ static const char *const typed_fields[][3] = {
     {"n", "'1.234','987'", "'decimal(23,3)'}"},
     {"n", "'1,5','1.5'", as_text},
     {"choices", TEN("'1,2',") "'1,2,3'", as_text},
+    {"lanes", "'2,2'", as_text},
+    {"lanes", "'2','1,3','2,2'", as_text},
+    {"lanes", TEN("'1','2','3','2,2',") "'9,10'", as_text},
+    {"stars", TEN("'4','3,5',") "'5'", "'decimal(21,1)', 'x-topicfs-thousands': '.'"},
+    {"celsius", "'21,5','19'", "'decimal(21,1)', 'x-topicfs-thousands': '.'"},
+    {"price", "'12,50'", "'decimal(22,2)', 'x-topicfs-thousands': '.'"},
+    {"n", TEN("'1',") "'1,05'", "'decimal(22,2)', 'x-topicfs-thousands': '.'"},
+    {"n", TEN("'1',") "'-1,5'", "'decimal(21,1)', 'x-topicfs-thousands': '.'"},
     {"host", "'192.168.100.200'", as_text},
     {"d", "'31.12.2025','1.2.2026','31.12.9999'", "'date', 'x-topicfs-date-order': 'dmy'"},
     {"d", "'12/31/2025 3:04 PM','1/2/2026'", "'local_timestamp', 'x-topicfs-date-order': 'mdy'"},
@@ -111,11 +119,14 @@ static void each_field_gets_the_most_useful_type(void **state)
 static void an_ambiguous_number_follows_the_other_fields(void **state)
 {
     (void)state;
-    assert_proposes("{'n':['1.234'],'share':'1,5'}", "'integer', 'x-topicfs-thousands': '.'");
-    assert_proposes("{'n':'1.234','share':'1,5'}", "'integer', 'x-topicfs-thousands': '.'");
-    assert_proposes("{'n':'1,234','share':'1,5'}", "'decimal(23,3)', 'x-topicfs-thousands': '.'");
-    assert_proposes("{'n':'1.234','share':'1,5','x':'0.5'}", "'n': {'type': ['string','null']}");
-    assert_proposes("{'n':'0.234','share':'1,5'}", "'decimal(23,3)'}");
+    assert_proposes("{'n':['1.234'],'share':'21,5'}", "'integer', 'x-topicfs-thousands': '.'");
+    assert_proposes("{'n':'1.234','share':'21,5'}", "'integer', 'x-topicfs-thousands': '.'");
+    assert_proposes("{'n':'1,234','share':'21,5'}", "'decimal(23,3)', 'x-topicfs-thousands': '.'");
+    assert_proposes("{'n':'1.234','share':'21,5','x':'0.5'}", "'n': {'type': ['string','null']}");
+    assert_proposes("{'n':'0.234','share':'21,5'}", "'decimal(23,3)'}");
+    assert_proposes("{'n':'2,2','share':'21,5'}",
+                    "'n': {'type': ['string','null'], 'x-topicfs-type'");
+    assert_proposes("{'n':'1.234','lanes':'2,2'}", "'n': {'type': ['string','null']}");
 }
 
 static const char envelope[] =
@@ -184,7 +195,7 @@ static void a_column_changes_only_for_values_that_it_cannot_hold(void **state)
         {"1", "'1,125'", COLUMN_INT64, false},
         {"'987'", "'1.234,5'", COLUMN_DECIMAL, true},
         {"'1.234'", "'1,5'", COLUMN_DECIMAL, false},
-        {"'1,5'", "'1.2345'", COLUMN_DECIMAL, false},
+        {"'21,5'", "'1.2345'", COLUMN_DECIMAL, false},
         {"'2026-08-23'", "'31.12.2025'", COLUMN_DATE, true},
         {"'13/1/2026'", "'1/13/2026'", COLUMN_DATE, false},
         {"'1/2/2026'", "'1/13/2026'", COLUMN_STRING, false},
