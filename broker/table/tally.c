@@ -212,7 +212,8 @@ static void vote_comma_fraction(struct comma_tally *comma, struct slice text)
     size_t behind = text.size - before - 1;
     comma->fraction_count++;
     comma->amount_count += behind == 2 || behind != before;
-    comma->has_sure_fraction |= text.data[0] == '-' || (behind > 1 && text.data[before + 1] == '0');
+    comma->has_sure_fraction |=
+        memchr(text.data, '-', text.size) != NULL || (behind > 1 && text.data[before + 1] == '0');
 }
 
 /* `is_number`: the string is a number if a point stands before its decimals. */
