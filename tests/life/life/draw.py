@@ -6,10 +6,9 @@ from collections import Counter
 from random import Random
 
 from .events import EVENTS
-from .readers import READERS
 from .rights import GUEST_WRITERS
 from .settings import POLICY, agreed_keys, policy_in
-from .stage import USERS
+from .stage import ALL_READERS, USERS
 from .story import Line, Options, Story
 from .writers import WRITERS
 
@@ -57,9 +56,9 @@ def draw_files(random: Random, events: list[str]) -> Options:
 def draw(seed: int) -> Story:
     """A story has only a few kinds of reader and of event, because one kind can hide the fault of another."""
     random = Random(seed)
-    events, readers = random.sample(DRAWN_EVENTS, random.randint(2, 4)), random.sample(list(READERS), random.randint(2, 4))
+    events, readers = random.sample(DRAWN_EVENTS, random.randint(2, 4)), random.sample(list(ALL_READERS), random.randint(2, 4))
     cluster = {"nodes": random.choice("113")} | draw_files(random, events)
-    for needs in [EVENTS[name].needs for name in events] + [READERS[name].needs for name in readers]:
+    for needs in [EVENTS[name].needs for name in events] + [ALL_READERS[name].needs for name in readers]:
         cluster |= needs
     if cluster["nodes"] == "3" and "network" not in events and random.random() < 0.4:
         events.append("network")

@@ -7,6 +7,7 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 from random import Random
+from typing import Mapping
 
 from sweep.client import Failed, Wrong
 from sweep.nodes import PATIENCE, TEST_DIR, Node, wait_until
@@ -322,21 +323,30 @@ class Pipe(User):
     """Copies the topic exactly once."""
 
     def start(self) -> None:
-        self.copy, self.offset = f"{self.topic.name}-copy{len(self.world.programs)}", 0
-        self.reading = Reading(self.topic.ledger)
-        self.world.create_topic(self.copy, [node.number for node in self.world.nodes], 1, KEEP_ALL)
+        self.output = f"{self.topic.name}-piped{len(self.world.programs)}"
         self.skips: dict[int, int] = {}
+        self.prepare()
         self.launch()
 
+    def create(self, name: str, settings: Mapping[str, object]) -> None:
+        self.world.create_topic(name, [node.number for node in self.world.nodes], 1, dict(settings))
+
+    def prepare(self) -> None:
+        self.reading, self.offset = Reading(self.topic.ledger), 0
+        self.create(self.output, KEEP_ALL)
+
+    def arguments(self) -> Command:
+        return ["--view", "json", self.topic.name, self.output, "--", "cat"]
+
     def launch(self) -> None:
-        with (self.world.home / f"{self.copy}.log").open("wb") as log:
+        with (self.world.home / f"{self.output}.log").open("wb") as log:
             self.program = self.world.spawn([
-                TOPICFS, "pipe", "-b", self.world.brokers, "--view", "json", *("--skip=%d@%d" % skip for skip in self.skips.items()),
-                self.topic.name, self.copy, "--", "cat"], stderr=log)
+                TOPICFS, "pipe", "-b", self.world.brokers, *("--skip=%d@%d" % skip for skip in self.skips.items()), *self.arguments()],
+                stderr=log)
 
     def follow_advice(self) -> None:
         """A pipe stops if an event has removed an offset that it had not read, such as one of an open transaction."""
-        said = (self.world.home / f"{self.copy}.log").read_text()
+        said = (self.world.home / f"{self.output}.log").read_text()
         advice = re.search(r"deleted before this pipe read them.* --skip (\d+)@(\d+)", said)
         if not advice or int(advice[2]) >= self.topic.ledger.start_limits.get(int(advice[1]), 0):
             raise Wrong(f"ends with status {self.program.returncode}: {said[-400:]!r}")
@@ -346,7 +356,7 @@ class Pipe(User):
     def has_all(self) -> bool:
         if self.program.poll() is not None:
             self.follow_advice()
-        if records := list(fetch(self.world.client, (self.copy, 0), self.offset, True)):
+        if records := list(fetch(self.world.client, (self.output, 0), self.offset, True)):
             self.offset = records[-1].offset + 1
             self.reading.take((record.key, record.value) for record in records)
         return not self.reading.missing()

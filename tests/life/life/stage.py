@@ -18,10 +18,12 @@ from .rights import LIMITED, Stranger
 from .settings import KEEP_ALL, policy_in
 from .story import Line, Story, about
 from .user import User
+from .windows import Windows
 from .world import NEVER_MS, Topic, World, require
 from .writers import WRITERS, ByFile, ByTx, Writer
 
-USERS = WRITERS | READERS | LIMITED
+ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows}
+USERS = WRITERS | ALL_READERS | LIMITED
 
 
 class Fault(NamedTuple):
@@ -43,8 +45,9 @@ class Stage(World):
         self.probes: list[Probe] = []
 
     def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100",
-               inherits: str = "no") -> None:
-        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)), inherits == "yes")
+               inherits: str = "no", values: str = "text") -> None:
+        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)), inherits == "yes",
+                                          values == "orders")
         assert not made.inherits or policy == policy_in(self.agreed), "a topic that inherits has the policy of the nodes"
         own = {} if made.inherits else KEEP_ALL | {"cleanup.policy": policy}
         nodes = list(map(int, replicas.split(",")))

@@ -35,6 +35,8 @@ def parse_kv(line: bytes) -> Pair:
 def parse_json(line: bytes) -> Pair:
     fields = json.loads(line)
     key, value = fields["key"], fields.get("payload_text") or fields["payload"]
+    if isinstance(value, dict):
+        value = json.dumps(value, separators=(",", ":"))
     return key and key.encode(), value and value.encode()
 
 

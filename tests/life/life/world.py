@@ -59,6 +59,8 @@ class Topic:
     record_bytes: int
     ledger: Ledger
     inherits: bool  # It takes its retention and its policy from the nodes.
+    has_orders: bool  # Its values are JSON.
+    has_transactions: bool = False
 
     @property
     def segment_bytes(self) -> int:

@@ -23,6 +23,16 @@ from .world import SECONDS, Command, Topic, World, require
 
 CALLS: Command = [sys.executable, "-IS", Path(__file__).parents[1] / "calls.py"]
 BATCHES, BATCH_RECORDS = 5, 24  # For each partition in each turn. That fills about two segments.
+ORDER_STEP_MS = 1_800_000
+ORDER_GRACE_MS = 4 * ORDER_STEP_MS
+FIRST_ORDER_MS = 1_584_921_600_000  # Berlin's clocks change about 300 orders later.
+
+
+def order(serial: int, size: int) -> bytes:
+    """The times are out of order, but by less than the grace."""
+    fields = {"n": serial, "at": FIRST_ORDER_MS + (serial + 3 * (serial % 5 == 0)) * ORDER_STEP_MS, "shop": "abc"[serial % 3],
+              "tip": serial % 7 or None, "x": ""}
+    return json.dumps(fields, separators=(",", ":")).encode()[:-2].ljust(size, b"x") + b'"}'
 
 
 class Writer(User):
@@ -31,9 +41,12 @@ class Writer(User):
     def __init__(self, world: World, topic: Topic) -> None:
         super().__init__(world, topic)
         self.serials = itertools.count()
+        topic.has_transactions = self.is_transactional
 
     def value(self, word: bytes) -> bytes:
         serial = next(self.serials)
+        if self.topic.has_orders and word != ABORTED:
+            return order(serial, self.topic.record_bytes - serial % 23)
         return (b"%s-%d-" % (word, serial)).ljust(self.topic.record_bytes - serial % 23, b"x") + b"-%d" % serial
 
     def batches(self) -> Iterator[list[Record]]:
