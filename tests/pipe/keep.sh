@@ -72,6 +72,19 @@ for line in sys.stdin:
         select.select([0], [], [])
         print()'
 check_equal 'so the offset fits the output' "$(wc -l < "$MOUNT/late/0")" "$(< "$MOUNT/.groups/in:late/in/0")"
+# After one false answer, each of this program's answers is that of the batch before.
+pipe in shifted --keep -- python3 -uc '
+import sys
+held, batch = "", ""
+for line in sys.stdin:
+    if line == "\n":
+        print(held)
+        held, batch = batch, ""
+    else:
+        batch += line
+print(held)' 2> said
+redo=$(wc -l < "$MOUNT/shifted/0")
+check 'the first offset that is committed without its output is named' grep -q "in/0, offset $redo on .* group in:shifted to $redo\$" said
 
 check 'a program exits at a bad record' run picky
 check_equal 'which alone becomes a dead letter' "$(seq 3000 | sed 40d), 40" "$(< "$MOUNT/picky/0"), $(values dead)"

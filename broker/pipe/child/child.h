@@ -14,7 +14,8 @@
 enum {
     CHILD_RUNS_MAX = 256, /* At the same time. */
     CHILD_STATUSES = 256,
-    CHILD_CAUSE_BYTES = 768
+    CHILD_CAUSE_BYTES = 768,
+    CHILD_REDO_BYTES = 512
 };
 
 /* The lists end with NULL, and outlive the runner. */
@@ -57,6 +58,8 @@ struct child_run {
     struct slice input;
     struct slice state;           /* With has_state: the file $STATE. */
     const char *const *variables; /* "NAME=VALUE", ended by NULL. May be NULL. */
+    /* A later run's cause ends with this if this run's answer may have been false. May be NULL. */
+    const char *redo;
     size_t output_bytes_max, state_bytes_max;
     bool needs_new_process;   /* A kept process may have a broken cache or connection. */
     atomic_bool is_cancelled; /* Any thread may set it. The run then ends within 50 ms. */

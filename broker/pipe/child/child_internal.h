@@ -18,9 +18,10 @@ struct child_runner {
     struct child_program program;
     struct pipe_guard guard;
     pthread_mutex_t idle_lock;
-    struct list idle;          /* struct child: the kept processes between two runs. */
-    atomic_bool has_answered;  /* A kept process has finished a run. */
-    atomic_uint empty_answers; /* Counts the first answers that came without output. */
+    struct list idle;               /* struct child: the kept processes between two runs. */
+    atomic_bool has_answered;       /* A kept process has finished a run. */
+    atomic_uint empty_answers;      /* Counts the first answers that came without output. */
+    atomic_int_fast64_t slowest_us; /* The longest time that an answer has taken. */
     size_t environment_count;
     atomic_uint_fast64_t directory_count;
     const char *environment[];
@@ -36,6 +37,7 @@ struct child {
     int exit_watch;            /* -1 on a kernel without pidfd_open(2). */
     bool has_exited;
     char directory[PATH_MAX + 32], state_variable[PATH_MAX + 64];
+    char redo[CHILD_REDO_BYTES]; /* That of the last run that a kept process has answered. */
     /* The rest belongs to the present run. */
     struct child_run *run;
     size_t fed;

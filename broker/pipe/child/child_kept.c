@@ -32,11 +32,14 @@ struct exchange {
     int64_t start_us;
 };
 
-static void stray_refuse(struct child_run *run)
+/* After a late second answer, each answer passes for that of the next batch. So the true output of
+ * the last answered batch is the one that is lost. */
+static void stray_refuse(const struct child *child)
 {
-    verdict_fail(run, CHILD_UNFIT,
+    verdict_fail(child->run, CHILD_UNFIT,
                  "the program wrote output between two batches, or answered twice. With --keep it "
-                 "must print exactly one empty line for each batch, as its last output");
+                 "must print exactly one empty line for each batch, as its last output%s",
+                 child->redo);
 }
 
 static void output_drain(struct child *child)
@@ -71,14 +74,15 @@ static void exchange_step(struct exchange *exchange)
     size_t unread = child_input_unread(child);
     exchange->has_read |= unread < run->input.size;
     if (!exchange->has_read && run->output.size > 0)
-        stray_refuse(run);
+        stray_refuse(child);
     if (unread == 0 || child->has_exited)
         output_drain(child);
     answer_find(exchange);
     if (exchange->has_answer && (!exchange->has_sent_end || child_input_unread(child) > 0))
         verdict_fail(run, CHILD_UNFIT,
                      "the program answered twice, or before the end of its batch. With --keep it "
-                     "may print an empty line only after it has read one");
+                     "may print an empty line only after it has read one%s",
+                     child->redo);
     if (unread == 0 && !exchange->has_sent_end)
         exchange->has_sent_end = write(child->ours[STDIN_FILENO], "\n", 1) == 1 ||
                                  child_trouble(child, "write to the program");
@@ -131,11 +135,15 @@ static void answer_take(const struct exchange *exchange)
 {
     struct child *child = exchange->child;
     struct child_run *run = child->run;
-    for (int64_t left_us = is_doubtful(exchange) ? WATCH_US : 0;
+    /* The true answer may take as long as any before it. */
+    int64_t watch_us = WATCH_US + (exchange->line_begin == 0 ? 2 * child->runner->slowest_us : 0);
+    if (run->took_us > child->runner->slowest_us)
+        child->runner->slowest_us = run->took_us;
+    for (int64_t left_us = is_doubtful(exchange) ? watch_us : 0;
          left_us > 0 && run->outcome == CHILD_OK;)
         left_us -= child_turn(child, CHILD_TURN_US);
     if (run->output.size > exchange->searched)
-        stray_refuse(run);
+        stray_refuse(child);
     run->output.size = exchange->line_begin;
     run->output.bytes[run->output.size] = '\0';
     child_errors_drain(child);
@@ -166,7 +174,7 @@ static struct child *idle_take(struct child_runner *runner, struct child_run *ru
     child->complaint = (struct complaint){0};
     output_drain(child);
     if (run->output.size > 0)
-        stray_refuse(run);
+        stray_refuse(child);
     return child;
 }
 
@@ -194,6 +202,7 @@ static bool exchange_make(struct child *child, bool is_first)
     if (run->outcome == CHILD_OK && exchange.has_answer)
         answer_take(&exchange);
     if (run->outcome == CHILD_OK && !child->has_exited) {
+        (void)snprintf(child->redo, sizeof child->redo, "%s", run->redo == NULL ? "" : run->redo);
         idle_put(child);
         return true;
     }
@@ -252,14 +261,15 @@ void child_runner_finish(struct child_runner *runner, struct child_run *ret_run)
         while (!child->has_exited && left_us > 0)
             left_us -= child_turn(child, CHILD_TURN_US);
         output_drain(child);
+        /* A simple loop takes the end of its input for an empty batch, and answers it. */
+        const struct text *output = &ret_run->output;
+        if (output->size > 0 && typed_trim(slice_from(output->bytes, output->size)).size > 0)
+            verdict_fail(ret_run, CHILD_UNFIT,
+                         "the program wrote output after its last batch, and that output is lost%s",
+                         child->redo);
         child_errors_drain(child);
         child_kill(child);
         child_free(child);
     }
-    /* A simple loop takes the end of its input for an empty batch, and answers it. */
-    const struct text *output = &ret_run->output;
-    if (output->size > 0 && typed_trim(slice_from(output->bytes, output->size)).size > 0)
-        verdict_fail(ret_run, CHILD_UNFIT,
-                     "the program wrote output after its last batch, and that output is lost");
     child_run_done(ret_run);
 }

@@ -32,6 +32,25 @@ static void cancel(void *run)
     atomic_store(&((struct child_run *)run)->is_cancelled, true);
 }
 
+static void redo_explain(const struct pipe_batch *batch, uint32_t first,
+                         char text[CHILD_REDO_BYTES])
+{
+    const struct pipe_options *options = batch->partition->worker->options;
+    const struct record_place place = pipe_batch_place(batch, first);
+    long long offset = inbox_record(&batch->inbox, first).offset;
+    if (options->is_merged || options->state != NULL)
+        (void)snprintf(text, CHILD_REDO_BYTES,
+                       ". The records from %s/%d, offset %lld on may be committed without their "
+                       "output. If so, mend the program, and begin again with new topics",
+                       place.topic, place.partition, offset);
+    else
+        (void)snprintf(text, CHILD_REDO_BYTES,
+                       ". The records from %s/%d, offset %lld on may be committed without their "
+                       "output. If so, mend the program, and reset that partition of the group %s "
+                       "to %lld",
+                       place.topic, place.partition, offset, options->group, offset);
+}
+
 static enum error execute_await(struct procedure *self, struct pipe_batch *batch, uint32_t first,
                                 struct child_run *run)
 {
@@ -48,12 +67,17 @@ static enum error execute_await(struct procedure *self, struct pipe_batch *batch
     (void)snprintf(offset, sizeof offset, "TOPICFS_OFFSET=%lld",
                    (long long)inbox_record(&batch->inbox, first).offset);
     ASSERT(options->runner != NULL);
+    char redo[CHILD_REDO_BYTES] = "";
+    if (options->program.is_kept && options->dry_run == 0)
+        redo_explain(batch, first, redo);
+    run->redo = redo;
     run->variables = variables;
     run->output_bytes_max = run->state_bytes_max = OUTPUT_BYTES_MAX;
     pipe_batch_advance(batch, BATCH_RUNNING);
     executor_work_as(self->executor, WORK_UPKEEP, &running.work);
     enum error error = operation_await(self, cancel, run);
     run->variables = NULL;
+    run->redo = NULL;
     return error;
 }
 
