@@ -35,6 +35,22 @@ check_equal 'one look-up may lead to the next, also in a dry run' '"France"' \
 check_error 'without --table, that field is still refused' 'no field tables' pipe orders plain -- jq -c '.tables = {}'
 check_equal 'a mistyped field is named' 1 "$(pipe orders typo --table customers=.payload.ot -- cat 2>&1 | grep -c 'has the field .payload.ot')"
 
+# ---- keys of JSON, as Debezium writes them ----
+topic rows 2
+topic pairs
+topic wanted
+printf '%s\t%s\n' '{"id":1}' 1 '{ "id": 2 }' 2 '{"schema":{"type":"struct"},"payload":{"id":"3"}}' 3 '{"id":4}' 0 4 4 \
+    '{"id":5}' 0 '{"schema":null,"payload":5}' 5 '{"id":6}' 0 '{"id": 6}' '\N' >> "$MOUNT/rows/.kv/0"
+echo '{"key":"{\"id\" :1}","payload":0,"ts":1000}' >> "$MOUNT/rows/.parsed/1"
+printf '%s\t%s\n' '{"a":1,"b":"x"}' 1 '{"schema":{},"payload":{"b":"x","a":2}}' 2 >> "$MOUNT/pairs/.kv/0"
+for n in $(seq 7); do echo "{\"n\":$n,\"pair\":{\"b\": \"x\", \"a\": $n},\"other\":{\"no\":$n}}"; done >> "$MOUNT/wanted/0"
+found() { pipe wanted --dry-run --table "$1=$2" -- jq ".tables.$1" | xargs; }
+check_equal 'a value finds a key with one field, after the exact key' '1 2 3 4 5 null null' "$(found rows .payload.n)"
+check_equal 'an object finds any spelling' '1 2 null null null null null' "$(found pairs .payload.pair)"
+check_equal 'but no other name, and a short run warns too' 1 "$(found rows .payload.other 2>&1 | grep -c 'none of the first 7 records')"
+check_error 'a single value cannot find two fields' 'several or differing' pipe wanted unfit --table pairs=.payload.n -- cat
+check 'and stores nothing' has_values unfit ''
+
 topic live
 worker_start live joined --table customers=.payload -- jq -c '.payload = (.tables.customers // "none")'
 echo 99 >> "$MOUNT/live/0"

@@ -12,7 +12,7 @@ enum { SHOWN_KEY_BYTES = 100 };
 
 enum row_kind { ROW_VALUE, ROW_TOMBSTONE, ROW_UNREADABLE };
 
-/* The JSON follows it, or the reason why the value is unreadable. */
+/* The JSON follows it, or the reason why the value is unreadable. In `forms` a key follows. */
 struct row_head {
     int64_t timestamp;
     int32_t partition;
@@ -36,7 +36,8 @@ struct lookup_tables *lookup_tables_new(const struct pipe_options *options, uint
     tables->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
     for (uint32_t i = 0; i < options->table_count; i++) {
         tables->each[i].option = &options->tables[i];
-        tables->each[i].rows.seed = tables->each[i].tombstones.seed = seed;
+        tables->each[i].values = tables->each[i].forms =
+            (struct lookup_index){.rows.seed = seed, .tombstones.seed = seed};
         tables->each[i].cursor.set = &tables->each[i].schemas;
     }
     return tables;
@@ -47,14 +48,29 @@ void lookup_tables_free(struct lookup_tables *tables)
     if (tables == NULL)
         return;
     for (uint32_t i = 0; i < tables->options->table_count; i++) {
-        key_table_done(&tables->each[i].rows);
-        key_table_done(&tables->each[i].tombstones);
+        key_table_done(&tables->each[i].values.rows);
+        key_table_done(&tables->each[i].forms.rows);
+        lookup_tombstones_drop(&tables->each[i]);
+        text_done(&tables->each[i].key_name);
         schema_set_done(&tables->each[i].schemas);
     }
     text_done(&tables->row);
     text_done(&tables->key);
     text_done(&tables->scratch);
+    key_form_done(&tables->form);
     memory_free(tables);
+}
+
+size_t lookup_table_bytes(const struct lookup_table *table)
+{
+    return table->values.rows.bytes + table->values.tombstones.bytes + table->forms.rows.bytes +
+           table->forms.tombstones.bytes;
+}
+
+void lookup_tombstones_drop(struct lookup_table *table)
+{
+    key_table_done(&table->values.tombstones);
+    key_table_done(&table->forms.tombstones);
 }
 
 /* ---- records become rows ---- */
@@ -129,15 +145,54 @@ static enum error value_add(struct lookup_tables *tables, struct lookup_table *t
 
 /* Producers may put one key into different partitions. The later record wins then, in whichever
  * order the partitions are read. */
-static bool is_outdated(const struct lookup_table *table, struct slice key, struct row_head head)
+static bool is_outdated(const struct lookup_index *index, struct slice key, struct row_head head)
 {
     struct slice row;
-    if (!key_table_find(&table->rows, key, &row) && !key_table_find(&table->tombstones, key, &row))
+    if (!key_table_find(&index->rows, key, &row) && !key_table_find(&index->tombstones, key, &row))
         return false;
     const struct row_head held = head_of(row);
     return held.partition != head.partition &&
            (held.timestamp == head.timestamp ? held.partition > head.partition
                                              : held.timestamp > head.timestamp);
+}
+
+static enum error index_put(struct lookup_index *index, struct slice key, const struct text *text)
+{
+    struct slice row = slice_from(text->bytes, text->size);
+    if (text->failed)
+        return ERROR_OUT_OF_MEMORY;
+    if (head_of(row).kind != ROW_TOMBSTONE)
+        return key_table_put(&index->rows, key, row);
+    key_table_remove(&index->rows, key);
+    return key_table_put(&index->tombstones, key, row);
+}
+
+static enum error key_name_note(struct lookup_table *table, struct slice name)
+{
+    struct text *known = &table->key_name;
+    if (table->has_key_name)
+        table->has_several_key_names |= !slice_equals(name, slice_from(known->bytes, known->size));
+    else
+        text_add_bytes(known, name.data, name.size);
+    table->has_key_name = !known->failed;
+    return known->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+/* Lets the other spellings of a key of JSON find it. The caller holds the lock. */
+static enum error form_store(struct lookup_tables *tables, struct lookup_table *table,
+                             struct slice key, struct row_head head)
+{
+    struct key_form *form = &tables->form;
+    enum error error = key_form_of_json(form, key);
+    table->has_plain_key |= error != ERROR_NONE || !form->has_fields;
+    if (error == ERROR_NONE && form->only_name.size > 0)
+        error = key_name_note(table, form->only_name);
+    if (error != ERROR_NONE || is_outdated(&table->forms, key_form_slice(form), head))
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    tables->row.size = 0;
+    text_add_bytes(&tables->row, &head, sizeof head);
+    text_add_bytes(&tables->row, key.data, key.size);
+    return index_put(&table->forms, key_form_slice(form), &tables->row);
 }
 
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
@@ -153,7 +208,7 @@ enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table
     table->binary_keys += error == ERROR_MALFORMED;
     if (error == ERROR_MALFORMED)
         return ERROR_NONE;
-    if (error != ERROR_NONE || is_outdated(table, key, head))
+    if (error != ERROR_NONE || is_outdated(&table->values, key, head))
         return error;
     row->size = 0;
     text_add_bytes(row, &head, sizeof head);
@@ -167,10 +222,9 @@ enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table
         return error;
     memcpy(row->bytes, &head, sizeof head);
     (void)pthread_rwlock_wrlock(&tables->lock);
-    if (head.kind == ROW_TOMBSTONE)
-        key_table_remove(&table->rows, key);
-    error = key_table_put(head.kind == ROW_TOMBSTONE ? &table->tombstones : &table->rows, key,
-                          slice_from(row->bytes, row->size));
+    error = index_put(&table->values, key, row);
+    if (error == ERROR_NONE)
+        error = form_store(tables, table, key, head);
     (void)pthread_rwlock_unlock(&tables->lock);
     return error;
 }
@@ -188,6 +242,7 @@ void lookup_run_end(struct lookup_run *run)
     if (run->tables != NULL)
         (void)pthread_rwlock_unlock(&run->tables->lock);
     text_done(&run->scratch);
+    key_form_done(&run->form);
 }
 
 /* The stored value is shorter than the line, and has its fields in --view json too. */
@@ -199,6 +254,37 @@ static struct slice field_of(struct lookup_run *run, const char *path, const str
         return field_find(line, slice_of(path), &run->scratch);
     return field_find(path[0] == 'k' ? record->key : record->value,
                       slice_of(path + root + (path[root] == '.')), &run->scratch);
+}
+
+static struct slice row_behind_head(struct slice row)
+{
+    return slice_from(row.data + sizeof(struct row_head), row.size - sizeof(struct row_head));
+}
+
+/* Takes the result of making the run's form. Returns the row, or null. */
+static struct slice form_row(struct lookup_run *run, const struct lookup_table *table,
+                             enum error error)
+{
+    struct slice row = SLICE_NULL;
+    run->has_failed |= error == ERROR_OUT_OF_MEMORY;
+    if (error == ERROR_NONE && key_table_find(&table->forms.rows, key_form_slice(&run->form), &row))
+        (void)key_table_find(&table->values.rows, row_behind_head(row), &row);
+    return row;
+}
+
+/* An object finds a key in another spelling, and 7 finds {"id":7}. */
+static struct slice row_find_by_form(struct lookup_run *run, uint32_t index, struct slice key)
+{
+    const struct lookup_table *table = &run->tables->each[index];
+    enum error error = key_form_of_json(&run->form, key);
+    if (error != ERROR_NOT_FOUND)
+        return form_row(run, table, error);
+    struct slice row = form_row(run, table, key_form_of_value(&run->form, SLICE_NULL, key));
+    struct slice name = slice_from(table->key_name.bytes, table->key_name.size);
+    if (slice_is_null(row) && table->has_key_name && !table->has_several_key_names)
+        return form_row(run, table, key_form_of_value(&run->form, name, key));
+    run->counts[index].unfit += !table->has_plain_key;
+    return row;
 }
 
 /* Returns the row, or null. */
@@ -216,8 +302,10 @@ static struct slice row_find(struct lookup_run *run, uint32_t index, const struc
     if (slice_is_null(field) || slice_equals_text(field, "null"))
         return SLICE_NULL;
     /* Kafka Connect writes a key as JSON, with its quotes. */
-    if (!key_table_find(&table->rows, *ret_key, &row) && field.size != ret_key->size)
-        (void)key_table_find(&table->rows, field, &row);
+    if (!key_table_find(&table->values.rows, *ret_key, &row) && field.size != ret_key->size)
+        (void)key_table_find(&table->values.rows, field, &row);
+    if (slice_is_null(row) && table->forms.rows.count > 0)
+        row = row_find_by_form(run, index, *ret_key);
     run->counts[index].found += !slice_is_null(row);
     return row;
 }
@@ -232,7 +320,7 @@ static enum error member_add(struct lookup_run *run, uint32_t index, const struc
     enum row_kind kind = slice_is_null(row) ? ROW_TOMBSTONE : head_of(row).kind;
     char shown[SHOWN_KEY_BYTES];
     if (kind != ROW_TOMBSTONE)
-        json = slice_from(row.data + sizeof(struct row_head), row.size - sizeof(struct row_head));
+        json = row_behind_head(row);
     if (kind == ROW_UNREADABLE)
         return record_input_refuse(refusal, "in the table %s, the value of the key \"%s\" %.*s",
                                    topic, report_escape(key.data, key.size, shown, sizeof shown),
@@ -252,7 +340,7 @@ enum error lookup_line_extend(struct lookup_run *run, const struct record *recor
     for (uint32_t i = 0; i < run->tables->options->table_count && error == ERROR_NONE; i++)
         error = member_add(run, i, record, text, begin, refusal);
     json_print_word(text, "}}\n");
-    if (text->failed || run->scratch.failed)
+    if (text->failed || run->scratch.failed || run->has_failed)
         error = ERROR_OUT_OF_MEMORY;
     if (error != ERROR_NONE)
         text->size = begin;

@@ -4,16 +4,26 @@
 #define BROKER_PIPE_LINES_LOOKUP_H
 
 #include "fs/formats/decoded.h"
+#include "pipe/lines/key_form.h"
 #include "pipe/options.h"
 #include "pipe/state/key_table.h"
 
-struct lookup_table {
-    const struct pipe_table_option *option;
+struct lookup_index {
     struct key_table rows;
     /* An older value of a deleted key may still come from another partition. The owner empties this
      * when it has read all partitions. */
     struct key_table tombstones;
+};
+
+struct lookup_table {
+    const struct pipe_table_option *option;
+    struct lookup_index values;
+    struct lookup_index forms;      /* For each key_form, the latest key of `values` that has it. */
     int64_t text_keys, binary_keys; /* Counts of records. No field can find the latter. */
+    /* The lock guards these four. */
+    struct text key_name; /* The name in the keys that have one field, such as {"id":7}. */
+    bool has_key_name, has_several_key_names;
+    bool has_plain_key; /* It is no object. */
     struct schema_set schemas;
     struct schema_cursor cursor;
 };
@@ -23,6 +33,7 @@ struct lookup_tables {
     const struct pipe_options *options;
     pthread_rwlock_t lock;         /* Guards all rows. */
     struct text row, key, scratch; /* For the thread that stores. */
+    struct key_form form;          /* The same. */
     struct lookup_table each[];
 };
 
@@ -35,8 +46,13 @@ void lookup_tables_free(struct lookup_tables *tables);
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
                         const struct record *record);
 
+size_t lookup_table_bytes(const struct lookup_table *table);
+/* For the thread that stores. */
+void lookup_tombstones_drop(struct lookup_table *table);
+
 struct lookup_counts {
     int64_t records, with_field, found;
+    int64_t unfit; /* A single value was looked up, but all keys need an object. */
 };
 
 /* The look-ups for one run. The owner sets `tables`, which may be NULL, and zeroes the rest. */
@@ -44,6 +60,8 @@ struct lookup_run {
     struct lookup_tables *tables;
     struct lookup_counts counts[PIPE_TABLES_MAX];
     struct text scratch;
+    struct key_form form;
+    bool has_failed; /* Out of memory. */
 };
 
 /* No row changes between these two calls, which one thread makes. */

@@ -42,7 +42,7 @@ struct pipe_tables {
 
 static void memory_count(struct followed_table *followed)
 {
-    size_t bytes = followed->table->rows.bytes + followed->table->tombstones.bytes;
+    size_t bytes = lookup_table_bytes(followed->table);
     atomic_fetch_add(&followed->worker->state_bytes,
                      (int64_t)bytes - (int64_t)followed->counted_bytes);
     followed->counted_bytes = bytes;
@@ -63,7 +63,7 @@ static enum error record_take(void *context, const struct record_place *place,
 static void tombstones_drop(void *context)
 {
     struct followed_table *followed = context;
-    key_table_done(&followed->table->tombstones);
+    lookup_tombstones_drop(followed->table);
     memory_count(followed);
 }
 
@@ -153,7 +153,7 @@ static enum error table_read_await(struct procedure *self, struct followed_table
                            followed);
     for (uint32_t i = 0; i < followed->partition_count && error == ERROR_NONE; i++)
         error = partition_read_await(self, followed, &followed->partitions[i]);
-    if (error == ERROR_NONE && followed->table->tombstones.count > 0)
+    if (error == ERROR_NONE && followed->table->values.tombstones.count > 0)
         error = work_await(self, WORK_REQUEST, tombstones_drop, followed);
     return error == ERROR_NONE ? keys_check(followed) : error;
 }
@@ -215,10 +215,31 @@ void pipe_tables_follow(struct pipe_worker *worker)
         procedure_start_child(&worker->follower, &worker->procedure, follower_run, NULL);
 }
 
+/* Warns if at least so many records have found nothing, and none has found a key. */
+static void misses_say(struct followed_table *followed, int64_t least)
+{
+    const struct lookup_counts *counts = &followed->counts;
+    if (followed->has_warned || counts->found > 0 ||
+        counts->records < (counts->with_field == 0 ? 1 : least))
+        return;
+    const struct pipe_table_option *option = followed->table->option;
+    followed->has_warned = true;
+    if (counts->with_field == 0)
+        pipe_say(followed->worker, "no record so far has the field .%s, so the table %s gives null",
+                 option->path, option->topic);
+    else
+        pipe_say(followed->worker,
+                 "none of the first %lld records has a key of the table %s in .%s",
+                 (long long)counts->records, option->topic, option->path);
+}
+
 void pipe_tables_free(struct pipe_worker *worker)
 {
-    for (uint32_t i = 0; worker->following != NULL && i < worker->options->table_count; i++)
+    for (uint32_t i = 0; worker->following != NULL && i < worker->options->table_count; i++) {
+        if (!worker->has_failed)
+            misses_say(&worker->following->each[i], 1);
         memory_free(worker->following->each[i].partitions);
+    }
     memory_free(worker->following);
     lookup_tables_free(worker->lookup);
 }
@@ -254,15 +275,13 @@ void pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run)
         counts->records += run->counts[i].records;
         counts->with_field += run->counts[i].with_field;
         counts->found += run->counts[i].found;
-        if (followed->has_warned || counts->found > 0 ||
-            counts->records < (counts->with_field == 0 ? 1 : DOUBTFUL_MISSES))
-            continue;
-        followed->has_warned = true;
-        if (counts->with_field == 0)
-            pipe_say(worker, "no record so far has the field .%s, so the table %s gives null",
-                     option->path, option->topic);
+        if (run->counts[i].unfit > 0 && counts->found == 0)
+            (void)pipe_fail(worker,
+                            "the keys of the table %s are objects with several or differing "
+                            "fields, so the single value in .%s cannot find one. Name a field that "
+                            "is such an object, or copy the table with a pipe that sets .key",
+                            option->topic, option->path);
         else
-            pipe_say(worker, "none of the first %lld records has a key of the table %s in .%s",
-                     (long long)counts->records, option->topic, option->path);
+            misses_say(followed, DOUBTFUL_MISSES);
     }
 }

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "pipe/output/expiry.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/messages.h"
 
@@ -267,8 +268,9 @@ enum error pipe_store_await(struct procedure *self, struct piece *piece,
 {
     struct pipe_partition *partition = piece->batch->partition;
     bool rules_out_more = next->ruled_out != partition->committed.ruled_out;
-    enum error error =
-        rules_out_more ? pipe_placement_check_await(self, partition, next->ruled_out) : ERROR_NONE;
+    enum error error = pipe_expiry_check(piece);
+    if (error == ERROR_NONE && rules_out_more)
+        error = pipe_placement_check_await(self, partition, next->ruled_out);
     if (error == ERROR_NONE)
         error = changelog_send_await(self, piece);
     for (uint32_t i = 0; i < partition->worker->options->output_count && error == ERROR_NONE; i++)

@@ -44,6 +44,8 @@ enum error outbox_add(struct outbox *outbox, struct record record)
     if (parcel == NULL)
         return ERROR_OUT_OF_MEMORY;
     record.offset = parcel->builder.record_count;
+    if (record.timestamp > parcel->newest || record.offset == 0)
+        parcel->newest = record.timestamp;
     outbox->record_count++;
     return batch_builder_append(&parcel->builder, &record);
 }

@@ -9,6 +9,7 @@
 struct parcel {
     struct parcel *next;
     int32_t partition;
+    int64_t newest; /* The latest timestamp. */
     struct batch_builder builder;
     struct buffer *batch; /* After outbox_finish. */
 };

@@ -75,6 +75,22 @@ static int64_t retention_ms_of(const struct config_set *settings)
     return retention[0] == '\0' ? -1 : strtoll(retention, NULL, 10);
 }
 
+static enum error retention_learn_await(struct procedure *self, struct pipe_worker *worker,
+                                        struct pipe_topic *topic)
+{
+    const struct config_set *settings;
+    enum error error = settings_await(self, worker, topic->name, &settings);
+    for (int looks = 0; error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && looks < LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = settings_await(self, worker, topic->name, &settings);
+    }
+    topic->retention_ms = retention_ms_of(settings);
+    topic->has_append_time =
+        strcmp(setting_of(settings, "message.timestamp.type"), "LogAppendTime") == 0;
+    topic->is_compacted = strstr(setting_of(settings, "cleanup.policy"), "compact") != NULL;
+    return error;
+}
+
 static enum error create_await(struct procedure *self, struct pipe_worker *worker,
                                struct pipe_topic *topic, const char *size_limit)
 {
@@ -129,21 +145,15 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
     const struct config_set *settings;
     char size_limit[NUMBER_BYTES] = "";
     enum error error = settings_await(self, worker, worker->inputs->name, &settings);
-    int64_t input_ms = retention_ms_of(settings);
     const char *limit = setting_of(settings, "max.message.bytes");
     if (strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES)
         (void)snprintf(size_limit, sizeof size_limit, "%s", limit);
     if (error == ERROR_NONE)
         error = create_await(self, worker, topic, size_limit);
-    if (error != ERROR_NONE || input_ms < 0)
-        return error;
-    error = settings_await(self, worker, topic->name, &settings);
-    for (int looks = 0; error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && looks < LOOKS; looks++) {
-        (void)pause_await(self, LOOK_MS);
-        error = settings_await(self, worker, topic->name, &settings);
-    }
-    int64_t own_ms = retention_ms_of(settings);
-    if (own_ms >= 0 && own_ms < input_ms)
+    if (error == ERROR_NONE)
+        error = retention_learn_await(self, worker, topic);
+    int64_t input_ms = worker->inputs->retention_ms, own_ms = topic->retention_ms;
+    if (error == ERROR_NONE && own_ms >= 0 && own_ms < input_ms)
         pipe_say(worker,
                  "%s deletes records whose time is more than %.3g days ago, but %s keeps them %s. "
                  "To keep them as long, set retention.ms of %s to %lld",
@@ -171,7 +181,16 @@ static enum error provide_await(struct procedure *self, struct pipe_worker *work
     enum error error = find_await(self, worker, topic, "WRITE");
     if (error == ERROR_NOT_FOUND && topic != &worker->dead && topic != &worker->state)
         error = output_loss_check_await(self, worker, topic);
-    return error == ERROR_NOT_FOUND ? create_like_input_await(self, worker, topic) : error;
+    if (error == ERROR_NOT_FOUND)
+        error = create_like_input_await(self, worker, topic);
+    else if (error == ERROR_NONE && topic != &worker->state)
+        error = retention_learn_await(self, worker, topic);
+    if (topic->is_compacted && (topic == &worker->final || topic == &worker->dead))
+        pipe_say(worker,
+                 "%s is compacted, so it keeps only the last %s of each key. To keep all, set its "
+                 "cleanup.policy to delete",
+                 topic->name, topic == &worker->final ? "result" : "dead letter");
+    return error;
 }
 
 enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *worker)
@@ -186,22 +205,21 @@ static enum error source_open_await(struct procedure *self, struct pipe_worker *
 {
     topic->name = name;
     enum error error = expect_await(self, worker, topic, "READ");
-    return error == ERROR_NOT_FOUND ? pipe_fail(worker, "there is no topic %s", name) : error;
+    if (error == ERROR_NOT_FOUND)
+        return pipe_fail(worker, "there is no topic %s", name);
+    return error == ERROR_NONE ? retention_learn_await(self, worker, topic) : error;
 }
 
 static enum error table_open_await(struct procedure *self, struct pipe_worker *worker,
                                    uint32_t index)
 {
     const char *name = worker->options->tables[index].topic;
-    const struct config_set *settings = NULL;
     /* After a retry, a part of the table may be loaded already. */
     if (worker->following != NULL)
         return ERROR_NONE;
     enum error error = source_open_await(self, worker, &worker->tables[index], name);
-    if (error == ERROR_NONE)
-        error = settings_await(self, worker, name, &settings);
-    int64_t retention_ms = retention_ms_of(settings);
-    if (retention_ms >= 0 && retention_ms < INT64_MAX)
+    int64_t retention_ms = worker->tables[index].retention_ms;
+    if (error == ERROR_NONE && retention_ms >= 0 && retention_ms < INT64_MAX)
         pipe_say(worker,
                  "the table %s loses a key %.3g days after its last change. To keep all keys, set "
                  "its cleanup.policy to compact",

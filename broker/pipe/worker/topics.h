@@ -15,6 +15,9 @@ struct pipe_topic {
     struct uuid id;
     uint32_t partition_count;
     int64_t upkeep_ms;
+    int64_t retention_ms; /* At the start. INT64_MAX: for ever. -1: this user may not see it. */
+    bool has_append_time; /* It replaces the records' timestamps. */
+    bool is_compacted, has_noted_expiry;
     /* The rest is for an input. */
     int64_t *ends; /* At the worker's start, if an option needs them. */
     uint32_t end_count;
