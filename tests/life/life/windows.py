@@ -22,15 +22,15 @@ Figures = dict[str, Any]
 
 
 class Windows(Pipe):
-    def __init__(self, world: World, topic: Topic, zone: str = "UTC") -> None:
+    def __init__(self, world: World, topic: Topic, zone: str = "UTC", filters: str = "no", tips: str = "no") -> None:
         super().__init__(world, topic)
         assert topic.has_orders, "the topic's line needs values=orders"
-        self.zone = ZoneInfo(zone)
+        self.zone, self.filters, self.has_tips = ZoneInfo(zone), filters == "yes", tips == "yes"
 
     @classmethod
     def draw(cls, random: Random, topic: Options) -> Options:
         topic["values"] = "orders"
-        return {"zone": random.choice(["UTC", "Europe/Berlin"])}
+        return {"zone": random.choice(["UTC", "Europe/Berlin"]), "filters": random.choice(["no", "yes"]), "tips": random.choice(["no", "yes"])}
 
     def prepare(self) -> None:
         self.create(self.output, KEEP_ALL)
@@ -46,18 +46,23 @@ class Windows(Pipe):
 
     def arguments(self) -> Command:
         zone = [] if self.zone.key == "UTC" else ["--zone", self.zone.key]
+        tips = ["--sum", ".payload.tip?"] if self.has_tips else []
+        program = ["--", "jq", "-c", "select(.payload == null or .payload.n % 4 != 1)"] if self.filters else []
         return [self.topic.name, self.output, "--by", ".payload.shop", "--time", ".payload.at", "--window", "1d", *zone,
-                f"--grace={ORDER_GRACE_MS}ms", "--dead", f"{self.output}.dead", "--count", "--sum", ".payload.n"]
+                f"--grace={ORDER_GRACE_MS}ms", "--dead", f"{self.output}.dead", "--count", "--sum", ".payload.n", *tips, *program]
 
     # ---- the batch answer ----
 
     def figures(self, records: Iterable[Record]) -> dict[Window, Figures]:
-        windows: dict[Window, Figures] = defaultdict(lambda: {"count": 0, "sum": 0})
+        names = ["count", "sum_n", "count_tip", "sum_tip"] if self.has_tips else ["count", "sum"]
+        windows: dict[Window, Figures] = defaultdict(lambda: dict.fromkeys(names, 0))
         for order in orders_in(records):
+            if self.filters and order["n"] % 4 == 1:
+                continue
             day = datetime.fromtimestamp(order["at"] / 1000, self.zone).date()
             figures = windows[order["shop"], datetime.combine(day, time(), self.zone)]
-            figures["count"] += 1
-            figures["sum"] += order["n"]
+            for name, share in zip(names, [1, order["n"], order["tip"] is not None, order["tip"] or 0]):
+                figures[name] += share
         return windows
 
     def compare(self) -> None:

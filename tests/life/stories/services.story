@@ -5,7 +5,7 @@ tx topic=a at=follower
 group topic=a file=take.json at=no-replica tools=rust
 queue topic=a tools=busybox
 pipe topic=a
-windows topic=a zone=Europe/Berlin
+windows topic=a zone=Europe/Berlin filters=yes tips=yes
 cat topic=a file=0@-10 at=follower tools=busybox
 restore topic=a
 tiering
