@@ -50,6 +50,8 @@ check_equal 'an object finds any spelling' '1 2 null null null null null' "$(fou
 check_equal 'but no other name, and a short run warns too' 1 "$(found rows .payload.other 2>&1 | grep -c 'none of the first 7 records')"
 check_error 'a single value cannot find two fields' 'several or differing' pipe wanted unfit --table pairs=.payload.n -- cat
 check 'and stores nothing' has_values unfit ''
+check_error 'also before counts' 'several or differing' pipe wanted counts --table pairs=.payload.n --by '.tables.pairs?' --count
+check 'which count nothing' has_values counts ''
 
 topic live
 worker_start live joined --table customers=.payload -- jq -c '.payload = (.tables.customers // "none")'

@@ -266,7 +266,7 @@ enum error pipe_tables_await(struct procedure *self, struct pipe_batch *batch)
     return error;
 }
 
-void pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run)
+enum error pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run)
 {
     for (uint32_t i = 0; i < worker->options->table_count; i++) {
         struct followed_table *followed = &worker->following->each[i];
@@ -276,12 +276,13 @@ void pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run)
         counts->with_field += run->counts[i].with_field;
         counts->found += run->counts[i].found;
         if (run->counts[i].unfit > 0 && counts->found == 0)
-            (void)pipe_fail(worker,
-                            "the keys of the table %s are objects with several or differing "
-                            "fields, so the single value in .%s cannot find one. Name a field that "
-                            "is such an object, or copy the table with a pipe that sets .key",
-                            option->topic, option->path);
-        else
-            misses_say(followed, DOUBTFUL_MISSES);
+            return pipe_fail(
+                worker,
+                "the keys of the table %s are objects with several or differing "
+                "fields, so the single value in .%s cannot find one. Name a field that "
+                "is such an object, or copy the table with a pipe that sets .key",
+                option->topic, option->path);
+        misses_say(followed, DOUBTFUL_MISSES);
     }
+    return ERROR_NONE;
 }

@@ -16,7 +16,7 @@ void pipe_tables_free(struct pipe_worker *worker);
 /* Waits until the tables have every record that was written before the batch's records. */
 enum error pipe_tables_await(struct procedure *self, struct pipe_batch *batch);
 
-/* Warns once if a table's look-ups find nothing. */
-void pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run);
+/* Warns once if a table's look-ups find nothing, and fails the worker if they never can. */
+enum error pipe_tables_note(struct pipe_worker *worker, const struct lookup_run *run);
 
 #endif

@@ -218,7 +218,8 @@ static enum error sift_await(struct procedure *self, struct piece *piece)
     run_init(run, piece);
     pipe_lines_init(&sifting.stamping.lines, run->worker->options);
     enum error error = run_convert_await(self, run, input_make, &sifting);
-    pipe_tables_note(run->worker, &run->lookups);
+    if (pipe_tables_note(run->worker, &run->lookups) != ERROR_NONE)
+        error = ERROR_INTERRUPTED;
     if (run->worker->options->runner == NULL)
         pipe_batch_advance(piece->batch, BATCH_RUNNING);
     else if (error == ERROR_NONE && run->input.size > 0)

@@ -267,7 +267,8 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
     struct transform transform = {.piece = piece, .partition = partition, .options = options};
     run_init(&transform.run, piece);
     enum error error = run_convert_await(self, &transform.run, input_make, &transform);
-    pipe_tables_note(partition->worker, &transform.run.lookups);
+    if (pipe_tables_note(partition->worker, &transform.run.lookups) != ERROR_NONE)
+        error = ERROR_INTERRUPTED;
     if (error == ERROR_NONE && transform.run.input.size > 0)
         error = program_await(self, &transform);
     piece->now_ms = executor_wall_clock_ms(self->executor);
