@@ -8,6 +8,7 @@
 #include "fs/formats/search_field.h"
 #include "pipe/input/time_text.h"
 #include "pipe/lines/rounding.h"
+#include "pipe/output/dead_letter.h"
 #include "schema/json_print.h"
 #include "schema/json_scan.h"
 #include "table/quoted.h"
@@ -146,15 +147,23 @@ static enum error time_find(struct stamping *stamping, const struct pipe_input *
                             int64_t *ret_ms)
 {
     char shown[TIME_TEXT_BYTES];
-    *ret_ms = stamping->record.timestamp < 0 ? 0 : stamping->record.timestamp;
+    const struct pipe_options *options = stamping->lines.options;
+    int64_t timestamp = 0;
+    if (input->time == NULL &&
+        !pipe_timestamp_find(&stamping->record, input->topic, options->group, &timestamp) &&
+        pipe_is_timed(options))
+        return record_input_refuse(&stamping->lines.input,
+                                   "the record is a dead letter of an earlier release, which has "
+                                   "lost its time: write it again with its own ts and no headers");
+    *ret_ms = timestamp < 0 ? 0 : timestamp;
     enum error error = input->time == NULL ? ERROR_NONE : field_time_find(stamping, input, ret_ms);
-    if (error != ERROR_NONE || !pipe_is_timed(stamping->lines.options))
+    if (error != ERROR_NONE || !pipe_is_timed(options))
         return error;
     if (input->time == NULL && (*ret_ms < NUMBER_MS_MIN || *ret_ms >= 1000 * NUMBER_MS_MIN))
         return record_input_refuse(&stamping->lines.input,
                                    "the record's timestamp %lld does not seem to be in "
                                    "milliseconds: take the time from a field with --time",
-                                   (long long)stamping->record.timestamp);
+                                   (long long)timestamp);
     if (*ret_ms > stamping->latest_ms)
         return record_input_refuse(&stamping->lines.input,
                                    "the record's time %s is in the future, and would close windows "

@@ -7,9 +7,17 @@
 #include "pipe/worker/place.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #define PREFIX "__dlq.errors."
+
+enum { RELEASED_HEADERS = 6, NUMBER_BYTES = 24 }; /* No letter has fewer headers. */
+
+static bool is_own_header(struct slice key)
+{
+    return key.size >= strlen(PREFIX) && memcmp(key.data, PREFIX, strlen(PREFIX)) == 0;
+}
 
 struct headers {
     struct text bytes;
@@ -26,21 +34,74 @@ static void header_add(struct headers *headers, struct slice key, struct slice v
 
 static void number_add(struct headers *headers, const char *key, int64_t number)
 {
-    char text[24];
+    char text[NUMBER_BYTES];
     (void)snprintf(text, sizeof text, "%lld", (long long)number);
     header_add(headers, slice_of(key), slice_of(text));
 }
+
+/* ---- a letter that is read again ---- */
+
+struct letter {
+    struct slice topic, group, dead_topic; /* Null: the header is missing. */
+    bool has_timestamp;
+    int64_t timestamp;
+};
+
+static bool number_read(struct slice digits, int64_t *ret_number)
+{
+    char text[NUMBER_BYTES], *end;
+    if (digits.size == 0 || digits.size >= sizeof text)
+        return false;
+    *(char *)mempcpy(text, digits.data, digits.size) = '\0';
+    *ret_number = strtoll(text, &end, 10);
+    return end == text + digits.size;
+}
+
+static struct letter letter_read(const struct record *record)
+{
+    struct letter letter = {.topic = SLICE_NULL, .group = SLICE_NULL, .dead_topic = SLICE_NULL};
+    for (struct slice rest = record->headers, key, value;
+         record_header_next(&rest, &key, &value);) {
+        if (!is_own_header(key))
+            continue;
+        if (slice_equals_text(key, PREFIX "topic"))
+            letter.topic = value;
+        else if (slice_equals_text(key, PREFIX "group"))
+            letter.group = value;
+        else if (slice_equals_text(key, PREFIX "dead.topic"))
+            letter.dead_topic = value;
+        else if (slice_equals_text(key, PREFIX "timestamp"))
+            letter.has_timestamp = number_read(value, &letter.timestamp);
+    }
+    return letter;
+}
+
+bool pipe_timestamp_find(const struct record *record, const char *topic, const char *group,
+                         int64_t *ret_ms)
+{
+    *ret_ms = record->timestamp;
+    if (record->header_count < RELEASED_HEADERS)
+        return true;
+    const struct letter letter = letter_read(record);
+    if (letter.has_timestamp && !slice_equals_text(letter.dead_topic, topic))
+        *ret_ms = letter.timestamp;
+    return letter.has_timestamp || group == NULL || !slice_equals_text(letter.topic, topic) ||
+           !slice_equals_text(letter.group, group);
+}
+
+/* ---- a new letter ---- */
 
 enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *cause, uint32_t tries)
 {
     const struct pipe_options *options = piece->batch->partition->worker->options;
     const struct record_place place = pipe_batch_place(piece->batch, index);
     struct record record = inbox_record(&piece->batch->inbox, index);
+    const struct letter former = letter_read(&record);
     struct headers headers = {0};
     struct slice key, value;
     while (record_header_next(&record.headers, &key, &value)) {
         /* A letter that fails again tells only of its last failure. */
-        if (key.size < strlen(PREFIX) || memcmp(key.data, PREFIX, strlen(PREFIX)) != 0)
+        if (!is_own_header(key))
             header_add(&headers, key, value);
     }
     header_add(&headers, slice_of(PREFIX "topic"), slice_of(place.topic));
@@ -49,6 +110,10 @@ enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *caus
     header_add(&headers, slice_of(PREFIX "group"), slice_of(options->group));
     number_add(&headers, PREFIX "delivery.count", tries);
     header_add(&headers, slice_of(PREFIX "message"), slice_of(cause));
+    header_add(&headers, slice_of(PREFIX "dead.topic"), slice_of(options->dead));
+    if (former.has_timestamp || slice_is_null(former.group))
+        number_add(&headers, PREFIX "timestamp",
+                   former.has_timestamp ? former.timestamp : record.timestamp);
     record.headers = slice_from(headers.bytes.bytes, headers.bytes.size);
     record.header_count = headers.count;
     /* With the record's own time, retention might remove the letter at once. */

@@ -12,4 +12,10 @@ enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *caus
 enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
                                   uint32_t tries);
 
+/* The timestamp by which a record of that topic counts. For a letter that has left its dead letter
+ * topic, it is that of the original. False: it is a letter of that group that has come back without
+ * this time, which release 0.6.0 does not keep. */
+bool pipe_timestamp_find(const struct record *record, const char *topic, const char *group,
+                         int64_t *ret_ms);
+
 #endif
