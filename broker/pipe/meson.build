@@ -12,6 +12,7 @@ pipe_library = build_target('pipe', files(
     'input/stamp.c',
     'input/time_heap.c',
     'input/time_text.c',
+    'input/trust.c',
     'input/zone.c',
     'input/zone_file.c',
     'lines/key_form.c',

@@ -9,12 +9,14 @@
 #include <sys/param.h>
 
 enum { SOURCES = 3, RECORDS = 30, ALL = SOURCES * RECORDS, SEEDS = 1500, KEYS = 200 };
+#define BEGIN_MS INT64_C(1790000000000)
 
 struct world {
     unsigned seed;
     bool is_rough; /* Fetches and batches are small, and workers die. */
     bool is_live;  /* Records arrive meanwhile, and each worker has another grace. */
-    int64_t times[SOURCES][RECORDS], written[SOURCES];
+    bool has_fast_clocks;
+    int64_t times[SOURCES][RECORDS], timestamps[SOURCES][RECORDS], written[SOURCES];
     struct merge merge;
     struct merge_source sources[SOURCES];
     /* The rest is committed. */
@@ -35,7 +37,8 @@ static void take_over(struct world *world, int64_t grace_ms, bool sorts)
     for (int i = 0; i < SOURCES; i++)
         world->sources[i] = (struct merge_source){.begun = world->places[i]};
     world->merge =
-        (struct merge){world->sources, SOURCES, grace_ms, sorts, .watermark = world->watermark};
+        (struct merge){world->sources,     SOURCES, grace_ms, sorts, .watermark = world->watermark,
+                       .rules = {10, true}};
     merge_open(&world->merge);
 }
 
@@ -49,7 +52,9 @@ static void sources_fetch(struct world *world)
         uint32_t count = world->is_rough ? below(world, 6) : RECORDS;
         for (count *= merge_source_is_hungry(source); count > 0 && source->next < source->end;
              count--, source->next++) {
-            const struct record record = {.offset = source->next, .headers = SLICE_EMPTY};
+            const struct record record = {.offset = source->next,
+                                          .timestamp = world->timestamps[i][source->next],
+                                          .headers = SLICE_EMPTY};
             assert_int_equal(inbox_add(&source->queue, &(struct record_place){0}, &record), 0);
             inbox_entry(&source->queue, source->queue.count - 1)->time =
                 world->times[i][source->next];
@@ -59,7 +64,7 @@ static void sources_fetch(struct world *world)
 
 static void commit(struct world *world, const struct inbox *batch, uint32_t count)
 {
-    int64_t rests[SOURCES];
+    struct merge_place rests[SOURCES];
     for (int i = 0; i < SOURCES; i++)
         rests[i] = merge_source_rest(&world->sources[i]);
     merge_places_advance(&world->merge, batch, count, rests, world->places);
@@ -76,18 +81,24 @@ static void commit(struct world *world, const struct inbox *batch, uint32_t coun
         world->watermark = world->merge.watermark;
 }
 
-static void world_live(struct world *world, bool sorts, uint32_t disorder_ms)
+static void world_live(struct world *world, int64_t grace_ms, bool sorts, uint32_t disorder_ms)
 {
     bool flushes = false;
-    for (int i = 0; i < ALL; i++)
+    for (int i = 0; i < ALL; i++) {
+        int64_t time = BEGIN_MS + i / 2 + below(world, disorder_ms);
+        world->timestamps[i % SOURCES][i / SOURCES] = time;
+        /* Times that are ahead from the start would be taken for due dates. */
+        if (world->has_fast_clocks && i >= SOURCES && below(world, 5) == 0)
+            time += 11 + below(world, 40);
         world->times[i % SOURCES][i / SOURCES] =
-            below(world, 15) == 0 ? PIPE_NO_TIME : i / 2 + (int64_t)below(world, disorder_ms);
+            i >= SOURCES * world->has_fast_clocks && below(world, 15) == 0 ? PIPE_NO_TIME : time;
+    }
     world->watermark = PIPE_NO_TIME;
-    take_over(world, 8, sorts);
+    take_over(world, grace_ms, sorts);
     for (int steps = 0; world->count < ALL; steps++) {
         struct inbox batch = {0};
         struct merge_order order = {&batch, world->is_rough ? 1 + below(world, 9) : ALL, SIZE_MAX,
-                                    flushes ? INT64_MAX : PIPE_NO_TIME, MERGE_FULL};
+                                    .flushes_until = flushes ? INT64_MAX : PIPE_NO_TIME};
         assert_in_range(steps, 0, 100 * ALL);
         if (!flushes)
             sources_fetch(world);
@@ -98,7 +109,7 @@ static void world_live(struct world *world, bool sorts, uint32_t disorder_ms)
         if (dies && world->is_live)
             take_over(world, below(world, 20), below(world, 4) > 0);
         else if (dies)
-            take_over(world, 8, sorts);
+            take_over(world, grace_ms, sorts);
         inbox_done(&batch);
     }
     merge_close(&world->merge);
@@ -108,9 +119,10 @@ static void batches_and_takeovers_change_nothing(void **state)
 {
     (void)state;
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
-        struct world calm = {.seed = seed}, rough = {.seed = seed, .is_rough = true};
-        world_live(&calm, seed % 3 > 0, 1 + seed % 25);
-        world_live(&rough, seed % 3 > 0, 1 + seed % 25);
+        struct world calm = {.seed = seed, .has_fast_clocks = seed % 2 == 0}, rough = calm;
+        rough.is_rough = true;
+        world_live(&calm, seed % 7 < 2 ? 0 : 8, seed % 3 > 0, 1 + seed % 25);
+        world_live(&rough, seed % 7 < 2 ? 0 : 8, seed % 3 > 0, 1 + seed % 25);
         if (memcmp(calm.good, rough.good, sizeof calm.good) != 0)
             fail_msg("seed %u", seed);
     }
@@ -120,19 +132,47 @@ static void disorder_within_the_grace_is_sorted(void **state)
 {
     (void)state;
     for (unsigned seed = 1; seed <= SEEDS / 10; seed++) {
-        struct world world = {.seed = seed, .is_rough = true};
-        world_live(&world, true, 9);
+        struct world world = {.seed = seed, .is_rough = true, .has_fast_clocks = seed % 2 == 0};
+        world_live(&world, 8, true, 9);
         for (int i = 0; i < world.good_count; i++)
             assert_int_equal(world.times[world.good[i][0]][world.good[i][1]], world.good[i][2]);
     }
+}
+
+static void a_fast_clock_makes_no_record_late(void **state)
+{
+    (void)state;
+    for (unsigned seed = 1; seed <= SEEDS / 10; seed++) {
+        struct world world = {.seed = seed, .is_rough = true, .has_fast_clocks = true};
+        world_live(&world, 0, seed % 2 == 0, 1);
+        for (int i = 0; i < world.good_count; i++)
+            assert_true(world.times[world.good[i][0]][world.good[i][1]] >= world.good[i][2]);
+    }
+}
+
+static void due_dates_and_yearly_figures_are_believed(void **state)
+{
+    const struct trust_rules rules = {1000, true};
+    const int64_t year = INT64_C(365) * 86400000;
+    struct trust due = {0}, mixed = {0}, yearly = {0};
+    (void)state;
+    assert_false(trust_doubts(&mixed, &rules, BEGIN_MS + 1000, BEGIN_MS));
+    for (int i = 0; i < 2 * TRUST_DOUBTS; i++) {
+        assert_int_equal(trust_doubts(&due, &rules, BEGIN_MS + 1001, BEGIN_MS), i == 0);
+        assert_int_equal(trust_doubts(&mixed, &rules, BEGIN_MS + 1001, BEGIN_MS), i < TRUST_DOUBTS);
+    }
+    for (int i = 0; i < 100; i++)
+        assert_int_equal(trust_doubts(&yearly, &rules, BEGIN_MS + (i - 100) * year, BEGIN_MS),
+                         i == 1);
 }
 
 static void each_record_comes_once_whatever_arrives(void **state)
 {
     (void)state;
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
-        struct world world = {.seed = seed, .is_rough = true, .is_live = true};
-        world_live(&world, true, 1 + seed % 25);
+        struct world world = {
+            .seed = seed, .is_rough = true, .is_live = true, .has_fast_clocks = seed % 2 == 0};
+        world_live(&world, 8, true, 1 + seed % 25);
         assert_int_equal(world.count, ALL);
     }
 }
@@ -141,7 +181,7 @@ static void a_record_passes_no_end_that_is_older_than_it(void **state)
 {
     struct world world = {.watermark = PIPE_NO_TIME};
     struct inbox batch = {0};
-    struct merge_order order = {&batch, ALL, SIZE_MAX, PIPE_NO_TIME, MERGE_FULL};
+    struct merge_order order = {&batch, ALL, SIZE_MAX, .flushes_until = PIPE_NO_TIME};
     (void)state;
     take_over(&world, 0, false);
     sources_fetch(&world);
@@ -232,6 +272,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(batches_and_takeovers_change_nothing),
         cmocka_unit_test(disorder_within_the_grace_is_sorted),
+        cmocka_unit_test(a_fast_clock_makes_no_record_late),
+        cmocka_unit_test(due_dates_and_yearly_figures_are_believed),
         cmocka_unit_test(each_record_comes_once_whatever_arrives),
         cmocka_unit_test(a_record_passes_no_end_that_is_older_than_it),
         cmocka_unit_test(the_deadlines_agree_with_an_array),

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/pipe/pipes.bash"
 
-pipes_begin
+pipes_begin log.retention.ms=-1
 topic a 2
 topic b
 model() { python3 "$source_root/tests/pipe/window_model.py" "$TEST_SEED" "$@"; }
@@ -24,7 +24,8 @@ AWK
 job_run() {
     local name=$1 kind length hop grace words
     IFS=- read -r kind length hop grace <<< "$name"
-    words=("a,b" --final "$name" --dead "$name.dead" --by .payload.key --time .payload.at:s --grace "${grace}s" "${@:2}")
+    words=("a,b" --final "$name" --dead "$name.dead" --by .payload.key --time .payload.at:s "${@:2}")
+    if [ "$grace" = none ]; then words+=(--unsorted); else words+=(--grace "${grace}s"); fi
     if ((hop)); then words+=(--window "${length}s/${hop}s"); else words+=(--expire "${length}s"); fi
     if [ "$kind" = sum ]; then
         pipe "${words[@]}" --sum .payload.price
@@ -46,7 +47,7 @@ jobs_run() {
     return "$status"
 }
 
-jobs=({sum,trail}-{10-10-3,9-4-$(random_below 6),5-0-0,4-0-$((1 + $(random_below 9)))})
+jobs=({sum,trail}-{10-10-3,9-4-$(random_below 6),5-0-0,4-0-$((1 + $(random_below 9))),9-4-none,4-0-none})
 for name in "${jobs[@]}"; do
     IFS=- read -r -a numbers <<< "$name"
     model "${numbers[@]}" > "$name.expected"
@@ -54,13 +55,13 @@ for name in "${jobs[@]}"; do
 done
 first=1
 for last in $((1 + $(random_below 80))) $((220 + $(random_below 70))) 300; do
-    sed -n "$first,${last}p" input | (cd "$MOUNT" && awk '{print substr($0, 5) >> $1}')
+    sed -n "$first,${last}p" input | (cd "$MOUNT" && awk '{print substr($0, 5) >> (substr($1, 1, 2) ".parsed/" substr($1, 3))}')
     check "the workers take the records $first to $last" jobs_run
     first=$((last + 1))
 done
 check 'and close all windows' jobs_run --close
 
-check_equal 'the worker of each program was killed' 4 "$(find . -maxdepth 1 -name '*.killed' | wc -l)"
+check_equal 'the worker of each program was killed' 6 "$(find . -maxdepth 1 -name '*.killed' | wc -l)"
 for name in "${jobs[@]}"; do
     sed 's/"[a-z]*"://g; s/[{}"]//g; s/\.000Z/Z/g; s/,/ /g' "$MOUNT/$name/0" > "$name.got"
     jq .id "$MOUNT/$name.dead/.all" | sort -n | xargs >> "$name.got"

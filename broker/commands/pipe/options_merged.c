@@ -227,7 +227,9 @@ static void times_read(struct command_line *line, struct pipe_options *options)
                                                 OPTION_CLOSE, OPTION_UNSORTED};
     if (line_has(line, OPTION_WINDOW))
         window_read(line, options);
-    const char *grace = line_value(line, OPTION_GRACE, options->window_ms > 0 ? "30s" : NULL);
+    options->is_unsorted = line_has(line, OPTION_UNSORTED);
+    const char *grace = line_value(line, OPTION_GRACE,
+                                   options->window_ms > 0 && !options->is_unsorted ? "30s" : NULL);
     options->grace_ms = span_parse(line, OPTION_GRACE, grace);
     options->expire_ms = span_parse(line, OPTION_EXPIRE, line_value(line, OPTION_EXPIRE, NULL));
     options->idle_ms = span_parse(line, OPTION_IDLE, line_value(line, OPTION_IDLE, NULL));
@@ -238,7 +240,6 @@ static void times_read(struct command_line *line, struct pipe_options *options)
         if (line_has(line, dependents[i]) && !pipe_is_timed(options))
             line_fail(line, "--%s needs --window or --expire", option_rows[dependents[i]].name);
     }
-    options->is_unsorted = line_has(line, OPTION_UNSORTED);
     if (options->is_unsorted && (line_has(line, OPTION_GRACE) || line_has(line, OPTION_IDLE)))
         line_fail(line, "--unsorted closes no window before --close, so it takes no --%s",
                   line_has(line, OPTION_GRACE) ? "grace" : "idle");

@@ -21,6 +21,8 @@ enum {
     EXPANSION = 4, /* A queue takes so much more than a Fetch, which may be compressed. */
     FETCHES_AT_ONCE = 16,
     FUTURE_MS = 60000, /* Beyond the grace. */
+    LEAD_MS_MIN = 1000,
+    PLAIN_LEAD_MS = 30000, /* The default grace of a following pipe. */
     IDLE_LOOK_MS = 1000,
     OUTAGE_MS = 3000, /* Between two surveys. */
     PATIENCE_MS = 10000,
@@ -32,7 +34,7 @@ struct feed {
     const struct pipe_options *options;
     struct merge *merge;
     struct merge_order order;
-    bool is_bounded;  /* It reads only up to the ends of its first survey. */
+    bool is_bounded;  /* It reads only up to the ends that it has. */
     uint32_t *hungry; /* The sources of the Fetches that are under way. */
     bool has_fetched; /* One of those has moved its reader. */
     bool has_news;    /* Something was fetched or merged since the last batch. */
@@ -75,6 +77,8 @@ static enum error source_fetch_await(struct procedure *self, struct feed *feed, 
     enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
     feed->has_fetched |= reader->next != source->next;
     source->next = reader->next;
+    if (error == ERROR_NONE && intake.has_crossed_gap && feed->options->final != NULL)
+        merge_source_cut(source, executor_wall_clock_ms(self->executor));
     return error == ERROR_NONE ? stamps_await(self, feed, reader->topic, &source->queue) : error;
 }
 
@@ -109,7 +113,8 @@ static enum error end_find_await(struct procedure *self, void *context, size_t i
     if (error != ERROR_NONE)
         return error;
     if (!feed->is_bounded) {
-        source->ripe_end = MAX(source->end, source->next);
+        /* A transaction that was open at the last Fetch may still write to other sources. */
+        source->ripe_end = MAX(own->reader.end, source->next);
         source->end = own->latest;
     } else if (feed->surveys == 0) {
         source->ripe_end = source->end = MAX(own->latest, source->begun.seen);
@@ -171,6 +176,29 @@ static enum error batch_fill_await(struct procedure *self, struct feed *feed)
     }
 }
 
+static void rests_note(const struct feed *feed, struct pipe_batch *batch)
+{
+    struct pipe_worker *worker = feed->worker;
+    const struct pipe_reader *latest = NULL;
+    char time[TIME_TEXT_BYTES];
+    for (uint32_t i = 0; i < feed->merge->source_count; i++) {
+        batch->rests[i] = merge_source_rest(&feed->merge->sources[i]);
+        if (batch->rests[i].lacks_before > batch->whole_from) {
+            batch->whole_from = batch->rests[i].lacks_before;
+            latest = &feed->partition->sources[i].reader;
+        }
+    }
+    int64_t before = batch->whole_from + feed->options->expire_ms;
+    if (latest == NULL || batch->inbox.count == 0 || worker->has_noted_partial ||
+        before <= feed->partition->committed.watermark)
+        return;
+    worker->has_noted_partial = true;
+    pipe_say(worker,
+             "earlier records of %s/%d were deleted or passed over, so any result that starts "
+             "before %s has \"partial\":true",
+             latest->topic->name, latest->partition, text_time(before, time));
+}
+
 /* A batch that closes windows up to a time has no records. */
 static enum error batch_make_await(struct procedure *self, struct feed *feed, int64_t closes_until)
 {
@@ -188,8 +216,7 @@ static enum error batch_make_await(struct procedure *self, struct feed *feed, in
         pipe_batch_free(batch);
         return error;
     }
-    for (uint32_t i = 0; i < feed->merge->source_count; i++)
-        batch->rests[i] = merge_source_rest(&feed->merge->sources[i]);
+    rests_note(feed, batch);
     batch->watermark = feed->merge->watermark;
     batch->closes_until = closes_until;
     batch->follows_good_record = feed->merge->has_good_record;
@@ -257,9 +284,12 @@ static void rest_say(const struct feed *feed, const char *remedy)
                  (long long)counts->open, counts->open == 1 ? " is" : "s are", feed->options->state,
                  until, remedy);
     if (counts->held > 0)
-        pipe_say(feed->worker, "%lld record%s held for --%s, until %syou add %s",
+        pipe_say(feed->worker, "%lld record%s held for %s, until %syou add %s",
                  (long long)counts->held, counts->held == 1 ? " is" : "s are",
-                 is_unsorted ? "unsorted" : "grace", until, remedy);
+                 is_unsorted                   ? "--unsorted"
+                 : feed->options->grace_ms > 0 ? "--grace"
+                                               : "being far ahead",
+                 until, remedy);
 }
 
 static bool is_idle(const struct feed *feed)
@@ -292,7 +322,8 @@ static enum error quiet_await(struct procedure *self, struct feed *feed)
 static bool has_later_records(const struct feed *feed)
 {
     for (uint32_t i = 0; i < feed->merge->source_count; i++) {
-        if (feed->partition->sources[i].latest > feed->merge->sources[i].next)
+        const struct merge_source *source = &feed->merge->sources[i];
+        if (feed->partition->sources[i].latest > source->next || source->queue.count > 0)
             return true;
     }
     return false;
@@ -322,6 +353,14 @@ static enum error finish_await(struct procedure *self, struct feed *feed)
 
 /* ---- its life ---- */
 
+/* A pipe without a state may be the first of a chain, which must keep the order for the second. */
+static struct trust_rules rules_of(const struct pipe_options *options)
+{
+    if (pipe_is_timed(options))
+        return (struct trust_rules){MAX(options->grace_ms, LEAD_MS_MIN), .is_strict = true};
+    return (struct trust_rules){.lead_ms = options->state == NULL ? PLAIN_LEAD_MS : 0};
+}
+
 static enum error merge_make(struct feed *feed)
 {
     const struct pipe_partition *partition = feed->partition;
@@ -332,23 +371,40 @@ static enum error merge_make(struct feed *feed)
         sources[i].begun = partition->sources[i].committed;
         sources[i].begun.offset = partition->sources[i].reader.next;
     }
-    *feed->merge =
-        (struct merge){.sources = sources,
-                       .source_count = partition->source_count,
-                       .grace_ms = feed->options->grace_ms,
-                       .sorts = feed->options->expire_ms > 0 &&
-                                (feed->options->grace_ms > 0 || feed->options->is_unsorted),
-                       .is_unsorted = feed->options->is_unsorted,
-                       .watermark = partition->committed.watermark};
+    *feed->merge = (struct merge){.sources = sources,
+                                  .source_count = partition->source_count,
+                                  .grace_ms = feed->options->grace_ms,
+                                  .sorts = feed->options->expire_ms > 0,
+                                  .rules = rules_of(feed->options),
+                                  .is_unsorted = feed->options->is_unsorted,
+                                  .watermark = partition->committed.watermark};
     merge_open(feed->merge);
     return ERROR_NONE;
 }
 
+static bool has_reached_ends(const struct feed *feed)
+{
+    for (uint32_t i = 0; i < feed->merge->source_count; i++) {
+        const struct pipe_reader *reader = &feed->partition->sources[i].reader;
+        if ((uint32_t)reader->partition < reader->topic->end_count &&
+            merge_source_head(&feed->merge->sources[i]) < reader->topic->ends[reader->partition])
+            return false;
+    }
+    return true;
+}
+
+/* --until-end merges as a live pipe does. Its ends may cut a transaction of a running writer in
+ * two, and the half before them would make the other half late. */
 static enum error step_await(struct procedure *self, struct feed *feed)
 {
     enum error error = batch_make_await(self, feed, PIPE_NO_TIME);
     if (error != ERROR_NONE)
         return error;
+    if (feed->options->until_end && !feed->is_bounded &&
+        (feed->order.stop == MERGE_DRAINED || has_reached_ends(feed))) {
+        feed->is_bounded = feed->order.leaves_sources = true;
+        return ERROR_NONE;
+    }
     switch (feed->worker->records_left == 0 ? MERGE_DRAINED : feed->order.stop) {
     case MERGE_HUNGRY:
         return straggler_await(self, feed);
@@ -369,7 +425,7 @@ void pipe_feed_await(struct procedure *self, struct pipe_partition *partition)
                         .options = worker->options,
                         .merge = &partition->merge,
                         .order.flushes_until = PIPE_NO_TIME,
-                        .is_bounded = worker->options->until_end,
+                        .is_bounded = worker->options->closes,
                         .hungry = memory_allocate_array(partition->source_count, sizeof(uint32_t)),
                         /* The former owner may have closed only a part of the windows. */
                         .has_news = partition->deadline <= partition->committed.watermark,

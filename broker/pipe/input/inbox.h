@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/text.h"
+#include "pipe/input/trust.h"
 #include "record/record.h"
 
 /* Earlier than any time, and safe to subtract a duration from. */
@@ -14,8 +15,12 @@
 
 struct inbox_entry {
     int64_t offset, timestamp;
-    int64_t time;      /* See stamp.h. */
-    int64_t watermark; /* See merge.h. */
+    int64_t time; /* See stamp.h. */
+    union {
+        int64_t turn;      /* In a source's queue: the time by which it is merged. */
+        int64_t watermark; /* In a batch: see merge.h. */
+    };
+    struct trust trust; /* Of its source, before it. */
     uint32_t position, size, note_position, note_size;
     int32_t partition;
     uint16_t source; /* In the merge. */

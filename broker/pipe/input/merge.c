@@ -34,9 +34,37 @@ static bool sorts_behind(const struct inbox_entry *entry, const struct merge_pla
                                            : entry->time > place->last_time;
 }
 
-/* Passes over the records that an earlier merge has processed. NULL: the queue is empty. */
-static const struct inbox_entry *head_find(struct merge_source *source)
+/* No missing record is later than the first one behind the gap, but for the grace. The gap was
+ * dated by timestamps, which say nothing about times that are ahead of them. */
+static void gap_narrow(const struct merge *merge, struct merge_source *source,
+                       const struct inbox_entry *first)
 {
+    int64_t bound = merge->is_unsorted ? PIPE_TIME_MAX : MAX(first->time + merge->grace_ms + 1, 1);
+    if (bound < source->lacks_before || (first->time > first->timestamp && first->timestamp > 0))
+        source->lacks_before = bound;
+}
+
+static void queue_judge(const struct merge *merge, struct merge_source *source)
+{
+    struct inbox_entry *entry = inbox_entry(&source->queue, 0);
+    for (const struct inbox_entry *end = entry + source->queue.count; entry < end; entry++) {
+        entry->trust = source->trust;
+        entry->turn = PIPE_NO_TIME;
+        if (entry->time == PIPE_NO_TIME)
+            continue;
+        if (source->trust.day == 0 && source->lacks_before != 0)
+            gap_narrow(merge, source, entry);
+        if (!trust_doubts(&source->trust, &merge->rules, entry->time, entry->timestamp))
+            entry->turn = entry->time;
+    }
+    source->is_judged = true;
+}
+
+/* Passes over the records that an earlier merge has processed. NULL: the queue is empty. */
+static const struct inbox_entry *head_find(const struct merge *merge, struct merge_source *source)
+{
+    if (!source->is_judged && source->queue.count > 0)
+        queue_judge(merge, source);
     for (; source->taken < source->queue.count; source->taken++) {
         const struct inbox_entry *entry = inbox_entry(&source->queue, source->taken);
         if (entry->offset >= source->begun.seen || sorts_behind(entry, &source->begun))
@@ -44,10 +72,11 @@ static const struct inbox_entry *head_find(struct merge_source *source)
     }
     inbox_done(&source->queue);
     source->taken = 0;
+    source->is_judged = false;
     return NULL;
 }
 
-static int64_t head_offset(const struct merge_source *source)
+int64_t merge_source_head(const struct merge_source *source)
 {
     return source->queue.count == 0 ? source->next
                                     : inbox_entry(&source->queue, source->taken)->offset;
@@ -58,11 +87,21 @@ bool merge_source_is_hungry(const struct merge_source *source)
     return source->queue.count == 0 && source->next < MAX(source->end, source->begun.seen);
 }
 
-int64_t merge_source_rest(const struct merge_source *source)
+struct merge_place merge_source_rest(const struct merge_source *source)
 {
-    return list_empty(&source->held)
-               ? head_offset(source)
-               : container_of(source->held.next, struct held, link)->entry.offset;
+    const struct inbox_entry *first =
+        !list_empty(&source->held) ? &container_of(source->held.next, struct held, link)->entry
+        : source->is_judged        ? inbox_entry(&source->queue, source->taken)
+                                   : NULL;
+    return (struct merge_place){.offset = first != NULL ? first->offset : merge_source_head(source),
+                                .trust = first != NULL ? first->trust : source->trust,
+                                .lacks_before = source->lacks_before};
+}
+
+void merge_source_cut(struct merge_source *source, int64_t now_ms)
+{
+    source->trust.day = 0;
+    source->lacks_before = now_ms;
 }
 
 /* ---- sorting ---- */
@@ -98,6 +137,12 @@ static enum error release(struct merge *merge, struct inbox *batch)
     return error;
 }
 
+/* Whether it holds every record. */
+static bool waits(const struct merge *merge)
+{
+    return merge->grace_ms > 0 || merge->is_unsorted;
+}
+
 /* Otherwise it moves the watermark. A bad record leaves at once. So if it stops the pipe, it lies
  * behind `seen`, and the next worker may find it good. */
 static bool must_release(struct merge *merge, int64_t flushes_until)
@@ -121,8 +166,8 @@ static enum error head_take(struct merge *merge, struct merge_source *source, st
     entry.source = (uint16_t)(source - merge->sources);
     merge->has_good_record |= entry.time != PIPE_NO_TIME;
     if (!merge->is_unsorted)
-        merge->bound = MAX(merge->bound, entry.time - merge->grace_ms);
-    if (merge->sorts)
+        merge->bound = MAX(merge->bound, entry.turn - merge->grace_ms);
+    if (merge->sorts && (waits(merge) || entry.turn != entry.time || batch == NULL))
         return hold(merge, source, entry, note);
     entry.watermark = merge->watermark = merge->bound;
     return inbox_copy(batch, entry, source->queue.bytes.bytes + entry.position, note);
@@ -135,8 +180,8 @@ static enum error restore(struct merge *merge)
     enum error error = ERROR_NONE;
     while (merge->sorts && merge->restored < merge->source_count && error == ERROR_NONE) {
         struct merge_source *source = &merge->sources[merge->restored];
-        bool has_head = head_find(source) != NULL;
-        if (head_offset(source) >= source->begun.seen)
+        bool has_head = head_find(merge, source) != NULL;
+        if (merge_source_head(source) >= source->begun.seen)
             merge->restored++;
         else
             error = has_head ? head_take(merge, source, NULL) : ERROR_PENDING;
@@ -150,10 +195,10 @@ static enum error heads_gather(struct merge *merge, bool *ret_is_hungry)
     *ret_is_hungry = false;
     merge->heads.count = 0;
     for (uint32_t i = 0; i < merge->source_count && error == ERROR_NONE; i++) {
-        const struct inbox_entry *head = head_find(&merge->sources[i]);
+        const struct inbox_entry *head = head_find(merge, &merge->sources[i]);
         *ret_is_hungry |= merge_source_is_hungry(&merge->sources[i]);
         if (head != NULL)
-            error = time_heap_push(&merge->heads, (struct time_node){head->time, {.number = i}});
+            error = time_heap_push(&merge->heads, (struct time_node){head->turn, {.number = i}});
     }
     return error;
 }
@@ -174,19 +219,25 @@ enum error merge_fill(struct merge *merge, struct merge_order *order)
             error = release(merge, batch);
             continue;
         }
-        if (is_hungry || merge->heads.count == 0) {
-            order->stop = is_hungry ? MERGE_HUNGRY : MERGE_DRAINED;
+        if (is_hungry || merge->heads.count == 0 || order->leaves_sources) {
+            order->stop = is_hungry && !order->leaves_sources ? MERGE_HUNGRY : MERGE_DRAINED;
             break;
         }
         struct merge_source *source = &merge->sources[merge->heads.nodes[0].number];
-        if (merge->heads.count < merge->source_count && head_offset(source) >= source->ripe_end) {
+        if (merge->heads.count < merge->source_count &&
+            merge_source_head(source) >= source->ripe_end) {
             order->stop = MERGE_UNSURE;
             break;
         }
+        if (merge->held.count > 0 && !waits(merge) &&
+            merge->held.nodes[0].time <= merge->heads.nodes[0].time) {
+            error = release(merge, batch);
+            continue;
+        }
         error = head_take(merge, source, batch);
-        const struct inbox_entry *head = head_find(source);
+        const struct inbox_entry *head = head_find(merge, source);
         if (head != NULL)
-            time_heap_move(&merge->heads, head->time);
+            time_heap_move(&merge->heads, head->turn);
         else
             (void)time_heap_pop(&merge->heads);
         is_hungry = merge_source_is_hungry(source);
@@ -195,17 +246,22 @@ enum error merge_fill(struct merge *merge, struct merge_order *order)
 }
 
 void merge_places_advance(const struct merge *merge, const struct inbox *batch, uint32_t count,
-                          const int64_t *rests, struct merge_place *places)
+                          const struct merge_place *rests, struct merge_place *places)
 {
-    for (uint32_t i = 0; i < merge->source_count; i++)
-        places[i].offset = rests[i];
+    for (uint32_t i = 0; i < merge->source_count; i++) {
+        places[i].offset = rests[i].offset;
+        places[i].trust = rests[i].trust;
+        places[i].lacks_before = rests[i].lacks_before;
+    }
     for (uint32_t i = merge->sorts ? 0 : count; i < batch->count; i++) {
         const struct inbox_entry *entry = inbox_entry(batch, i);
         struct merge_place *place = &places[entry->source];
-        if (i >= count) {
-            place->offset = MIN(place->offset, entry->offset);
-            continue;
+        if (i >= count && entry->offset < place->offset) {
+            place->offset = entry->offset;
+            place->trust = entry->trust;
         }
+        if (i >= count)
+            continue;
         if (place->seen == 0 || sorts_behind(entry, place)) {
             place->last_time = entry->time;
             place->last_offset = entry->offset;
@@ -220,6 +276,8 @@ void merge_open(struct merge *merge)
     merge->held.is_before = held_is_before;
     for (uint32_t i = 0; i < merge->source_count; i++) {
         merge->sources[i].next = merge->sources[i].begun.offset;
+        merge->sources[i].trust = merge->sources[i].begun.trust;
+        merge->sources[i].lacks_before = merge->sources[i].begun.lacks_before;
         list_init(&merge->sources[i].held);
     }
 }

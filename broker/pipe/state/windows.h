@@ -15,9 +15,10 @@ struct printed_time {
     char text[ZONED_TEXT_BYTES];
 };
 
-/* For one piece. The owner sets the options, and zeroes the rest. */
+/* For one piece. The owner sets the first two, and zeroes the rest. */
 struct windows {
     const struct pipe_options *options;
+    int64_t whole_from; /* Records before this time may be missing. 0: none are. */
     struct printed_time start, end;
     struct text key;
     struct text results, result_bytes;

@@ -128,7 +128,7 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
                           .now_ms = executor_wall_clock_ms(batch->procedure.executor),
                           .changes = {.seed = executor_random(batch->procedure.executor),
                                       .extra_bytes = change_extra_bytes(worker->options)},
-                          .windows.options = worker->options,
+                          .windows = {.options = worker->options, .whole_from = batch->whole_from},
                           .watermark = PIPE_NO_TIME};
     piece.closing_bytes = worker->pace.commit_bytes == 0
                               ? CHANGES_BYTES_MAX

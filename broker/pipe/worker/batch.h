@@ -32,9 +32,10 @@ struct pipe_batch {
     size_t bytes_max;
     int64_t end; /* The offset behind it. In a merged pipe, a number that grows with newer input. */
     /* These three are for a merged pipe. The first two hold behind the batch: see merge.h. */
-    int64_t *rests;
+    struct merge_place *rests;
     int64_t watermark;
     int64_t closes_until;     /* The windows up to here close without a record. */
+    int64_t whole_from;       /* The latest lacks_before of all sources. */
     bool follows_good_record; /* The merge has taken one, in this batch or before. */
     enum batch_stage stage;
     bool is_committing, is_committed;

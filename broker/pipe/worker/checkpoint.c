@@ -3,7 +3,9 @@
  * writes no program. Any other metadata counts as zeros.
  *
  * A merged pipe with a state adds " shape=7c01d2e4 watermark=MS seen=OFFSET last=MS@OFFSET". Only
- * its first source counts the dead letters, and ends with " options=TEXT" for messages. */
+ * its first source counts the dead letters, and ends with " options=TEXT" for messages. Before
+ * that, any merged pipe may add " day=N doubts=N leapt=1 lacks=MS" of its place, which 0.6.0
+ * ignores. */
 #include "pipe/worker/checkpoint.h"
 
 #include "base/report.h"
@@ -37,6 +39,30 @@ void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *
     all->watermark = MAX(all->watermark, one->watermark);
 }
 
+/* Returns the new size. */
+static size_t trust_write(const struct merge_place *place, char *room, size_t size)
+{
+    const struct trust *trust = &place->trust;
+    if (trust->day == 0 && place->lacks_before == 0)
+        return size;
+    return size + (size_t)snprintf(room + size, CHECKPOINT_TEXT_BYTES - size,
+                                   " day=%u doubts=%u leapt=%u lacks=%" PRId64, trust->day,
+                                   trust->doubts, trust->has_leapt, place->lacks_before);
+}
+
+static void trust_read(const char *text, struct merge_place *place)
+{
+    const char *words = strstr(text, " day=");
+    unsigned day, doubts, has_leapt;
+    int64_t lacks;
+    if (words == NULL || sscanf(words, " day=%7u doubts=%4u leapt=%1u lacks=%15" SCNd64, &day,
+                                &doubts, &has_leapt, &lacks) != 4)
+        return;
+    place->trust = (struct trust){MIN(day, TRUST_DAY_MAX), (uint16_t)MIN(doubts, TRUST_DOUBTS),
+                                  has_leapt != 0};
+    place->lacks_before = MAX(lacks, 0);
+}
+
 struct slice checkpoint_metadata(const struct pipe_reader *reader,
                                  const struct pipe_checkpoint *checkpoint,
                                  const struct merge_place *place, char room[CHECKPOINT_TEXT_BYTES])
@@ -50,11 +76,12 @@ struct slice checkpoint_metadata(const struct pipe_reader *reader,
         reader->topic->first_partitions, checkpoint->program);
     uint32_t shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0;
     if (shape == 0 && checkpoint->watermark == PIPE_NO_TIME)
-        return slice_of(room);
+        return slice_from(room, trust_write(place, room, size));
     size += (size_t)snprintf(
         room + size, CHECKPOINT_TEXT_BYTES - size,
         " shape=%x watermark=%" PRId64 " seen=%" PRId64 " last=%" PRId64 "@%" PRId64, shape,
         checkpoint->watermark, place->seen, place->last_time, place->last_offset);
+    size = trust_write(place, room, size);
     if (leads && shape != 0 &&
         size + sizeof OPTIONS_WORD + strlen(options->shape_text) <= CHECKPOINT_TEXT_BYTES)
         (void)snprintf(room + size, CHECKPOINT_TEXT_BYTES - size, OPTIONS_WORD "%s",
@@ -77,6 +104,7 @@ static struct metadata metadata_of(const struct offset_fetch_response_partitions
                        &own.checkpoint.watermark, &own.place.seen, &own.place.last_time,
                        &own.place.last_offset);
     own.checkpoint.has_advanced = answer->committed_offset > 0 || own.shape != 0;
+    trust_read(own.text, &own.place);
     own.checkpoint.has_state = state != 0;
     own.checkpoint.has_shape = own.shape != 0;
     none.checkpoint.was_reset = none.checkpoint.has_offset;

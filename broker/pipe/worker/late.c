@@ -20,8 +20,8 @@ static void remedies_add(const struct pipe_worker *worker, const struct inbox_en
     }
     text_add(text, "If the input is not in the order of time, as in many files, begin again with "
                    "--unsorted --close, or with a longer --grace.");
-    if (entry->watermark > entry->timestamp)
-        text_add(text, " Windows were closed beyond the record's own timestamp, by --close or by a "
+    if (entry->watermark > executor_wall_clock_ms(worker->broker->executor))
+        text_add(text, " Windows were closed beyond the present, by --close or by a "
                        "producer whose clock is ahead.");
     if (input->time != NULL && strcmp(input->time, "payload.start") == 0)
         text_add(text, " The results of sessions are in the order of their ends, so they need "

@@ -13,24 +13,38 @@ enum { SETTLE_MS = 100 };
 
 /* ---- the start ---- */
 
+/* Only a final result can say that it lacks records. */
+static void lack_note(struct pipe_source *source, int64_t before_ms)
+{
+    if (source->reader.worker->options->final != NULL)
+        source->committed.lacks_before = MAX(before_ms, 1);
+}
+
 /* A partition that is newer than the group has only new records. */
 static enum error start_find_await(struct procedure *self, void *context, size_t index)
 {
     struct pipe_source *source = &((struct pipe_partition *)context)->sources[index];
     struct pipe_reader *reader = &source->reader;
     const struct pipe_options *options = reader->worker->options;
-    enum error error = ERROR_NONE;
+    enum pipe_from from = (uint32_t)reader->partition < reader->topic->first_partitions
+                              ? options->from
+                              : PIPE_FROM_START;
+    int64_t earliest = 0;
     reader->next = source->committed.offset;
     if (reader->next >= 0)
         return ERROR_NONE;
-    if (options->from == PIPE_FROM_START ||
-        (uint32_t)reader->partition >= reader->topic->first_partitions)
-        return pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
-    if (options->from == PIPE_FROM_TIME)
+    enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &earliest);
+    if (error == ERROR_NONE && from == PIPE_FROM_TIME)
         error = pipe_offset_await(self, reader, MAX(options->from_ms, 0), &reader->next);
+    if (error != ERROR_NONE)
+        return error;
     if (reader->next < 0)
-        reader->next = reader->topic->ends[reader->partition];
-    return error;
+        reader->next = from == PIPE_FROM_START ? earliest : reader->topic->ends[reader->partition];
+    if (reader->next > 0)
+        lack_note(source, from == PIPE_FROM_TIME && reader->next > earliest
+                              ? options->from_ms
+                              : executor_wall_clock_ms(self->executor));
+    return ERROR_NONE;
 }
 
 static enum error checkpoint_take_await(struct procedure *self, void *context, size_t index)
@@ -50,6 +64,8 @@ static enum error checkpoint_take_await(struct procedure *self, void *context, s
                          partition->worker->options->group, source->reader.topic->name,
                          source->reader.partition, former);
     }
+    if (own.was_reset && source->committed.offset > 0)
+        lack_note(source, executor_wall_clock_ms(self->executor));
     checkpoint_join(all, &own);
     if (index == 0)
         all->program = own.program;
@@ -180,5 +196,6 @@ enum error pipe_intake_await(struct procedure *self, struct pipe_intake *intake,
     enum error error = pipe_fetch_await(self, intake->reader, bytes, record_take, intake);
     if (intake->is_at_end) /* Compaction may have removed the records just before the end. */
         intake->reader->next = MAX(intake->reader->next, intake->end);
-    return error == ERROR_OFFSET_OUT_OF_RANGE ? gap_cross_await(self, intake->reader) : error;
+    intake->has_crossed_gap = error == ERROR_OFFSET_OUT_OF_RANGE;
+    return intake->has_crossed_gap ? gap_cross_await(self, intake->reader) : error;
 }

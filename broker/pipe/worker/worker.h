@@ -47,6 +47,7 @@ struct pipe_worker {
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
     bool has_noted_program, has_noted_topic, has_noted_marks, has_noted_quiet, has_noted_disorder;
     bool has_sifted_line;
+    bool has_noted_partial;
     struct late_log late_log;
     int64_t quiet_until_ms;
     struct pipe_counts counts;
