@@ -20,6 +20,13 @@ id == fatal && system("mkdir " name ".killed 2> /dev/null") == 0 { system("kill 
 END { if (count > most) exit 1; for (key in trail) print key "\t" (trail[key] == "" ? "\\N" : trail[key]) }
 AWK
 
+cat > sift.awk << 'AWK'
+{ match($0, /"id": ?/); id = substr($0, RSTART + RLENGTH) + 0 }
+id == fatal && system("mkdir " name ".killed 2> /dev/null") == 0 { system("kill -KILL " worker) }
+id % 3
+END { exit NR > most }
+AWK
+
 # A job is KIND-LENGTH-HOP-GRACE.
 job_run() {
     local name=$1 kind length hop grace words
@@ -31,8 +38,12 @@ job_run() {
         pipe "${words[@]}" --sum .payload.price
         return
     fi
-    words+=(--view kv -- sh -c 'exec awk -F "\t" -f trail.awk worker=$PPID "$@" /dev/fd/3 is_new=1 -' sh
-        "name=$name" "most=$most" "fatal=$(< "$name.fatal")")
+    if [ "$kind" = sift ]; then
+        words+=(--sum '.payload.tip?' -- sh -c 'exec awk -f sift.awk worker=$PPID "$@" -')
+    else
+        words+=(--view kv -- sh -c 'exec awk -F "\t" -f trail.awk worker=$PPID "$@" /dev/fd/3 is_new=1 -')
+    fi
+    words+=(sh "name=$name" "most=$most" "fatal=$(< "$name.fatal")")
     pipe "${words[@]}" || { [ $? = 137 ] && pipe "${words[@]}"; }
 } 2>> workers.log
 
@@ -47,7 +58,8 @@ jobs_run() {
     return "$status"
 }
 
-jobs=({sum,trail}-{10-10-3,9-4-$(random_below 6),5-0-0,4-0-$((1 + $(random_below 9))),9-4-none,4-0-none})
+jobs=({sum,trail}-{10-10-3,9-4-$(random_below 6),5-0-0,4-0-$((1 + $(random_below 9))),9-4-none,4-0-none}
+    sift-{9-4-$(random_below 6),4-0-$(random_below 3)})
 for name in "${jobs[@]}"; do
     IFS=- read -r -a numbers <<< "$name"
     model "${numbers[@]}" > "$name.expected"
@@ -61,9 +73,9 @@ for last in $((1 + $(random_below 80))) $((220 + $(random_below 70))) 300; do
 done
 check 'and close all windows' jobs_run --close
 
-check_equal 'the worker of each program was killed' 6 "$(find . -maxdepth 1 -name '*.killed' | wc -l)"
+check_equal 'the worker of each program was killed' 8 "$(find . -maxdepth 1 -name '*.killed' | wc -l)"
 for name in "${jobs[@]}"; do
-    sed 's/"[a-z]*"://g; s/[{}"]//g; s/\.000Z/Z/g; s/,/ /g' "$MOUNT/$name/0" > "$name.got"
+    sed 's/"[a-z_]*"://g; s/[{}"]//g; s/\.000Z/Z/g; s/,/ /g' "$MOUNT/$name/0" > "$name.got"
     jq .id "$MOUNT/$name.dead/.all" | sort -n | xargs >> "$name.got"
     check "$name has the results and the dead letters of the model" diff "$name.expected" "$name.got"
     check_empty 'and an empty state' ls "$MOUNT/$name.open/.keys"

@@ -70,6 +70,22 @@ at loaded/1 09:15 10:15 11:15
 check 'a mistyped year makes no row of a file late' pipe loaded loaded.hours "${by_field[@]}" --window 1h --close
 check_equal 'and counts' '09:00=3 10:00=2 11:00=1 08:00=1' "$(counts loaded.hours)"
 
+# ---- a writer that is in the middle of a transaction ----
+topic moving 2
+moving=(moving moving.hours "${by_field[@]}" --window 1h)
+line() { jq -nc --arg at "2025-03-01T$2:00Z" "{topic: \"moving\", partition: $1, payload: ({\$at} | tojson)}"; }
+has_open_record() { kcat -C -eq -b "$BOOTSTRAP" -t moving -X isolation.level=read_uncommitted | grep -q 11:10; }
+at moving/0 09:10
+exec 3> "$MOUNT/.tx"
+line 0 11:10 >&3
+wait_for 30 has_open_record
+worker_start "${moving[@]}" --until-end 3>&-
+check 'a pipe with --until-end reaches the transaction' wait_for 30 test -e "$MOUNT/moving.hours.open/.keys/all@2025-03-01T09:00:00Z"
+{ line 1 09:20 && echo commit; } >&3
+exec 3>&-
+check 'and ends' wait "$WORKER"
+check_equal 'with the records that came behind its ends, but are earlier' '09:00=2' "$(counts moving.hours)"
+
 # ---- dead letters ----
 lasting sales
 sales=(sales sales.hours --by all --window 1h --count --dead sales.bad)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A plain model of a merged pipe, which takes one record at a time. model.sh compares the worker with it.
 
-    window_model.py SEED input                           prints TOPIC/PARTITION and a line, in the merged order
-    window_model.py SEED sum|trail LENGTH HOP GRACE      prints the results, and then the ids of the dead letters
+    window_model.py SEED input                             prints TOPIC/PARTITION and a line, in the merged order
+    window_model.py SEED sum|trail|sift LENGTH HOP GRACE   prints the results, and then the ids of the dead letters
 
 The times are in seconds, and a HOP of 0 stands for --expire, and a GRACE of "none" for --unsorted.
-A few records have a clock that is ahead of their timestamps, or a mistyped year."""
+A few records have a clock that is ahead of their timestamps, or a mistyped year.
+The kind "sift" drops every third record before it sums, but takes its time."""
 
 import datetime
 import decimal
@@ -34,8 +35,10 @@ def merged_records(seed: str) -> Iterator[Record]:
         queues[source].append({
             "id": number, "source": source, "key": chance.choice("kkkkllmmnop") if number % 40 != 7 else None,
             "at": now + ahead if is_wrong else now - chance.randrange(25 if chance.random() < 0.1 else 4),
-            "written": written, "is_wrong": is_wrong or number % 40 == 7,
+            "tip": chance.choice([None, "", 1, 2]), "written": written, "is_wrong": is_wrong or number % 40 == 7,
             "price": f"{chance.uniform(-9, 99):.2f}"})
+        if number % 40 == 7:
+            queues[source][-1]["at"] = None
     while any(queues):
         yield min(filter(None, queues), key=lambda queue: 0 if queue[0]["is_wrong"] else queue[0]["at"]).pop(0)
 
@@ -65,18 +68,28 @@ def add_to_sum(value: Value, record: Record) -> Value:
     return count + 1, total + decimal.Decimal(record["price"])
 
 
+def add_to_tips(value: Value, record: Record) -> Value:
+    count, tips, total = value or (0, 0, "null")
+    if not record["tip"]:
+        return count + 1, tips, total
+    return count + 1, tips + 1, (total if tips else 0) + record["tip"]
+
+
 def add_to_trail(value: Value, record: Record) -> Value:
     return None if record["id"] % 7 == 0 else (f"{value[0] if value else ''}+{record['id']}",)
 
 
 def print_results(records: list[Record], add: Callable[[Value, Record], Value], length: int, hop: int,
                   grace: int | None) -> None:
-    dead = [record["id"] for record in records if not record["key"]]
+    dropped = {record["id"] for record in records if add is add_to_tips and record["id"] % 3 == 0}
+    dead = [record["id"] for record in records if not record["key"] and record["id"] not in dropped]
     state: dict[tuple[str, int | None], tuple[int, str, int, Any]] = {}
     closed = []
     margin = 0 if hop else 1  # A record at the end of a session still belongs to it.
     for record, watermark in turns([one for one in records if one["key"]], grace, not hop):
         closed += [state.pop(name) for name in list(state) if state[name][0] + margin <= watermark]
+        if record["id"] in dropped:
+            continue
         at, key = record["at"], record["key"]
         starts = [start for start in range(at - length + 1, at + 1) if start % hop == 0] if hop else [at]
         if starts[0] + length + margin <= watermark:
@@ -97,8 +110,8 @@ def main(seed: str, kind: str, length: str = "0", hop: str = "0", grace: str = "
         for record in records:
             print(SOURCES[record["source"]], json.dumps({"ts": record["written"] * 1000, "payload": record}))
     else:
-        print_results(records, {"sum": add_to_sum, "trail": add_to_trail}[kind], int(length), int(hop),
-                      None if grace == "none" else int(grace))
+        print_results(records, {"sum": add_to_sum, "trail": add_to_trail, "sift": add_to_tips}[kind],
+                      int(length), int(hop), None if grace == "none" else int(grace))
 
 
 if __name__ == "__main__":

@@ -95,6 +95,7 @@ topic many
 seq -f '%0300.0f' 70000 >> "$MOUNT/many/0"
 sessions=(many sessions --by .payload --expire 1h --count)
 check_error 'held records count as state' 'raise --state-memory' pipe "${sessions[@]}" --grace 1h --state-memory 1M
+check_error 'also with --unsorted' 'sort the input by time' pipe "${sessions[@]}" --unsorted --state-memory 1M
 check 'more sessions close than fit into one transaction' pipe "${sessions[@]}" --close
 check_equal 'each once' '70000 70000' "$(awk -F , '{n += !seen[$1]++} END {print NR, n}' "$MOUNT/sessions/0")"
 finish

@@ -393,8 +393,15 @@ static bool has_reached_ends(const struct feed *feed)
     return true;
 }
 
-/* --until-end merges as a live pipe does. Its ends may cut a transaction of a running writer in
- * two, and the half before them would make the other half late. */
+/* Otherwise --until-end merges as a live pipe does. Its ends may cut a transaction of a running
+ * writer in two, and the half before them would make the other half late, here or in a following
+ * pipe. Running totals have no such trouble. */
+static bool is_bounded_from_start(const struct pipe_options *options)
+{
+    return options->closes ||
+           (options->until_end && options->state != NULL && !pipe_is_timed(options));
+}
+
 static enum error step_await(struct procedure *self, struct feed *feed)
 {
     enum error error = batch_make_await(self, feed, PIPE_NO_TIME);
@@ -425,7 +432,7 @@ void pipe_feed_await(struct procedure *self, struct pipe_partition *partition)
                         .options = worker->options,
                         .merge = &partition->merge,
                         .order.flushes_until = PIPE_NO_TIME,
-                        .is_bounded = worker->options->closes,
+                        .is_bounded = is_bounded_from_start(worker->options),
                         .hungry = memory_allocate_array(partition->source_count, sizeof(uint32_t)),
                         /* The former owner may have closed only a part of the windows. */
                         .has_news = partition->deadline <= partition->committed.watermark,
