@@ -19,6 +19,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'http_target_fuzz': http_dep,
         'journal_fuzz': log_fixture_dep,
         'line_parser_fuzz': fs_dep,
+        'load_fuzz': commands_dep,
         'login_fuzz': login_dep,
         'manifest_fuzz': backup_dep,
         'mirror_ledger_fuzz': mirror_dep,

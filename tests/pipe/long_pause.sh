@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A pipe goes on after a pause in which other groups' offsets, its transactional id and its producer id have expired.
+# A load is remembered too.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/pipe/pipes.bash"
 
@@ -28,10 +29,14 @@ append_line "$MOUNT/grown/1" unwanted
 check 'a reset skips the record of a new partition' append_line "$groups/grown:rest/grown/all" end
 check 'another rewinds a sum' append_line "$groups/rewound/sales/all" start
 check 'an input goes to the trash' rmdir "$MOUNT/trashed"
+echo '[1, 2]' > rows.json
+check 'a file is loaded' "$TOPICFS" load -b "$BOOTSTRAP" rows.json loaded
 mkdir "$groups/ordinary"
 check 'an ordinary group commits last' append_line "$groups/ordinary/sales/0" 1
 check 'and expires' wait_for 180 lacks_group ordinary
 
+check 'the file is loaded again' "$TOPICFS" load -b "$BOOTSTRAP" rows.json loaded
+check_equal 'and has its rows once' '1 2' "$(values loaded)"
 check 'the input comes back' mv "$MOUNT"/.trash/trashed@* "$MOUNT/trashed"
 add 4
 check 'the pipes run again' run_all

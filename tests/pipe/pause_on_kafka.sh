@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # On Apache Kafka, a pipe whose offsets are gone refuses to begin again, and a new output names its retention.
+# A load stores each row once there too.
 # shellcheck disable=SC2016 # The programs expand them.
 # shellcheck source-path=SCRIPTDIR/../clients
 limit_seconds=400
@@ -10,6 +11,7 @@ suite_dir=$source_root/tests/clients
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/beside/apache_kafka.sh"
 . "$source_root/tests/pipe/pipes.bash"
+. "$source_root/tests/load/loads.bash"
 
 prepare_java
 # Apache Kafka's own settings
@@ -58,4 +60,14 @@ check 'the user loses the rights on the marks' wait_for 30 is_denied
 check_empty 'a known pipe goes on in silence' copy
 check_equal 'a new one names the risk once' 1 "$(pipe in unmarked -- cat 2>&1 | grep -c 'begins again as a new one')"
 check_equal 'and does its work' '1 2 3 4 5' "$(read_all unmarked)"
+
+numbers 1 100000 > rows.csv
+tool kafka-configs --alter --entity-type clients --entity-name slow --add-config "$slow_rate"
+check 'a load begins' slow_start rows.csv rows
+kill -KILL "$LOAD" && wait "$LOAD"
+says 'after kill -9 it stores the rest' 'now has all 100000' load rows.csv rows
+says 'and then nothing' 'add --again' load rows.csv rows
+check 'so each row is there once' has_ids rows 100000
+tool kafka-topics --delete --topic rows
+says 'a new topic of that name gets all rows' 'stored 100000 rows' load rows.csv rows
 finish

@@ -6,6 +6,9 @@
 #include "base/table.h"
 #include "schema/json_print.h"
 
+#include <ctype.h>
+#include <strings.h>
+
 enum { SHOWN_NAMES = 8, SHOWN_NAME_BYTES = 40, NAMES_BYTES_MAX = 2 << 20 };
 enum { ESCAPED_AT_ONCE = 64 << 10 };
 
@@ -245,6 +248,22 @@ static bool repeats_names(const struct columns *columns)
     return first.size == 0 || memmem(first.data, first.size, name.data, name.size) != NULL;
 }
 
+static bool is_total(const struct csv_reader *reader)
+{
+    static const char *const words[] = {"total", "totals", "grand total", "sum", "summe", "gesamt"};
+    const struct csv_field *field = reader->fields;
+    while (field->text.size == 0 && field + 1 < reader->fields + reader->count)
+        field++;
+    struct slice text = field->text;
+    text.size -= slice_ends_with(text, ":");
+    for (size_t i = 0; i < sizeof words / sizeof words[0] && isalpha(text.data[0]); i++) {
+        if (text.size == strlen(words[i]) &&
+            strncasecmp((const char *)text.data, words[i], text.size) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void member_add(struct text *out, const struct text *head, const struct csv_field *field)
 {
     size_t size = field->is_plain ? field->text.size : 0;
@@ -274,6 +293,7 @@ bool columns_next(struct columns *columns, struct load_row *row)
                             "by one. If it is data, add --skip %lld",
                             (long long)columns->shape.skip);
     row->line = reader->line;
+    columns->totals_line = is_total(reader) ? reader->line : 0;
     for (uint32_t i = 0; i < columns->count && i < reader->count; i++)
         member_add(&row->value, &columns->names[i].head, &reader->fields[i]);
     json_print_word(&row->value, "}");

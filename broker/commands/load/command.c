@@ -105,6 +105,11 @@ static bool file_check(struct load *load)
     else
         load_say(load, "%s: %s", source->input.name, found.bytes);
     text_done(&found);
+    if (source->columns.totals_line > 0)
+        load_say(load,
+                 "%s, line %lld: the last row seems to hold totals, and is a record like the "
+                 "others. A sum would count them twice",
+                 source->input.name, (long long)source->columns.totals_line);
     load->progress = (struct progress){0};
     return !input_has_failed(&source->input) && load_source_restart(source);
 }

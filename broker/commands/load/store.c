@@ -185,6 +185,7 @@ static void chunks_store_await(struct procedure *self, struct load *load)
     struct load_input *input = &load->source.input;
     uint64_t run = executor_random(self->executor);
     size_t bytes = CHUNK_BYTES_FIRST;
+    load->failing_since_ms = executor_monotonic_ms(self->executor);
     chunk_read(load, chunks, bytes, (uint32_t)(run % load->topic.partition_count));
     for (int i = 0; children_await(self) == ERROR_NONE && load->stored_rows < load->whole.rows;
          i = !i) {

@@ -191,7 +191,7 @@ struct top {
     int64_t first_line, second_line;
     int64_t fuller_line; /* The first of the rows with the most values, if that is not the first. */
     uint32_t fuller_filled;
-    bool is_fuller_text, is_second_text;
+    bool is_fuller_text, has_second_number;
     bool has_series; /* The numbers of the first row are years in order, or count from 0. */
 };
 
@@ -224,12 +224,13 @@ static bool has_series(const struct csv_reader *reader)
 
 static void row_note(struct top *top, const struct csv_reader *reader, uint32_t row)
 {
-    uint32_t filled = 0, texts = 0;
+    uint32_t filled = 0, texts = 0, numbers = 0;
     for (uint32_t i = 0; i < reader->count && i < JUDGED_COLUMNS; i++) {
         struct column *column = &top->columns[i];
         enum cell cell = cell_of(reader->fields[i].text);
         filled += reader->fields[i].text.size > 0;
         texts += cell == CELL_TEXT;
+        numbers += cell == CELL_NUMBER;
         if (row < 2)
             *(row == 0 ? &column->first : &column->second) = cell;
         column->numbers += row >= 2 && cell == CELL_NUMBER;
@@ -242,7 +243,7 @@ static void row_note(struct top *top, const struct csv_reader *reader, uint32_t 
         top->has_series = has_series(reader);
     } else if (row == 1) {
         top->second_line = reader->line;
-        top->is_second_text = texts == filled && filled >= top->filled;
+        top->has_second_number = numbers > 0;
     }
     if (row < TITLE_ROWS && filled > top->fuller_filled) {
         top->fuller_line = reader->line;
@@ -272,7 +273,7 @@ static bool top_judge(struct load_input *input, const struct top *top)
     bool has_index = top->columns->first == CELL_EMPTY;
     if (has_padded_title(top, has_index))
         return title_refuse(input, line, top->fuller_line);
-    if (has_second_name && top->is_second_text)
+    if (has_second_name && !top->has_second_number)
         return input_refuse(input, top->second_line,
                             "this row seems to hold names or units. If it has the names, add "
                             "--skip %lld. If it has units, add --skip %lld --names NAME,... If it "

@@ -7,6 +7,9 @@
 #include "schema/json_scan.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+
+enum { QUOTED_BYTES = 20 };
 
 /* ---- one value ---- */
 
@@ -59,15 +62,26 @@ static const uint8_t *value_end(const uint8_t *at, const uint8_t *end)
     return at;
 }
 
-/* json_scan counts the lines from the start of the value. */
-static bool scan_refuse(struct load_input *input, const struct schema_problem *problem)
+/* json_scan names a line and a column of the value. A whole file may be one line, so the message
+ * also quotes the place. */
+static bool scan_refuse(struct load_input *input, struct slice text, const char *reason)
 {
-    static const char head[] = "no JSON, line ";
-    const char *why = strstr(problem->reason, ": ");
-    if (strncmp(problem->reason, head, strlen(head)) != 0 || why == NULL)
-        return input_refuse(input, input->line, "%s", problem->reason);
-    long long lines = strtoll(problem->reason + strlen(head), NULL, 10) - 1;
-    return input_refuse(input, input->line + lines, "the JSON is broken%s", why);
+    static const char head[] = "no JSON, line ", middle[] = ", column ";
+    const uint8_t *at = text.data, *end = at + text.size;
+    char *rest;
+    int size = 0;
+    if (strncmp(reason, head, strlen(head)) != 0)
+        return input_refuse(input, input->line, "%s", reason);
+    long long lines = strtoll(reason + strlen(head), &rest, 10) - 1;
+    long long columns = strtoll(rest + strlen(middle), &rest, 10) - 1;
+    for (long long left = lines; left > 0 && at < end; at++)
+        left -= *at == '\n';
+    for (; at < end && (columns > 0 || (*at & 0xc0) == 0x80); at++)
+        columns -= (*at & 0xc0) != 0x80;
+    while (size < QUOTED_BYTES && at[size] >= ' ' && at[size] <= '~')
+        size++;
+    return input_refuse(input, input->line + lines, "the JSON is broken%s%.*s%s",
+                        size > 0 ? " at " : "", size, (const char *)at, rest);
 }
 
 /* The text is valid until the window moves. */
@@ -91,7 +105,7 @@ static bool value_take(struct load_input *input, struct slice *ret_text)
                                 (error == ERROR_INVALID_RECORD && strstr(problem.reason, "UTF-8"))))
         (void)input_check_text(input, input->line, text);
     if (error != ERROR_NONE)
-        return scan_refuse(input, &problem);
+        return scan_refuse(input, text, problem.reason);
     for (const uint8_t *at = text.data; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++)
         input->line++;
     input->at = end;
@@ -150,6 +164,7 @@ struct finds {
     int64_t longest_count;
     int64_t others; /* The values beside such arrays. */
     uint32_t count;
+    bool is_geojson;
 };
 
 static bool array_pass(struct load_input *input, struct finds *finds, bool has_path)
@@ -177,7 +192,11 @@ static bool value_pass(struct load_input *input, struct finds *finds, uint32_t d
         return array_pass(input, finds, depth <= VALUES_DEPTH_MAX);
     if (depth > VALUES_DEPTH_MAX || !mark_take(input, '{')) {
         finds->others++;
-        return value_take(input, &text);
+        if (!value_take(input, &text))
+            return false;
+        finds->is_geojson |=
+            strcmp(finds->path, ".type") == 0 && slice_equals_text(text, "\"FeatureCollection\"");
+        return true;
     }
     size_t size = strlen(finds->path), room = sizeof finds->path - size;
     for (bool is_first = true; member_next(input, &is_first, name);) {
@@ -357,7 +376,8 @@ bool values_path_is_valid(const char *path)
     return path_set(&values, path);
 }
 
-/* A single object is a row, or wraps the rows. The second is sure only if it holds nothing else. */
+/* A single object is a row, or wraps the rows. The second is sure only if it holds nothing else, or
+ * is a collection of GeoJSON. */
 static bool wrapper_survey(struct values *values)
 {
     struct load_input *input = values->input;
@@ -366,7 +386,8 @@ static bool wrapper_survey(struct values *values)
         return false;
     if (finds.count == 0 || values_peek(input) >= 0)
         return !input_has_failed(input);
-    if (finds.count == 1 && finds.others == 0)
+    if (finds.count == 1 &&
+        (finds.others == 0 || (finds.is_geojson && strcmp(finds.longest, ".features") == 0)))
         return path_set(values, finds.longest);
     return input_refuse(input, 0,
                         "this is one object. For the %lld row%s of its %sarray, add --array '%s'. "

@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Files as people save them give their own values, or a refusal with the line and the remedy. */
+#include "base/memory.h"
+#include "commands/load/ledger.h"
+
+#include <cmocka.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+struct example {
+    struct slice file;
+    /* The records with ' for ", and KEY= before each that has one. Or "!" and a part of the error.
+     */
+    const char *expected;
+    struct load_options options;
+    const char *name;
+    enum load_encoding encoding;
+};
+
+/* clang-format off */
+#define FILE_OF(text) {(const uint8_t *)(text), sizeof(text) - 1}
+#define ROW(text, ...) {.file = FILE_OF(text), .expected = __VA_ARGS__}
+#define SKIP(lines) .options = {.has_skip = true, .skip = (lines)}
+/* clang-format on */
+
+static bool source_make(struct load_source *source, const struct example *example,
+                        size_t read_bytes)
+{
+    int descriptor = memfd_create("rows", MFD_CLOEXEC);
+    assert_int_equal(pwrite(descriptor, example->file.data, example->file.size, 0),
+                     example->file.size);
+    *source = (struct load_source){.input = {.name = example->name != NULL ? example->name : "f",
+                                             .encoding = example->encoding,
+                                             .read_bytes = read_bytes}};
+    return load_source_open(source, descriptor, &example->options);
+}
+
+static void example_check(const struct example *example, size_t read_bytes)
+{
+    struct load_source source;
+    struct text got = {0};
+    text_add(&got, "%s", "");
+    for (bool is_open = source_make(&source, example, read_bytes);
+         is_open && load_source_next(&source);) {
+        if (source.row.key.size > 0)
+            text_add(&got, "%s=", source.row.key.bytes);
+        text_add(&got, "%s", source.row.value.bytes);
+    }
+    for (size_t i = 0; i < got.size; i++)
+        got.bytes[i] = got.bytes[i] == '"' ? '\'' : got.bytes[i];
+    const char *problem = source.input.problem, *records = got.size > 0 ? got.bytes : "";
+    if (example->expected[0] == '!' ? strstr(problem, example->expected + 1) == NULL
+                                    : problem[0] != '\0' || strcmp(records, example->expected) != 0)
+        fail_msg("expected %s, got %.200s and the problem: %s", example->expected, records,
+                 problem);
+    text_done(&got);
+    load_source_close(&source);
+}
+
+/* With small reads, each byte lies at the end of the window once. */
+static void examples_check(const struct example *examples, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (size_t read_bytes = 1; read_bytes < 8; read_bytes++)
+            example_check(&examples[i], read_bytes);
+        example_check(&examples[i], LOAD_READ_BYTES);
+    }
+}
+
+#define CHECK_ALL(examples) examples_check(examples, sizeof(examples) / sizeof(examples)[0])
+
+static void values_of_csv_keep_their_text(void **state)
+{
+    static const struct example examples[] = {
+        ROW("a,b,c,d,e,f,g\n007,0x1F,1e5,1.10,9007199254740993,NULL, {} \n",
+            "{'a':'007','b':'0x1F','c':'1e5','d':'1.10','e':'9007199254740993','f':'NULL','g':' {} "
+            "'}"),
+        ROW("\xef\xbb\xbf\"a\";b\r\n1,5;\"x;\r\n\"\"y\"\"\"\r\n",
+            "{'a':'1,5','b':'x;\\r\\n\\'y\\''}"),
+        ROW("a\tb\r1\t2\r", "{'a':'1','b':'2'}"),
+        ROW("a|b\n1|x,y\n", "{'a':'1','b':'x,y'}"),
+        ROW("a,b\n1,\n\n \n,\n\"\",4", "{'a':'1','b':null}{'a':null,'b':'4'}"),
+        ROW("a.b,c, c\xc2\xa0,,c_1,2020,\"q\"\"\"\n1,2,3,4,5,6,7\n",
+            "{'a.b':'1','c':'2','c_1':'3','column3':'4','c_1_1':'5','2020':'6','q\\'':'7'}"),
+        ROW("a,b\n#1,\\\n2,\x01\n", "{'a':'#1','b':'\\\\'}{'a':'2','b':'\\u0001'}"),
+        ROW("a\r\n1\n2\" nail\r\n\"\"\n \n", "{'a':'1'}{'a':'2\\' nail'}{'a':null}{'a':' '}"),
+        ROW("a,b\n", ""),
+        ROW("a,b\n1,2,\n3,4,\n", "{'a':'1','b':'2'}{'a':'3','b':'4'}"),
+        ROW("a,b,\n1,2\n", "{'a':'1','b':'2'}"),
+        ROW("a,b,\n1,2,\n", "{'a':'1','b':'2','column2':null}"),
+        ROW("a,b\n1\n2,3,\n", "{'a':'1'}{'a':'2','b':'3'}", .options.is_uneven = true),
+        ROW("a,b\n\"x\"\"\",1\n", "x'={'a':'x\\'','b':'1'}", .options.key = "a"),
+        ROW("[a],b\n1,2\n", "{'[a]':'1','b':'2'}", .name = "f.csv"),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
+#define START "a,b\n1,\"two\r\nlines\"\r\r\n"
+
+static void a_mistake_in_csv_is_named_with_its_line(void **state)
+{
+    static const struct example examples[] = {
+        ROW(START "1\n3,4\n", "!line 5: expected 2 fields, found 1"),
+        ROW(START "1,Doe,\n", "!line 5: expected 2 fields, found 3"),
+        ROW(START "1,2,3\n", "!line 5: expected 2 fields, found 3", .options.is_uneven = true),
+        ROW(START "1,\"open\n3,4\n", "!line 5: a quote is not closed"),
+        ROW(START "1,\"a \"b\"\n", "!line 5: text follows the closing quote of field 2"),
+        ROW(START "1,caf\xe9\n", "!line 5: the text is not UTF-8. For"),
+        ROW(START "1,\"caf\xe9\"\n", "!line 5: the text is not UTF-8. For"),
+        ROW(START "1,x\0y\n", "!line 5: there is a NUL"),
+        ROW(START "1,\"\0\"\n", "!line 5: there is a NUL"),
+        ROW(START "\xef\xbb\xbf"
+                  "a,b\n",
+            "!line 5: this row repeats the names"),
+        ROW(START ",2\n", "!line 5: the key a is empty", .options.key = "a"),
+        ROW(START, "!the key c is none of the columns: a, b", .options.key = "c"),
+        ROW(START, "!no row behind the skipped lines", SKIP(9)),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
+static void a_doubt_names_the_option_that_decides(void **state)
+{
+    static const struct example examples[] = {
+        ROW("a;b, EUR\nx;1,50\n", "!two separators fit"),
+        ROW("a;b, EUR\nx;1,50\n", "{'a':'x','b, EUR':'1,50'}", .options.separator = ';'),
+        ROW("sep=;\r\na;b, EUR\r\nx;1,50\r\n", "{'a':'x','b, EUR':'1,50'}"),
+        ROW("\"sep=|\"\na|b\n1|2\n", "{'a':'1','b':'2'}"),
+        ROW("a b\n1 2\n", "!for 2 columns add --separator ' '"),
+        ROW("a    b\n100  2\n", "!aligned with blanks"),
+        ROW("Sales\n\na;b\n1;2,5\n",
+            "!line 1: this seems to be a title. If the names are in line 3"),
+        ROW("Sales;;\n;;\na;b;c\n1;2;3\n", "!names are in line 3, add --skip 2"),
+        ROW("Sales;2024;\na;b;c\n1;2;3\n", "!names are in line 2, add --skip 1"),
+        ROW("Sales, Berlin\na,b\nx,1\ny,2\n", "!line 2: this row seems to hold names or units"),
+        ROW("a,b\n,EUR\nx,1\ny,2\n", "!line 2: this row seems to hold names or units"),
+        ROW("\"Sales\r\na,b\n1,2\n", "{'a':'1','b':'2'}", SKIP(1)),
+        ROW("x,1.5\ny,2\n", "!line 1: this seems to be data"),
+        ROW("1,NA,3\n4,5,6\n", "!line 1: this seems to be data"),
+        ROW("2024-01-01T10:00:00Z,x\n2024-01-02T10:00:00Z,y\n", "!line 1: this seems to be data"),
+        ROW("x,1\ny,2\n", "{'a':'x','b':'1'}{'a':'y','b':'2'}", .options.names = "a,b"),
+        ROW("x,1\ny,2\n", "{'x':'y','1':'2'}", SKIP(0)),
+        ROW("a,2021,2022,2023\nx,1,2,3\n", "{'a':'x','2021':'1','2022':'2','2023':'3'}"),
+        ROW(",a\nx,y\n", "{'column0':'x','a':'y'}"),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
+#define GZIP_START "\x1f\x8b\x08\0\0\0\0\0\0\x03\x4b\xe4\x32\xe4\x02\0"
+
+static void encodings_are_read_and_other_formats_are_named(void **state)
+{
+    static const struct example examples[] = {
+        ROW("\xff\xfe"
+            "a\0\t\0b\0\r\0\n\0\xe9\0\t\0\x3d\xd8\x00\xde",
+            "{'a':'é','b':'😀'}"),
+        ROW("\xfe\xff\0a\0\n\x20\xac", "{'a':'€'}"),
+        ROW("[\0001\0]\0", "1"),
+        ROW("\xff\xfe"
+            "a\0\n\0\x3d\xd8x\0",
+            "!line 2: the text is not UTF-16LE"),
+        ROW("\xff\xfe"
+            "a\0\n\0x",
+            "!line 2: the text is not UTF-16LE"),
+        ROW("a\n\x80\xe9\x9f\n", "{'a':'€éŸ'}", .encoding = LOAD_WINDOWS_1252),
+        ROW("a\n\x81\n", "!line 2: the text is not Windows-1252", .encoding = LOAD_WINDOWS_1252),
+        ROW(GZIP_START "\x00\x24\xc1\x89\x04\x00\x00\x00", "{'a':'1'}"),
+        ROW(GZIP_START, "!the gzip file is cut off"),
+        ROW(GZIP_START "\0\0\0\0\4\0\0\0", "!the gzip file is damaged"),
+        ROW("PK\3\4\x14\0", "!a workbook"),
+        ROW("\n<!DOCTYPE html>\n<p>", "!this is HTML"),
+        ROW(" \n", "!it is empty"),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
+static void rows_of_json_keep_their_spelling(void **state)
+{
+    static const struct example examples[] = {
+        ROW("[{\"a.b\":12345678901234567890123,\"c\":[1.10,1e5,-0,null],\"\":\"]\\\"\\\\\"}]",
+            "{'a.b':12345678901234567890123,'c':[1.10,1e5,-0,null],'':']\\'\\\\'}"),
+        ROW("\xef\xbb\xbf[\r\n {\"a\":\r\n  \"x\\n y\"},\r\n [2], 30\r\n]\r\n",
+            "{'a':'x\\n y'}[2]30"),
+        ROW("{\"a\": [{}]}\n\n{\"a\": 2}", "{'a': [{}]}{'a': 2}"),
+        ROW("[1]\n[2]\n", "[1][2]", .name = "f.jsonl"),
+        ROW("[1]\n[2]\n", "!line 2: more follows the array"),
+        ROW("[1]\n[2]\n", "12", .options.array = "."),
+        ROW("[]", ""),
+        ROW("{\"a\":{\"b\":[{},[]]}}", "{}[]"),
+        ROW("{\"features\":[{}],\"type\":\"FeatureCollection\"}", "{}"),
+        ROW("{\"a\":[1]}", "{'a':[1]}"),
+        ROW("{\"n\":1,\"a\":[{}]}", "!add --array '.a'"),
+        ROW("{\"n\":1,\"a\":[{}]}", "{'n':1,'a':[{}]}", .options.array = "none"),
+        ROW("{\"n\":[0],\"a\":[1],\"z\":{}}{\"a\":[2]}", "12", .options.array = ".a"),
+        ROW("{\"a\":[1],\"a\":[2]}", "!has the name a twice", .options.array = ".a"),
+        ROW("{\"a\":[1],\"z\":x}", "!broken at x}", .options.array = ".a"),
+        ROW("{\"a\":[1]", "!cut off", .options.array = ".a"),
+        ROW("{\"b\":[1]}", "!no array at .a", .options.array = ".a"),
+        ROW("[{\"a\":1},", "!cut off"),
+        ROW("[{\"a\":1}", "!cut off"),
+        ROW("[{\"a\":1},{\"a\"", "!ends too early"),
+        ROW("[1,]", "!expected a value"),
+        ROW("[1 2]", "!expected ',' or ']'"),
+        ROW("[1,\n{\"a\":\n{\"é\":NaN}}]",
+            "!line 3: the JSON is broken at NaN}}]: expected a value"),
+        ROW("{}\n{\"a\":\"x\n{}\n", "!line 2: the JSON is broken"),
+        ROW("{}\n{\"a\":\"\xe9\"}", "!line 2: the text is not UTF-8. For"),
+        ROW("{\"b\":{\"a\":0},\"a\" : 1.0 }{\"\\u0061\":\"\\u00e9\"}",
+            "1.0={'b':{'a':0},'a' : 1.0 }é={'\\u0061':'\\u00e9'}", .options.key = "a"),
+        ROW("[{\"a\":null}]", "!the key a is empty or missing", .options.key = "a"),
+        ROW("[{\"a\":[]}]", "!neither text nor a number", .options.key = "a"),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
+static void long_check(const char *start, int byte, size_t size, const char *end,
+                       const char *expected)
+{
+    char *bytes = memory_allocate_raw(size);
+    memset(bytes, byte, size);
+    (void)mempcpy(bytes, start, strlen(start));
+    (void)mempcpy(bytes + size - strlen(end), end, strlen(end));
+    example_check(&(struct example){.file = slice_from(bytes, size), .expected = expected},
+                  LOAD_READ_BYTES);
+    memory_free(bytes);
+}
+
+static void a_row_has_a_limit(void **state)
+{
+    const size_t size = LOAD_ROW_BYTES_MAX + 4 * LOAD_READ_BYTES;
+    (void)state;
+    long_check("a,b\n1,\"", 'x', size, "\n",
+               "!line 2: a quote is not closed, or the row is longer");
+    long_check("a,b\n1,", 'x', size, "\n", "!line 2: the row is longer than 8 MiB");
+    long_check("a,b\n1,", '\1', size / 4, "\n", "!line 2: the record is longer than 8 MiB");
+    long_check("a,b\n1", ',', size, "\n", "!line 2: the row has more than 100000 fields");
+    long_check("[1,\n\"", 'x', size, "\"]", "!line 2: the value is longer than 8 MiB");
+    long_check("[", '[', size, "", "!longer than 8 MiB");
+    long_check("[1,", ' ', size, "2]", "12");
+}
+
+/* Clusters hold these names and texts, so a change would load finished files again. */
+static void the_ledger_stays_as_released(void **state)
+{
+    const struct example example = ROW("a,b\nx,1\n", "", .options.key = "a");
+    struct load_source source;
+    struct ledger_groups groups;
+    struct ledger_entry back;
+    char text[LEDGER_TEXT_BYTES];
+    (void)state;
+    assert_true(source_make(&source, &example, LOAD_READ_BYTES) && load_source_next(&source));
+    const struct ledger_entry entry = {source.digest, {5, 0xabc}, UINT64_MAX};
+    assert_string_equal(load_ledger_write(&entry, text),
+                        "load rows=1/5 crc=6bee4716e536a0e0/abc run=ffffffffffffffff");
+    assert_true(load_ledger_read(slice_of(text), &back) && load_ledger_equals(&back, &entry));
+    assert_true(load_ledger_read(slice_of("load rows=1/1 crc=0/0 run=0 later=1"), &back));
+    assert_false(load_ledger_read(slice_of("load rows=2/1 crc=0/0 run=0"), &back));
+    assert_false(load_ledger_read(slice_of("load rows=-1/1 crc=0/0 run=0"), &back));
+    assert_false(load_ledger_read(SLICE_NULL, &back));
+    load_ledger_groups_name("orders", "/tmp/day 1.csv", entry.whole, &groups);
+    assert_string_equal(groups.of_records, "load:orders:rows:0000000000000abc");
+    assert_string_equal(groups.of_name, "load:orders:file:day_1.csv-2199742a");
+    load_source_close(&source);
+}
+
+static void a_lack_of_memory_is_a_refusal(void **state)
+{
+    static const struct example examples[] = {ROW("a,a,\n\"x\"\"\",1,2\n", "", .options.key = "a"),
+                                              ROW("[{\"a\":\"x\"}]", "", .options.key = "a")};
+    (void)state;
+    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++) {
+        bool has_fired = true;
+        for (long granted = 0; has_fired; granted++) {
+            struct load_source source;
+            memory_fault_arm(granted);
+            bool has_row =
+                source_make(&source, &examples[i], LOAD_READ_BYTES) && load_source_next(&source);
+            has_fired = memory_fault_fired();
+            memory_fault_arm(-1);
+            assert_true(has_row ? !has_fired
+                                : strstr(source.input.problem, "out of memory") != NULL);
+            load_source_close(&source);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(values_of_csv_keep_their_text),
+        cmocka_unit_test(a_mistake_in_csv_is_named_with_its_line),
+        cmocka_unit_test(a_doubt_names_the_option_that_decides),
+        cmocka_unit_test(encodings_are_read_and_other_formats_are_named),
+        cmocka_unit_test(rows_of_json_keep_their_spelling),
+        cmocka_unit_test(a_row_has_a_limit),
+        cmocka_unit_test(the_ledger_stays_as_released),
+        cmocka_unit_test(a_lack_of_memory_is_a_refusal),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
