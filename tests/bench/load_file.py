@@ -15,7 +15,7 @@ import table
 from pipe_node import Node, expect
 from table import Bench, Result
 
-OLD_GUIDE = "656ebf01:examples/manual/guides/load_file.md"
+OLD_GUIDE = "d7456f18:examples/manual/guides/load_file.md"  # 0.6.0
 BLOCK_ROWS = 10_000
 
 
