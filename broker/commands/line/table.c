@@ -155,9 +155,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
     [OPTION_UNSORTED] = {"unsorted", .yields = 3,
         .help = "Take records in any order of time, and close no window before --close"},
     [OPTION_COUNT_RECORDS] = {"count", .yields = 2,
-        .help = "Count the records of each key, in place of a program"},
+        .help = "Count the records of each key, or the lines that the program prints"},
     [OPTION_SUM] = {"sum", "FIELD", .yields = 2, .may_repeat = true,
-        .help = "Count, and add this field up"},
+        .help = "Count, and add this field up; with a ? at its end it may be null"},
     [OPTION_MIN] = {"min", "FIELD", .yields = 2, .may_repeat = true,
         .help = "Count, and find this field's minimum"},
     [OPTION_MAX] = {"max", "FIELD", .yields = 2, .may_repeat = true,
@@ -410,7 +410,7 @@ static const struct command_row commands[] = {
      .options = {OPTION_KEY, OPTION_SEPARATOR, OPTION_SKIP_LINES, OPTION_NAMES, OPTION_UNEVEN,
                  OPTION_ENCODING, OPTION_ARRAY, OPTION_DRY_RUN, OPTION_AGAIN, OPTION_REST,
                  OPTION_LOAD_TIMEOUT, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
-    {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count",
+    {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count [-- PROGRAM [ARGUMENT...]]",
      "Passes a topic through a program into another, exactly once",
      "The program runs once for each batch, and reads and writes a record a line. A pipe runs "
      "until you stop it, and later goes on where it was. Start the same command again to share the "
