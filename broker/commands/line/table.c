@@ -410,7 +410,7 @@ static const struct command_row commands[] = {
      .options = {OPTION_KEY, OPTION_SEPARATOR, OPTION_SKIP_LINES, OPTION_NAMES, OPTION_UNEVEN,
                  OPTION_ENCODING, OPTION_ARRAY, OPTION_DRY_RUN, OPTION_AGAIN, OPTION_REST,
                  OPTION_LOAD_TIMEOUT, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
-    {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count [-- PROGRAM [ARGUMENT...]]",
+    {"pipe", "IN,... [OUT,...] -- PROGRAM [ARGUMENT...]\nIN,... OUT --count [-- PROGRAM...]",
      "Passes a topic through a program into another, exactly once",
      "The program runs once for each batch, and reads and writes a record a line. A pipe runs "
      "until you stop it, and later goes on where it was. Start the same command again to share the "
