@@ -7,26 +7,41 @@
 
 #include <sys/param.h>
 
+/* The slots begin in 1833, and reach beyond ZONE_LAST_YEAR. */
+#define SLOT_MS (INT64_C(1) << 33)
+#define SLOTS_START_MS (-500 * SLOT_MS)
+
+_Static_assert(ZONE_PERIODS_MAX <= UINT16_MAX, "a slot has a period's number");
+
 void zone_make_fixed(int32_t offset_ms, struct zone *ret_zone)
 {
     ASSERT(offset_ms > -ZONE_DAY_MS && offset_ms < ZONE_DAY_MS);
     ret_zone->count = 1;
     ret_zone->starts[0] = ZONE_FIRST_MS;
     ret_zone->offsets[0] = ret_zone->standard_ms = offset_ms;
+    memset(ret_zone->slots, 0, sizeof ret_zone->slots);
+}
+
+static uint32_t period_advance(const struct zone *zone, uint32_t period, int64_t time)
+{
+    while (period + 1 < zone->count && zone->starts[period + 1] <= time)
+        period++;
+    return period;
+}
+
+/* The first slot also serves all earlier times, so it keeps the first period. */
+void zone_index(struct zone *zone)
+{
+    for (int64_t slot = 1; slot < ZONE_SLOTS; slot++)
+        zone->slots[slot] =
+            (uint16_t)period_advance(zone, zone->slots[slot - 1], SLOTS_START_MS + slot * SLOT_MS);
 }
 
 static uint32_t period_find(const struct zone *zone, int64_t time)
 {
-    uint32_t low = 0, high = zone->count;
     ASSERT(time > ZONE_FIRST_MS / 2 && time < -ZONE_FIRST_MS / 2);
-    while (high - low > 1) {
-        uint32_t middle = (low + high) / 2;
-        if (zone->starts[middle] <= time)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    int64_t slot = MIN(MAX(time - SLOTS_START_MS, 0) / SLOT_MS, ZONE_SLOTS - 1);
+    return period_advance(zone, zone->slots[slot], time);
 }
 
 int32_t zone_offset(const struct zone *zone, int64_t time)
@@ -34,7 +49,8 @@ int32_t zone_offset(const struct zone *zone, int64_t time)
     return zone->offsets[period_find(zone, time)];
 }
 
-/* With `ignored_ms` only a remainder counts. It is taken so that daylight saving time stays ahead. */
+/* With `ignored_ms` only a remainder counts. It is taken so that daylight saving time stays ahead.
+ */
 static int64_t offset_of(struct zone_clock clock, uint32_t period)
 {
     int64_t offset = clock.zone->offsets[period], unit = clock.ignored_ms;
@@ -65,7 +81,7 @@ int64_t zone_clock_read(struct zone_clock clock, int64_t time)
         return time;
     uint32_t period = period_find(zone, time);
     int64_t local = time + offset_of(clock, period);
-    while (++period < zone->count && zone->starts[period] - ZONE_DAY_MS < local)
+    for (period++; period < zone->count && zone->starts[period] - ZONE_DAY_MS < local; period++)
         local = MIN(local, zone->starts[period] + offset_of(clock, period));
     return local;
 }

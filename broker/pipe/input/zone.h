@@ -10,6 +10,7 @@
 /* A file may list 4,000 changes, and its rule adds two for each year up to ZONE_LAST_YEAR. */
 enum { ZONE_LISTED_MAX = 4000, ZONE_LAST_YEAR = 10020, ZONE_DAY_MS = 86400000 };
 enum { ZONE_PERIODS_MAX = ZONE_LISTED_MAX + 2 * (ZONE_LAST_YEAR + 2) };
+enum { ZONE_SLOTS = 1 << 15 };
 
 #define ZONE_FIRST_MS (-(INT64_C(1) << 60))
 
@@ -18,9 +19,14 @@ struct zone {
     uint32_t count;
     int64_t starts[ZONE_PERIODS_MAX];  /* They rise, and the first is ZONE_FIRST_MS. */
     int32_t offsets[ZONE_PERIODS_MAX]; /* Whole seconds, and less than a day east or west. */
+    /* For each slot of about 100 days, a period that does not begin behind the slot's start. A
+     * search of all periods would slow a sum by a third. */
+    uint16_t slots[ZONE_SLOTS];
 };
 
 void zone_make_fixed(int32_t offset_ms, struct zone *ret_zone);
+/* Makes look-ups fast, after periods were added. */
+void zone_index(struct zone *zone);
 int32_t zone_offset(const struct zone *zone, int64_t time);
 
 /* As in DuckDB and PostgreSQL, a local time that comes twice is the later one, and a missing one

@@ -210,6 +210,20 @@ static bool changes_read(const struct block *block, struct zone *ret_zone)
     return true;
 }
 
+/* It stands between two newlines. */
+static bool rule_read(struct reader *reader, char ret_rule[RULE_BYTES])
+{
+    if (read_int8(reader) != '\n')
+        return false;
+    for (size_t i = 0; i < RULE_BYTES; i++) {
+        int8_t byte = read_int8(reader); /* It is 0 at the end of the file. */
+        ret_rule[i] = (char)(byte == '\n' ? '\0' : byte);
+        if (byte == '\n' || byte <= 0)
+            return byte == '\n';
+    }
+    return false;
+}
+
 bool zone_file_parse(struct slice file, struct zone *ret_zone)
 {
     struct reader reader;
@@ -218,15 +232,8 @@ bool zone_file_parse(struct slice file, struct zone *ret_zone)
     reader_init(&reader, file);
     /* The first block is for old readers, and has times of 32 bits. */
     if (!block_read(&reader, 4, &block) || !block_read(&reader, 8, &block) ||
-        !changes_read(&block, ret_zone) || read_int8(&reader) != '\n')
+        !changes_read(&block, ret_zone) || !rule_read(&reader, rule) || !rule_parse(rule, ret_zone))
         return false;
-    for (size_t i = 0; i < sizeof rule; i++) {
-        int8_t byte = read_int8(&reader);
-        if (byte == '\n')
-            return rule_parse(rule, ret_zone);
-        if (byte <= 0) /* Also at the end of the file. */
-            return false;
-        rule[i] = (char)byte;
-    }
-    return false;
+    zone_index(ret_zone);
+    return true;
 }
