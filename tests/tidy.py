@@ -68,7 +68,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "health", "page", "schema", "registry", "table", "http", "web"},
-    "pipe": {"base", "record", "wire", "schema", "table", "handle", "client", "registry", "fs"},
+    "pipe": {"base", "record", "wire", "schema", "table", "group", "handle", "client", "registry", "fs"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
     "tools": {"base", "wire", "catalog", "secure", "login", "transport"},
     # What the keys mean for one node, in the structs of the rooms that it starts.

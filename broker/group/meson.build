@@ -33,6 +33,7 @@ group_sources = files(
     'offset_index.c',
     'offset_table.c',
     'offsets.c',
+    'pipe_metadata.c',
     'pipes.c',
     'rebalance.c',
     'sequence.c',

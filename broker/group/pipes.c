@@ -3,18 +3,15 @@
 #include "group/pipes.h"
 
 #include "group/logs.h"
+#include "group/pipe_metadata.h"
 
-/* A worker takes any metadata without this prefix for a reset (pipe/worker/checkpoint.c). */
-#define WORKER_PREFIX "pipe dead="
-#define RESET_METADATA "pipe reset"
 #define LOAD_PREFIX "load rows=" /* See commands/load/ledger.c. */
 
+/* A worker that fails before its first commit leaves the offset -1, which may expire. */
 static bool is_of_pipe(const struct group_offset_entry *entry)
 {
-    const char *metadata = entry->committed.metadata;
-    return offset_is_committed(entry) &&
-           (strncmp(metadata, WORKER_PREFIX, strlen(WORKER_PREFIX)) == 0 ||
-            strcmp(metadata, RESET_METADATA) == 0);
+    return offset_is_committed(entry) && entry->committed.offset >= 0 &&
+           pipe_metadata_marks(slice_of(entry->committed.metadata));
 }
 
 static bool is_of_load(const struct group_offset_entry *entry)
@@ -46,5 +43,5 @@ void pipe_offset_mark_reset(struct group *group, const struct group_commit *comm
         entry = reading == NULL ? NULL : reading->entries;
     }
     if (entry != NULL && is_of_pipe(entry))
-        offset->metadata = slice_of(RESET_METADATA);
+        offset->metadata = slice_of(PIPE_RESET_METADATA);
 }

@@ -30,7 +30,10 @@ enum group_value {
     GROUP_WAITING,
     GROUP_DROPPED,
     GROUP_MEMBERS,
-    GROUP_EPOCH
+    GROUP_EPOCH,
+    GROUP_PIPE_FAILED,
+    GROUP_PIPE_LATE,
+    GROUP_PIPE_DEAD
 };
 
 static void add_group_sample(struct text *text, const char *name, const struct picture_group *group,
@@ -110,6 +113,15 @@ static void add_group(struct text *text, const char *name, enum group_value kind
     case GROUP_EPOCH:
         add_group_sample(text, name, group, NULL, false, group->epoch < 0 ? 0 : group->epoch);
         break;
+    case GROUP_PIPE_FAILED:
+    case GROUP_PIPE_LATE:
+    case GROUP_PIPE_DEAD:
+        if (group->is_pipe)
+            add_group_sample(text, name, group, NULL, false,
+                             kind == GROUP_PIPE_FAILED ? group->has_failed
+                             : kind == GROUP_PIPE_LATE ? group->totals.late
+                                                       : group->totals.dead);
+        break;
     case GROUP_OFFSET:
     case GROUP_LAG:
         for (uint32_t i = 0; i < group->offset_count; i++) {
@@ -166,6 +178,14 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
          "Records of the topic that reached a share group's delivery limit, or were deleted while "
          "they waited.",
          GROUP_DROPPED},
+        {"topicfs_pipe_failed", "gauge",
+         "1 if a worker of the pipe with this group has failed, and none has got past that since.",
+         GROUP_PIPE_FAILED},
+        {"topicfs_pipe_late_records_total", "counter",
+         "Records that came after their window had closed, and went to the pipe's dead letters.",
+         GROUP_PIPE_LATE},
+        {"topicfs_pipe_dead_records_total", "counter",
+         "Dead letters of the pipe, including the late records.", GROUP_PIPE_DEAD},
     };
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
         if ((without & METRICS_WITHOUT_PARTITIONS) &&

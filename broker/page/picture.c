@@ -171,6 +171,7 @@ struct offsets_taking {
     struct slice topic; /* The last one copied. */
     bool is_consumer;
     bool failed;
+    struct pipe_summary pipe;
 };
 
 static void add_offset(void *context, const struct group_offset *offset)
@@ -180,6 +181,7 @@ static void add_offset(void *context, const struct group_offset *offset)
     struct slice name = offsets_topic_name(taking->catalog, offset->topic);
     if (slice_is_null(name))
         return;
+    pipe_summary_begin(&taking->pipe, offset->metadata);
     if (!slice_equals(taking->topic, name))
         taking->topic = arena_copy(&taking->picture->arena, name);
     taking->failed = taking->failed || slice_is_null(taking->topic) ||
@@ -191,6 +193,14 @@ static void add_offset(void *context, const struct group_offset *offset)
                                                                     .partition = offset->partition,
                                                                     .committed = offset->offset,
                                                                     .lag = -1};
+}
+
+static void add_pipe_offset(void *context, const struct group_offset *offset)
+{
+    struct offsets_taking *taking = context;
+    struct slice name = offsets_topic_name(taking->catalog, offset->topic);
+    if (!slice_is_null(name))
+        pipe_summary_add(&taking->pipe, name, offset->partition, offset->offset, offset->metadata);
 }
 
 int picture_offset_compare(const void *left, const void *right)
@@ -219,6 +229,11 @@ static bool take_group(struct picture *picture, struct broker *broker, struct pi
     group->lacks_offsets =
         group->type == GROUP_SHARE ||
         group_offset_each(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
+    group->is_pipe =
+        taking.pipe.is_pipe &&
+        group_offset_each(broker->groups, group->name, add_pipe_offset, &taking) == ERROR_NONE;
+    group->has_failed = taking.pipe.failure.cause != PIPE_CAUSE_NONE;
+    group->totals = taking.pipe.totals;
     if (group->member_count == 0)
         return !taking.failed;
     group->member_count = 0; /* Members may have come or gone since the groups were listed. */

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "config/config.h"
+#include "group/pipe_metadata.h"
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/verdict.h"
@@ -130,6 +131,8 @@ struct picture_group {
     struct picture_reading *readings; /* By topic. */
     uint32_t reading_count;
     struct picture_lag lag;
+    bool is_pipe, has_failed; /* These three are only for the groups of this node. */
+    struct pipe_totals totals;
 };
 
 struct picture_node {

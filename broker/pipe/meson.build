@@ -41,6 +41,8 @@ pipe_library = build_target('pipe', files(
     'work/transform.c',
     'worker/batch.c',
     'worker/checkpoint.c',
+    'worker/failure.c',
+    'worker/forerunner.c',
     'worker/gate.c',
     'worker/late.c',
     'worker/mark.c',

@@ -4,22 +4,39 @@
 
 #include "wire/api_find_coordinator.h"
 
-void *coordinator_call(struct admin *admin, struct group *group, enum api_key key,
-                       const void *request)
+enum { FIND_MANY_VERSION = 4 };
+
+int16_t coordinator_locate(struct admin *admin, struct group *group)
 {
-    const struct find_coordinator_request search = {.coordinator_keys = &group->name,
-                                                    .coordinator_keys_count = 1};
-    const struct find_coordinator_response_coordinator *found;
+    const struct find_coordinator_request search = {
+        .key = group->name, .coordinator_keys = &group->name, .coordinator_keys_count = 1};
+    struct find_coordinator_response_coordinator found;
     int64_t outer_deadline_ms = admin->retry_deadline_ms; /* The caller may be retrying too. */
     do {
         const struct find_coordinator_response *response =
             admin_call(admin, NULL, API_FIND_COORDINATOR, &search);
-        found = ADMIN_ONLY(admin, response->coordinators);
-    } while (admin_retries(admin, found->error_code));
+        if (admin_version(admin, API_FIND_COORDINATOR) >= FIND_MANY_VERSION)
+            found = *ADMIN_ONLY(admin, response->coordinators);
+        else
+            found = (struct find_coordinator_response_coordinator){
+                .node_id = response->node_id,
+                .host = response->host,
+                .port = response->port,
+                .error_code = response->error_code,
+                .error_message = response->error_message};
+    } while (admin_retries(admin, found.error_code));
     admin->retry_deadline_ms = outer_deadline_ms;
-    tool_check(admin->tool, found->error_code, found->error_message);
-    group->coordinator = admin_join_address(admin, found->host, found->port);
-    group->coordinator_id = found->node_id;
+    group->coordinator = admin_join_address(admin, found.host, found.port);
+    group->coordinator_id = found.node_id;
+    group->refusal = found.error_message;
+    return found.error_code;
+}
+
+void *coordinator_call(struct admin *admin, struct group *group, enum api_key key,
+                       const void *request)
+{
+    int16_t code = coordinator_locate(admin, group);
+    tool_check(admin->tool, code, group->refusal);
     return admin_call(admin, group->coordinator, key, request);
 }
 
@@ -76,7 +93,10 @@ static void consumers_describe(struct admin *admin, struct group *group)
 
 void coordinator_describe(struct admin *admin, struct group *group)
 {
-    const struct describe_groups_request request = {.groups = &group->name, .groups_count = 1};
+    const struct describe_groups_request request = {.groups = &group->name,
+                                                    .groups_count = 1,
+                                                    .include_authorized_operations =
+                                                        group->wants_rights};
     do {
         const struct describe_groups_response *response =
             coordinator_call(admin, group, API_DESCRIBE_GROUPS, &request);

@@ -1,6 +1,6 @@
 # `topicfs backup` talks to a cluster through these too.
 admin_needs = [login_dep, transport_dep]
-admin_library = build_target('admin', files('admin.c', 'properties.c', 'tool.c'),
+admin_library = build_target('admin', files('admin.c', 'coordinator.c', 'properties.c', 'tool.c'),
     include_directories: root_include, dependencies: admin_needs, target_type: room_type)
 admin_dep = declare_dependency(link_with: admin_library, include_directories: root_include, dependencies: admin_needs)
 
@@ -12,7 +12,6 @@ tools_sources = files(
     'console.c',
     'console_consumer.c',
     'console_producer.c',
-    'coordinator.c',
     'formatter.c',
     'group_offsets.c',
     'groups.c',

@@ -93,6 +93,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Group {{ $labels.consumergroup }} has members, but commits none of {{ $value }} records in {{ $labels.topic }}'
+      - alert: TopicfsPipeFailed
+        expr: max without (instance, pod) (max_over_time(topicfs_pipe_failed[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Pipe {{ $labels.consumergroup }} has failed: topicfs pipes says where'
+      - alert: TopicfsPipeLateRecords
+        expr: max without (instance, pod) (increase(topicfs_pipe_late_records_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The results of pipe {{ $labels.consumergroup }} lack late records: they are among its dead letters'
       - alert: TopicfsQueueDropsRecords
         expr: sum without (event) (increase(topicfs_share_records_total{event=~"delivery_limit|deleted_waiting"}[15m])) > 0
         labels: {severity: warning}

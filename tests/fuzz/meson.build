@@ -33,6 +33,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'index_fuzz': log_fixture_dep,
         'piece_fuzz': log_fixture_dep,
         'pipe_lines_fuzz': pipe_dep,
+        'pipe_metadata_fuzz': group_dep,
         'kerberos_rules_fuzz': secure_dep,
         'principal_rules_fuzz': secure_dep,
         'registry_answer_fuzz': remote_registry_dep,

@@ -19,6 +19,7 @@ foreach name : [
     'mixed_group_test',
     'offset_table_test',
     'offsets_test',
+    'pipe_metadata_test',
     'pipes_test',
     'rebalance_test',
     'sticky_test',

@@ -19,14 +19,14 @@ verbs_of() {
 }
 
 # ---- help and version ----
-check_equal 'the help lists the commands' 'status files mount load pipe backup mirror set-aside recover help version' "$(verbs_of | xargs)"
-for command in '' status files mount load pipe backup mirror set-aside recover; do
+check_equal 'the help lists the commands' 'status files mount load pipe pipes backup mirror set-aside recover help version' "$(verbs_of | xargs)"
+for command in '' status files mount load pipe pipes backup mirror set-aside recover; do
     says 0 "^Usage: topicfs $command" $command -h
     says 0 "^Usage: topicfs $command" $command help
     says 0 '^topicfs [0-9.]+$' $command version
     says 0 '^topicfs [0-9.]+$' $command --version
 done
-for command in files backup mirror set-aside; do
+for command in files pipes backup mirror set-aside; do
     for verb in $(verbs_of $command); do
         "$TOPICFS" help $command "$verb" >> helps
         check "$command $verb has a help" grep -q "^Usage: topicfs $command $verb " helps
@@ -59,7 +59,7 @@ says 2 'takes no --json' backup now --json
 TOPICFS=$TOPICFS-tools says 2 "is 'kafka-topics'" kafka-topcis
 
 # ---- a directory is a mount point, whatever its name ----
-mkdir -p names/{status,help,version,files,mount,load,pipe,backup,mirror,set-aside,stauts}/full
+mkdir -p names/{status,help,version,files,mount,load,pipe,pipes,backup,mirror,set-aside,stauts}/full
 cd names || finish
 for name in *; do says 1 "names/$name.*not empty" "$name" --override "log.dirs=$TEST_DIR/unused"; done
 says 2 'both a mount point and --no-mount' -f backup --no-mount

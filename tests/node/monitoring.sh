@@ -19,6 +19,9 @@ mkdir "$MOUNT/.groups/crew"
 echo share > "$MOUNT/.groups/crew/.type"
 head -n 1 "$MOUNT/.groups/crew/orders/take" > /dev/null
 
+minutes() { "$TOPICFS" pipe -b "$BOOTSTRAP" orders minutes --by all --count --time .payload:s --window 1s --grace 0s --until-end "$@"; }
+minutes
+
 # The example's files, in a hurry.
 check 'the alerts are sound' promtool check config "$examples/prometheus.yml"
 sed "s/scrape_interval: .*/scrape_interval: 1s\n  evaluation_interval: 1s/; s/127.0.0.1:9644/127.0.0.1:$http/" \
@@ -78,6 +81,12 @@ exec 5< "$MOUNT/.groups/stuck/unread/next"
 read -r _ <&5
 check 'a consumer that is stuck in its first record gets a warning' wait_for 30 finds 'ALERTS{alertname="TopicfsGroupStuck",consumergroup="stuck"}'
 exec 5<&-
+check_not 'a sound pipe has no alert' finds 'ALERTS{alertname=~"TopicfsPipe.*"}'
+append_line "$MOUNT/orders/0" 1
+check_error 'a late record stops it' 'is late' minutes
+check 'which has one' wait_for 30 fires TopicfsPipeFailed
+minutes --dead late
+check 'and so has its dead letter' wait_for 30 fires TopicfsPipeLateRecords
 check_not 'a queue that has dropped nothing has no alert' fires TopicfsQueueDropsRecords
 for _ in 1 2 3 4 5; do read -r _ <&5 && echo release >&5; done 5<> "$MOUNT/.groups/crew/unread/next"
 check 'a dropped record has one' wait_for 30 fires TopicfsQueueDropsRecords

@@ -20,7 +20,7 @@ check_empty 'lintian has nothing to say' lintian --allow-root "$package"
 dpkg-deb -R "$package" "$TEST_DIR/before"
 sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
-check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-load.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
+check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-load.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs-pipes.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
 check_equal "it recommends the authorities for S3, and the programs of the manual's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
 check 'its symbols are kept' dpkg-deb -x "${package%/*}"/topicfs-dbgsym_*.deb "$TEST_DIR/symbols"

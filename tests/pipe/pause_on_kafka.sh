@@ -41,6 +41,11 @@ tool kafka-consumer-groups --delete --group in:copy --group in:total --group sin
 check_error 'a copy does not repeat its output' 'has run before' copy
 check_error 'a sum does not count twice' 'has run before' total --from start
 check_error 'a sink skips nothing' 'has run before' sink
+check_equal 'the list finds them by their marks' 'in:copy in:total sink' "$(pipes --json | jq -r '.pipes[] | select(.error.cause == "offsets").group' | xargs)"
+tool kafka-topics --create --topic more
+check_error 'a further input does not repeat the output' 'add --group in:copy' pipe in,more copy -- cat
+check 'a reset removes the mark' pipes reset sink
+check 'so the sink begins again' sink
 copy 2>&1 | grep -o 'in,[0-9]*,[0-9]*' > offsets.csv
 for group in in:copy in:total; do tool kafka-consumer-groups --group "$group" --reset-offsets --from-file offsets.csv --execute; done
 check "with the message's offsets the copy goes on" copy
@@ -53,6 +58,20 @@ check 'and take the state over' total --group third --from end
 echo ann:5 | send
 pipe in --state total --view kv -- sh -c 'mkdir once 2> /dev/null && echo ann:100 | kcat -P -b "$0" -t total -K :; exec "$@"' "$BOOTSTRAP" "${awk_sum[@]}"
 check_equal "another writer's change during a run is applied" 105 "$(read_all total | awk '{print $NF}')"
+
+check_error 'a pipe fails' 'offset' pipe in again --state sums --view kv -- false
+check_equal 'and is listed so' '["failed",1,["again"]]' "$(pipes list in:again --json | jq -c '.pipes[0] | [.state, .error.status, .outputs]')"
+again() { pipe in again --state sums --view kv -- sh -c 'tee "$STATE"'; }
+tool kafka-configs --alter --topic again --add-config retention.ms=-1
+check 'it is mended' again
+check_error 'its reset needs the topics' 'topicfs pipes reset in:again again sums' pipes reset in:again
+check 'and gets them' pipes reset in:again again sums
+check 'which keep their settings' grep -q retention.ms=-1 <(tool kafka-topics --describe --topic again)
+check 'it begins again' again
+check_equal 'with each record once' '1 2 3 4 5' "$(read_all again)"
+check_error 'a further input is refused' 'add --group in:again' pipe more,in again -- cat
+check 'a deletion' pipes delete in:again again sums
+check_error 'leaves no group and no mark' 'no pipe has' pipes list in:again
 
 tool kafka-acls --add --deny-principal 'User:*' --operation All --topic _topicfs_pipes
 is_denied() { kcat -L -b "$BOOTSTRAP" -t _topicfs_pipes | grep -q 'authorization failed'; }

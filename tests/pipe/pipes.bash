@@ -22,6 +22,10 @@ pipe() {
     "$TOPICFS" pipe -b "$BOOTSTRAP" --until-end "$@"
 }
 
+pipes() {
+    "$TOPICFS" pipes "$@" -b "$BOOTSTRAP"
+}
+
 # Runs in the background, and sets $WORKER.
 worker_start() {
     "$TOPICFS" pipe -b "$BOOTSTRAP" "$@" 2>> "$TEST_DIR/workers.log" &

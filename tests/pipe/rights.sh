@@ -40,4 +40,25 @@ check 'with all rights it goes on' pipe
 check_equal 'each record was handled once' '1 2 1 2 no JSON' "$(cat "$MOUNT"/{target,totals,letters}/0 | xargs)"
 check "the program has seen its variables and the worker's arguments" grep -aq until-end seen
 check_not 'but no password' grep -aq "$PASSWORD" seen
+
+login=(-b "$BOOTSTRAP" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=ann -X "sasl.password=$PASSWORD")
+reset() { "$TOPICFS" pipes reset source:target "$@" "${login[@]}"; }
+check 'these rights list the pipe' grep -q '^source:target  *stopped' <("$TOPICFS" pipes "${login[@]}")
+check_empty 'a proposed command has no password' grep "$PASSWORD" <(reset 2>&1)
+mkdir "$MOUNT/second"
+printf '%s * User:ann\n' 'TOPIC LITERAL second ALLOW READ' 'GROUP PREFIXED second ALLOW READ' 'TRANSACTIONAL_ID PREFIXED second ALLOW WRITE' > "$MOUNT/.acls"
+check_error 'they also find an earlier pipe' 'add --group source:target' "$TOPICFS" pipe second,source target --until-end "${login[@]}" -- cat
+check 'and let another input share the output' "$TOPICFS" pipe second target --until-end "${login[@]}" -- cat
+check_error 'they delete no pipe' 'lacks DELETE on the group' "$TOPICFS" pipes delete second:target --keep-rest "${login[@]}"
+rmdir "$MOUNT/second"
+rules=('GROUP LITERAL source:target ALLOW DELETE' 'TOPIC LITERAL totals ALLOW '{DELETE,CREATE} 'TOPIC LITERAL target ALLOW '{DELETE,DESCRIBE_CONFIGS})
+printf '%s * User:ann\n' "${rules[@]}" > "$MOUNT/.acls"
+for rule in "${rules[@]}"; do
+    read -r _ _ name _ right <<< "$rule"
+    echo "remove $rule * User:ann" > "$MOUNT/.acls"
+    check "a reset needs $right on $name" grep -q "lacks $right on .*$name. Nothing was removed" <(reset target totals 2>&1)
+    echo "$rule * User:ann" > "$MOUNT/.acls"
+done
+check_equal 'the refusals have removed nothing' '1 2 1 2' "$(cat "$MOUNT"/{target,totals}/0 | xargs)"
+check 'with these rights it resets the pipe' reset target totals
 finish

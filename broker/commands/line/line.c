@@ -431,7 +431,7 @@ void line_check(struct command_line *line)
         name_check(line);
     if (line_has(line, OPTION_HELP) || line_has(line, OPTION_VERSION))
         return;
-    if (verb->verbs != NULL && verb != &program_row) {
+    if (verb->verbs != NULL && verb->operands == NULL) {
         const char *names = "";
         for (const struct command_row *row = verb->verbs; row->name != NULL; row++)
             names = tool_format(&line->tool, "%s, %s", names, row->name);

@@ -11,6 +11,7 @@
 #include "commands/mount/run.h"
 #include "commands/node_command.h"
 #include "commands/pipe/command.h"
+#include "commands/pipes/command.h"
 #include "commands/set_aside/command.h"
 #include "commands/set_aside/state.h"
 #include "commands/status/command.h"
@@ -164,6 +165,11 @@ const struct option_row option_rows[OPTION_COUNT] = {
         .help = "Count, and find this field's maximum"},
     [OPTION_MEAN] = {"mean", "FIELD", .yields = 2, .may_repeat = true,
         .help = "Count, and find this field's sum and mean"},
+
+    [OPTION_KEEP_REST] = {"keep-rest", .yields = 3,
+        .help = "Leave the pipe's other topics as they are"},
+    [OPTION_PIPES_ACCEPT] = {"accept", "KIND", .kinds = "unknown", .yields = 3,
+        .help = "Take your word for the topics of a pipe that has not stored their names"},
 
     [OPTION_CHECKPOINT] = {"checkpoint", "NAME|TIME",
         .help = "Take this checkpoint, or the newest whole one until a time such as "
@@ -386,6 +392,25 @@ static const struct group_row pipe_groups[] = {
     {0},
 };
 
+#define GROUP_AND_TOPICS                                                                           \
+    .operands_min = 1, .operands_max = OPERANDS_ANY,                                               \
+    .missing = "the pipe's group is missing: topicfs pipes lists them"
+
+static const struct command_row pipes_verbs[] = {
+    {"list", "[GROUP...]", "Lists all pipes, or only these",
+     .work.pipes = pipes_list, .operands_max = OPERANDS_ANY, .options = {OPTION_JSON, CLUSTER}},
+    {"reset", "GROUP [TOPIC...]", "Empties a stopped pipe's topics, so that it begins again",
+     "It removes the group, and makes the named topics anew with their settings. Name all topics "
+     "that have results. Without them, it only prints the whole command.",
+     .work.pipes = pipes_reset, GROUP_AND_TOPICS, .options = {OPTION_PIPES_ACCEPT, CLUSTER}},
+    {"delete", "GROUP [TOPIC...]", "Removes a stopped pipe, and the named topics",
+     "Name all topics that have results, or add --keep-rest. Otherwise it only prints the whole "
+     "command.",
+     .work.pipes = pipes_delete, GROUP_AND_TOPICS,
+     .options = {OPTION_KEEP_REST, OPTION_PIPES_ACCEPT, CLUSTER}},
+    {0},
+};
+
 static const struct command_row commands[] = {
     {"status", "", "Shows a cluster's health, its nodes, and the work in progress",
      "It needs DESCRIBE on the cluster. Exit status 3: the cluster is not healthy.",
@@ -429,6 +454,10 @@ static const struct command_row commands[] = {
                  OPTION_DEAD, OPTION_DEAD_LIMIT, OPTION_SKIP, OPTION_OK, OPTION_RETRY,
                  OPTION_STDERR, OPTION_LIMIT,
                  OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
+    {"pipes", "", "Lists the pipes of any Kafka cluster, and resets or deletes one",
+     "It never removes a pipe's input or table. See topicfs-pipes(1).",
+     pipes_verbs, .run = pipes_command_run, .work.pipes = pipes_list, .refuses_empty = true,
+     .options = {OPTION_JSON, CLUSTER}},
     {"backup", NULL, "Checks the backup, and restores from it",
      "topicfs mount URL DIRECTORY shows a backup as files. See topicfs-backup(7).",
      backup_verbs, .run = backup_command_run, .refuses_empty = true, .options = {ALWAYS}},

@@ -28,6 +28,8 @@ enum option_id {
     OPTION_IDLE, OPTION_FINAL, OPTION_CLOSE, OPTION_COUNT_RECORDS, OPTION_SUM, OPTION_MIN,
     OPTION_MAX, OPTION_MEAN, OPTION_ZONE,
     OPTION_UNSORTED,
+    /* pipes */
+    OPTION_KEEP_REST, OPTION_PIPES_ACCEPT,
     /* backup */
     OPTION_CHECKPOINT, OPTION_GENERATION, OPTION_TOPIC, OPTION_AS, OPTION_OFFLINE, OPTION_PARTITION,
     OPTION_SKIP_DAMAGED, OPTION_KEEP_EXPIRED, OPTION_RESTORE_ACCEPT, OPTION_CANCEL, OPTION_GIVE_UP,
@@ -81,10 +83,11 @@ struct aside_command;
 struct backup_command;
 struct command_line;
 struct files_run;
+struct pipes_command;
 
 struct command_row {
     const char *name;
-    const char *operands; /* A line for each form of the command. */
+    const char *operands; /* A line for each form. NULL: it needs a verb. */
     const char *summary, *details;
     const struct command_row *verbs; /* A row without a name ends them. */
     const char *missing;             /* The message for too few operands. */
@@ -96,6 +99,7 @@ struct command_row {
     union {
         int (*backup)(struct backup_command *command);
         int (*aside)(struct aside_command *command);
+        int (*pipes)(struct pipes_command *command);
         bool (*files)(struct files_run *run, const char *path);
     } work;
     enum option_id options[COMMAND_OPTIONS_MAX];

@@ -104,23 +104,26 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
     if (fetching->consumer.is_overtaken)
         return ERROR_OFFSET_OUT_OF_RANGE;
     if (error == ERROR_CORRUPT_MESSAGE)
-        return pipe_fail(reader->worker,
-                         "cannot read %s/%d from offset %lld on: a batch is damaged. On topicfs, "
-                         "see .health of the partition's leader",
-                         name, reader->partition, (long long)reader->next);
+        return pipe_fail_as(
+            reader->worker, PIPE_CAUSE_LOST,
+            "cannot read %s/%d from offset %lld on: a batch is damaged. On topicfs, "
+            "see .health of the partition's leader",
+            name, reader->partition, (long long)reader->next);
     if (error != ERROR_STALE)
         return pipe_judge(reader->worker, error, "read", name, "READ");
     pipe_topics_check(reader->worker);
     if (!reader->is_input)
-        return pipe_fail(reader->worker,
-                         "%s/%d has lost records before offset %lld, which this worker has read. "
-                         "To go on with the values that are left, start it again",
-                         name, reader->partition, (long long)reader->next);
-    return pipe_fail(reader->worker,
-                     "%s/%d has lost records before offset %lld, which this pipe has read: set the "
-                     "offsets of the group %s, or name a new group",
-                     name, reader->partition, (long long)reader->next,
-                     reader->worker->options->group);
+        return pipe_fail_as(
+            reader->worker, PIPE_CAUSE_LOST,
+            "%s/%d has lost records before offset %lld, which this worker has read. "
+            "To go on with the values that are left, start it again",
+            name, reader->partition, (long long)reader->next);
+    return pipe_fail_as(
+        reader->worker, PIPE_CAUSE_LOST,
+        "%s/%d has lost records before offset %lld, which this pipe has read: set the "
+        "offsets of the group %s, or begin again after topicfs pipes reset %s",
+        name, reader->partition, (long long)reader->next, reader->worker->options->group,
+        reader->worker->group_word);
 }
 
 /* It has a deadline, so that partitions without a leader do not keep all the room for batches. */

@@ -23,6 +23,8 @@ struct pipe_reader {
 struct pipe_source {
     struct pipe_reader reader;
     struct merge_place committed; /* The offset is -1 if the group has none. */
+    struct pipe_failure failure;  /* At a record. It is kept until the source moves on from */
+    struct merge_place failed_at; /* this place. */
     int64_t latest; /* In a merged pipe: its end at the last survey, with open transactions. */
 };
 

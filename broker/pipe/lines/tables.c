@@ -74,10 +74,10 @@ static enum error fetch_check_await(struct procedure *self, void *context)
     struct followed_table *followed = context;
     struct pipe_worker *worker = followed->worker;
     if (pipe_memory_is_full(worker))
-        return pipe_fail(worker,
-                         "the table %s does not fit into %lld bytes of memory, and each worker "
-                         "needs all of it: raise --state-memory",
-                         followed->topic->name, (long long)worker->options->state_memory_bytes);
+        return pipe_fail_as(worker, PIPE_CAUSE_MEMORY,
+                            "the table %s does not fit into %lld bytes of memory, and each worker "
+                            "needs all of it: raise --state-memory",
+                            followed->topic->name, (long long)worker->options->state_memory_bytes);
     return pipe_table_schemas_await(self, worker, &followed->table->cursor, followed->topic);
 }
 

@@ -163,15 +163,14 @@ static void offsets_chain(const struct pipe_partition *partition,
         const struct pipe_source *source = &partition->sources[i];
         if (i > 0 && !takes_all && memcmp(&places[i], &source->committed, sizeof *places) == 0)
             continue;
-        room->offset =
-            (struct transaction_offset){.group = partition->worker->member.group,
-                                        .topic = slice_of(source->reader.topic->name),
-                                        .partition = source->reader.partition,
-                                        .offset = places[i].offset,
-                                        .metadata = checkpoint_metadata(&source->reader, checkpoint,
-                                                                        &places[i], room->metadata),
-                                        .member = member_tell,
-                                        .refused = member_refused};
+        room->offset = (struct transaction_offset){
+            .group = partition->worker->member.group,
+            .topic = slice_of(source->reader.topic->name),
+            .partition = source->reader.partition,
+            .offset = places[i].offset,
+            .metadata = checkpoint_metadata(source, checkpoint, &places[i], room->metadata),
+            .member = member_tell,
+            .refused = member_refused};
         if (i > 0)
             room[-1].offset.next = &room->offset;
         room++;
@@ -183,6 +182,7 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
                                           const struct piece *piece)
 {
     struct pipe_worker *worker = partition->worker;
+    enum pipe_detail detail = worker->detail;
     struct merge_place *places = memory_allocate_array(partition->source_count, sizeof *places);
     struct offset_room *rooms = memory_allocate_raw(partition->source_count * sizeof *rooms);
     enum error error =
@@ -205,6 +205,8 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
     memory_free(places);
     memory_free(rooms);
     worker->needs_mark = true;
+    if (error == ERROR_OFFSET_METADATA_TOO_LARGE && checkpoint_shorten(worker, detail))
+        return error;
     return call_judge(partition, error, "commit an offset of", worker->options->input, "READ");
 }
 
@@ -233,6 +235,8 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     ASSERT(piece->late_count <= piece->dead.record_count);
     uint32_t failed = (uint32_t)(piece->dead.record_count - piece->late_count);
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
+    pipe_totals_add(&next.totals,
+                    &(struct pipe_totals){piece->dead.record_count, piece->late_count, false});
     next.watermark = piece_watermark(piece);
     /* Until the first good record, the user may still correct a mistyped field. */
     next.has_shape |= has_used_fields(piece);

@@ -16,6 +16,8 @@ struct pipe_committer {
     enum error (*open_await)(struct procedure *self, struct pipe_worker *worker);
     /* Assigns partitions to the worker, and returns when they have ended. */
     void (*work_await)(struct procedure *self, struct pipe_worker *worker);
+    /* In its place, if the worker has stopped before. May be NULL. */
+    void (*give_up_await)(struct procedure *self, struct pipe_worker *worker);
     /* Sets the partition's checkpoint, its state, and the next offset of each source. */
     enum error (*take_over_await)(struct procedure *self, struct pipe_partition *partition);
     /* Before a run: applies the changes that others have made to the state. */

@@ -124,6 +124,17 @@ enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *caus
     return error;
 }
 
+static void record_blame(const struct piece *piece)
+{
+    const struct record_place place = pipe_batch_place(piece->batch, piece->first);
+    struct pipe_failure failure = piece->failure;
+    failure.cause = piece->blames_program ? PIPE_CAUSE_PROGRAM
+                    : piece->late != NULL ? PIPE_CAUSE_LATE
+                                          : PIPE_CAUSE_RECORD;
+    pipe_blame(piece->batch->partition->worker, failure, place.topic, place.partition,
+               inbox_record(&piece->batch->inbox, piece->first).offset);
+}
+
 enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
                                   uint32_t tries)
 {
@@ -139,6 +150,8 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
     (void)snprintf(failure, sizeof failure, "%s/%d, offset %lld: %s", place.topic, place.partition,
                    offset, cause);
     (void)pipe_skip_text(options, place.topic, place.partition, offset, skip);
+    if (piece->blames_program || options->dead == NULL || in_row >= options->dead_limit)
+        record_blame(piece);
     if (piece->blames_program)
         return pipe_fail(worker, "%s. Check the program. If only this record is bad, add %s",
                          failure, skip);
@@ -152,8 +165,8 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                          "%s. It follows %u dead letters in a row, so check the %s. If the "
                          "records are bad, add %s or raise --dead-limit",
                          failure, in_row,
-                         options->tallies ? "fields, and begin again with a new topic for the "
-                                            "results, which lack those records"
+                         options->tallies ? "fields, and begin again after topicfs pipes reset, "
+                                            "because the results lack those records"
                                           : "program",
                          skip);
     if (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
@@ -166,9 +179,10 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                  options->dead);
     else if (worker->dead_in_row > 0)
         worker->dead_in_row--;
-    if (error == ERROR_INVALID_RECORD)
-        return pipe_fail(worker,
-                         "%s. Its dead letter fails too: %s. To go on without this record, add %s",
-                         failure, piece->cause, skip);
-    return error;
+    if (error != ERROR_INVALID_RECORD)
+        return error;
+    record_blame(piece);
+    return pipe_fail(worker,
+                     "%s. Its dead letter fails too: %s. To go on without this record, add %s",
+                     failure, piece->cause, skip);
 }

@@ -58,8 +58,8 @@ enum error pipe_placement_check_await(struct procedure *self, struct pipe_partit
     enum error error = checkpoint_sum_await(self, partition->worker, &sum);
     if (error != ERROR_NONE || (ruled_out | sum.all.ruled_out) != (1U << PARTITIONERS) - 1)
         return error;
-    return pipe_fail(
-        partition->worker,
+    return pipe_fail_as(
+        partition->worker, PIPE_CAUSE_STATE,
         "a key of %s may be in two partitions, and would get two partial values: its producers, or "
         "other writers of the state, choose partitions in different ways, or the partition count "
         "has changed. Name a new state topic, and let one worker read all partitions with --by "
@@ -78,8 +78,9 @@ enum error pipe_memory_check(struct pipe_worker *worker)
 {
     if (!pipe_memory_is_full(worker) || worker->state.name == NULL)
         return ERROR_NONE;
-    return pipe_fail(
-        worker, "the state %s%s needs more than %lld bytes of memory: raise --state-memory, or %s",
+    return pipe_fail_as(
+        worker, PIPE_CAUSE_MEMORY,
+        "the state %s%s needs more than %lld bytes of memory: raise --state-memory, or %s",
         worker->state.name, worker->options->table_count > 0 ? ", with the tables," : "",
         (long long)worker->options->state_memory_bytes,
         worker->options->is_unsorted ? "sort the input by time and begin again without --unsorted"
@@ -273,15 +274,15 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
         return error;
     (void)report_escape(stranger.key.data, stranger.key.size, shown, sizeof shown);
     if (!slice_is_null(stranger.value))
-        return pipe_fail(partition->worker,
-                         "the window \"%s\" of the state %s was opened under other rules of the "
-                         "zone %s, and may hold records of its neighbour: install the same tzdata "
-                         "for all workers. After an update, begin again with new topics, or set "
-                         "TZDIR to the former database until such windows have closed",
-                         shown, partition->worker->state.name,
-                         partition->worker->options->zone_name);
-    return pipe_fail(
-        partition->worker,
+        return pipe_fail(
+            partition->worker,
+            "the window \"%s\" of the state %s was opened under other rules of the "
+            "zone %s, and may hold records of its neighbour: install the same tzdata "
+            "for all workers. After an update, begin again after topicfs pipes reset, or set "
+            "TZDIR to the former database until such windows have closed",
+            shown, partition->worker->state.name, partition->worker->options->zone_name);
+    return pipe_fail_as(
+        partition->worker, PIPE_CAUSE_STATE,
         "the key \"%s\" of the state %s was written by hand or with other options "
         "(inputs, --by, --time, --zone, windows or counts): name a new state topic, or remove "
         "the key",
@@ -306,36 +307,39 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
     if (error != ERROR_NONE)
         return error;
     if (partition->committed.has_state && end == 0)
-        return pipe_fail(worker,
-                         "the state %s is empty, but the group %s has stored values before: name "
-                         "the former state topic, or a new group to begin again",
-                         options->state, options->group);
+        return pipe_fail_as(
+            worker, PIPE_CAUSE_STATE,
+            "the state %s is empty, but the group %s has stored values before: name "
+            "the former state topic, or begin again after topicfs pipes reset %s",
+            options->state, options->group, worker->group_word);
     if (!partition->committed.has_offset && partition->state.value_count > 0 && !options->has_from)
-        return pipe_fail(
-            worker,
+        return pipe_fail_as(
+            worker, PIPE_CAUSE_STATE,
             "the state %s has values, but the group %s has no offset, so records might count "
             "twice: name a new state topic, or say with --from where to go on",
             options->state, options->group);
     /* Closed windows have left the state, but would be written again. */
     if (!partition->committed.has_offset && pipe_is_timed(options) && end > 0 && !options->has_from)
-        return pipe_fail(worker,
-                         "the state %s has had windows, but the group %s has no offset, so results "
-                         "might come twice: name new topics, or say with --from where to go on",
-                         options->state, options->group);
+        return pipe_fail_as(
+            worker, PIPE_CAUSE_STATE,
+            "the state %s has had windows, but the group %s has no offset, so results "
+            "might come twice: name new topics, or say with --from where to go on",
+            options->state, options->group);
     if (partition->committed.was_reset && options->is_merged && end > 0 && !options->accepts_reset)
-        return pipe_fail(worker,
-                         "an offset of the group %s was reset or deleted, but the state %s is in "
-                         "use, so records might count twice. To begin again, name new topics and a "
-                         "new group. To go on at the present offsets, run once with --from offsets",
-                         options->group, options->state);
+        return pipe_fail_as(
+            worker, PIPE_CAUSE_OFFSETS,
+            "an offset of the group %s was reset or deleted, but the state %s is in "
+            "use, so records might count twice. To begin again, run topicfs pipes reset %s. To go "
+            "on at the present offsets, run once with --from offsets",
+            options->group, options->state, worker->group_word);
     if (partition->committed.was_reset && partition->state.value_count > 0 &&
         !options->accepts_reset)
-        return pipe_fail(
-            worker,
+        return pipe_fail_as(
+            worker, PIPE_CAUSE_OFFSETS,
             "the offset of the group %s in %s/%d was reset, but the state %s has values, so "
-            "records might count twice. To begin again, name a new state topic and a new group. To "
+            "records might count twice. To begin again, run topicfs pipes reset %s. To "
             "keep the values and go on at offset %lld, run once with --from offsets",
-            options->group, options->input, partition->index, options->state,
+            options->group, options->input, partition->index, options->state, worker->group_word,
             (long long)partition->sources->committed.offset);
     partition->committed.has_state |= partition->state.value_count > 0;
     return ERROR_NONE;

@@ -119,8 +119,9 @@ enum error pipe_aggregate_await(struct procedure *self, struct piece *piece)
     enum error error = work_result_await(self, WORK_REQUEST, aggregate, piece);
     if (error != ERROR_STALE)
         return error;
-    return pipe_fail(worker,
-                     "the value of the key \"%s\" in the state %s was not made by these options: "
-                     "remove the key, or name a new state topic",
-                     piece->cause, worker->state.name);
+    return pipe_fail_as(
+        worker, PIPE_CAUSE_STATE,
+        "the value of the key \"%s\" in the state %s was not made by these options: "
+        "remove the key, or name a new state topic",
+        piece->cause, worker->state.name);
 }

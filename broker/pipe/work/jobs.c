@@ -13,6 +13,7 @@ enum { ROUND_BYTES_MAX = 16 << 20 };
 struct job {
     enum error error;
     struct text result; /* The output, or with INVALID_RECORD the cause. */
+    struct pipe_failure failure;
 };
 
 struct pipe_jobs {
@@ -117,6 +118,7 @@ static void job_await(struct procedure *self, struct pipe_batch *batch, uint32_t
     if (slice_is_null(run.input))
         return;
     job->error = tries_await(self, batch, index, &run);
+    job->failure = pipe_program_failure(&run);
     if (job->error == ERROR_INVALID_RECORD)
         text_add(&job->result, "%s", run.cause);
     else if (job->error == ERROR_NONE && run.output.size > 0) /* The run's buffer is far larger. */
@@ -244,6 +246,7 @@ enum error pipe_jobs_await(struct procedure *self, struct piece *piece)
     }
     piece->count = 1;
     piece->tries = PIPE_TRIES;
+    piece->failure = first->failure;
     if (first->error == ERROR_INVALID_RECORD)
         (void)snprintf(piece->cause, sizeof piece->cause, "%s", first->result.bytes);
     return first->error;

@@ -41,7 +41,7 @@ static void redo_explain(const struct pipe_batch *batch, uint32_t first,
     if (options->is_merged || options->state != NULL)
         (void)snprintf(text, CHILD_REDO_BYTES,
                        ". The records from %s/%d, offset %lld on may be committed without their "
-                       "output. If so, mend the program, and begin again with new topics",
+                       "output. If so, mend the program, and begin again after topicfs pipes reset",
                        place.topic, place.partition, offset);
     else
         (void)snprintf(text, CHILD_REDO_BYTES,
@@ -96,6 +96,6 @@ enum error pipe_program_await(struct procedure *self, struct pipe_batch *batch, 
         return ERROR_INTERRUPTED;
     if (run->outcome == CHILD_MISSING || run->outcome == CHILD_TROUBLE ||
         run->outcome == CHILD_UNFIT)
-        return pipe_fail(worker, "%s", run->cause);
+        return pipe_fail_as(worker, PIPE_CAUSE_PROGRAM, "%s", run->cause);
     return run->outcome == CHILD_NOT_NOW ? ERROR_PENDING : ERROR_INVALID_RECORD;
 }

@@ -11,4 +11,10 @@
 enum error pipe_program_await(struct procedure *self, struct pipe_batch *batch, uint32_t first,
                               struct child_run *run);
 
+static inline struct pipe_failure pipe_program_failure(const struct child_run *run)
+{
+    return (struct pipe_failure){.status = run->outcome == CHILD_OK ? 0 : run->status,
+                                 .signal = run->outcome == CHILD_SIGNAL ? run->signal : 0};
+}
+
 #endif

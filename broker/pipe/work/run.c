@@ -55,6 +55,7 @@ enum error run_program_await(struct procedure *self, struct piece_run *run)
     enum error error = pipe_program_await(self, piece->batch, piece->first, child);
     memcpy(piece->cause, child->cause, sizeof piece->cause);
     piece->blames_program = child->blames_program;
+    piece->failure = pipe_program_failure(child);
     if (child->outcome == CHILD_TOO_SLOW)
         pace_note_timeout(&run->worker->pace, piece->count);
     if (error == ERROR_NONE)

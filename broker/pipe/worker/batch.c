@@ -195,6 +195,7 @@ static enum error give_up_await(struct procedure *self, const struct piece *fail
     struct piece letter = piece_of(failed->batch, failed->first, 1);
     letter.blames_program = failed->blames_program;
     letter.late = failed->late;
+    letter.failure = failed->failure;
     enum error error = oldest_await(self, failed->batch);
     if (error == ERROR_NONE)
         error = pipe_dead_letter_await(self, &letter, failed->cause, tries);

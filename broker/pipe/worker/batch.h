@@ -59,6 +59,7 @@ struct piece {
     bool blames_program;      /* The failure must not make a dead letter. */
     uint32_t tries;           /* Not 0: its one record has failed for good, after so many. */
     char cause[CHILD_CAUSE_BYTES];
+    struct pipe_failure failure; /* The status or the signal of the run. */
     /* The rest is for changes.h. */
     struct windows windows;
     struct text scratch;

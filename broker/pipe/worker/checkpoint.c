@@ -1,30 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The metadata reads "pipe dead=2 ruled_out=6 state=1 partitions=3 program=5e1f03ab". Release 0.5.0
- * writes no program. Any other metadata counts as zeros.
- *
- * A merged pipe with a state adds " shape=7c01d2e4 watermark=MS seen=OFFSET last=MS@OFFSET". Only
- * its first source counts the dead letters, and ends with " options=TEXT" for messages. Before
- * that, any merged pipe may add " day=N doubts=N leapt=1 lacks=MS" of its place, which 0.6.0
- * ignores. */
+/* group/pipe_metadata.c has the form of the metadata. In a merged pipe only the first source counts
+ * the dead letters, and has the options for messages. */
 #include "pipe/worker/checkpoint.h"
 
 #include "base/report.h"
-#include "base/topic_name.h"
 #include "client/await.h"
 #include "client/groups.h"
 #include "pipe/worker/messages.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <sys/param.h>
 
-#define OPTIONS_WORD " options="
+enum { SHOWN_OPTIONS_BYTES = 512 };
 
 struct metadata {
+    struct pipe_metadata stored;
     struct pipe_checkpoint checkpoint;
     struct merge_place place;
-    uint32_t first_partitions, shape;
-    char text[CHECKPOINT_TEXT_BYTES];
 };
 
 void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *one)
@@ -34,114 +25,140 @@ void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *
     all->was_reset |= one->was_reset;
     all->has_state |= one->has_state;
     all->has_shape |= one->has_shape;
+    all->is_outdated |= one->is_outdated;
+    pipe_totals_add(&all->totals, &one->totals);
     all->dead_in_row += one->dead_in_row;
     all->ruled_out |= one->ruled_out;
     all->watermark = MAX(all->watermark, one->watermark);
 }
 
-/* Returns the new size. */
-static size_t trust_write(const struct merge_place *place, char *room, size_t size)
+bool checkpoint_leads(const struct pipe_reader *reader)
 {
-    const struct trust *trust = &place->trust;
-    if (trust->day == 0 && place->lacks_before == 0)
-        return size;
-    return size + (size_t)snprintf(room + size, CHECKPOINT_TEXT_BYTES - size,
-                                   " day=%u doubts=%u leapt=%u lacks=%" PRId64, trust->day,
-                                   trust->doubts, trust->has_leapt, place->lacks_before);
+    return reader->topic == reader->worker->inputs && reader->partition == 0;
 }
 
-static void trust_read(const char *text, struct merge_place *place)
+struct pipe_roles checkpoint_roles(const struct pipe_worker *worker)
 {
-    const char *words = strstr(text, " day=");
-    unsigned day, doubts, has_leapt;
-    int64_t lacks;
-    if (words == NULL || sscanf(words, " day=%7u doubts=%4u leapt=%1u lacks=%15" SCNd64, &day,
-                                &doubts, &has_leapt, &lacks) != 4)
-        return;
-    place->trust = (struct trust){MIN(day, TRUST_DAY_MAX), (uint16_t)MIN(doubts, TRUST_DOUBTS),
-                                  has_leapt != 0};
-    place->lacks_before = MAX(lacks, 0);
+    const struct pipe_options *options = worker->options;
+    return (struct pipe_roles){executor_wall_clock_ms(worker->broker->executor),
+                               {[PIPE_ROLE_INPUT] = slice_of(options->input),
+                                [PIPE_ROLE_TABLE] = slice_of(worker->tables_list.bytes),
+                                [PIPE_ROLE_OUTPUT] = slice_of(worker->outputs_list.bytes),
+                                [PIPE_ROLE_FINAL] = slice_of(options->final),
+                                [PIPE_ROLE_STATE] = slice_of(options->state),
+                                [PIPE_ROLE_DEAD] = slice_of(options->dead)}};
 }
 
-struct slice checkpoint_metadata(const struct pipe_reader *reader,
+bool checkpoint_shorten(struct pipe_worker *worker, enum pipe_detail refused)
+{
+    if (refused == PIPE_DETAIL_LEAST)
+        return false;
+    if (worker->detail > refused)
+        return true;
+    worker->detail = refused + 1;
+    pipe_say(worker,
+             "offset.metadata.max.bytes of the cluster is so small that topicfs pipes "
+             "cannot show the %s of this pipe",
+             refused == PIPE_DETAIL_ALL ? "topics" : "counts");
+    return true;
+}
+
+struct slice checkpoint_metadata(const struct pipe_source *source,
                                  const struct pipe_checkpoint *checkpoint,
                                  const struct merge_place *place, char room[CHECKPOINT_TEXT_BYTES])
 {
-    const struct pipe_options *options = reader->worker->options;
-    bool leads =
-        !options->is_merged || (reader->topic == reader->worker->inputs && reader->partition == 0);
-    size_t size = (size_t)snprintf(
-        room, CHECKPOINT_TEXT_BYTES, "pipe dead=%u ruled_out=%u state=%d partitions=%u program=%x",
-        leads ? checkpoint->dead_in_row : 0, checkpoint->ruled_out, checkpoint->has_state,
-        reader->topic->first_partitions, checkpoint->program);
-    uint32_t shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0;
-    if (shape == 0 && checkpoint->watermark == PIPE_NO_TIME)
-        return slice_from(room, trust_write(place, room, size));
-    size += (size_t)snprintf(
-        room + size, CHECKPOINT_TEXT_BYTES - size,
-        " shape=%x watermark=%" PRId64 " seen=%" PRId64 " last=%" PRId64 "@%" PRId64, shape,
-        checkpoint->watermark, place->seen, place->last_time, place->last_offset);
-    size = trust_write(place, room, size);
-    if (leads && shape != 0 &&
-        size + sizeof OPTIONS_WORD + strlen(options->shape_text) <= CHECKPOINT_TEXT_BYTES)
-        (void)snprintf(room + size, CHECKPOINT_TEXT_BYTES - size, OPTIONS_WORD "%s",
-                       options->shape_text);
-    return slice_of(room);
+    const struct pipe_worker *worker = source->reader.worker;
+    const struct pipe_options *options = worker->options;
+    bool leads = checkpoint_leads(&source->reader);
+    struct pipe_metadata metadata = {
+        .ruled_out = checkpoint->ruled_out,
+        .has_state = checkpoint->has_state,
+        .first_partitions = source->reader.topic->first_partitions,
+        .program = checkpoint->program,
+        .shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0,
+        .watermark = checkpoint->watermark,
+        .seen = place->seen,
+        .last_time = place->last_time,
+        .last_offset = place->last_offset,
+        .day = place->trust.day,
+        .doubts = place->trust.doubts,
+        .has_leapt = place->trust.has_leapt,
+        .lacks_before = place->lacks_before};
+    metadata.has_times = metadata.shape != 0 || checkpoint->watermark != PIPE_NO_TIME;
+    if (leads || !options->is_merged) {
+        metadata.dead_in_row = checkpoint->dead_in_row;
+        metadata.totals = checkpoint->totals;
+    }
+    if (leads) {
+        metadata.roles = checkpoint_roles(worker);
+        metadata.options = slice_of(options->shape_text);
+    }
+    if (memcmp(place, &source->failed_at, sizeof *place) == 0)
+        metadata.failure = source->failure;
+    return pipe_metadata_write(&metadata, worker->detail, room);
 }
 
 static struct metadata metadata_of(const struct offset_fetch_response_partitions *answer)
 {
-    struct metadata none = {CHECKPOINT_NONE, .place.offset = answer->committed_offset};
-    none.checkpoint.has_offset = answer->committed_offset >= 0;
-    struct metadata own = none;
-    unsigned state = 0;
-    (void)snprintf(own.text, sizeof own.text, "%.*s", SLICE_PRINT(answer->metadata));
-    int count = sscanf(own.text,
-                       "pipe dead=%9u ruled_out=%1u state=%1u partitions=%9u program=%8x shape=%8x "
-                       "watermark=%20" SCNd64 " seen=%19" SCNd64 " last=%20" SCNd64 "@%19" SCNd64,
-                       &own.checkpoint.dead_in_row, &own.checkpoint.ruled_out, &state,
-                       &own.first_partitions, &own.checkpoint.program, &own.shape,
-                       &own.checkpoint.watermark, &own.place.seen, &own.place.last_time,
-                       &own.place.last_offset);
-    own.checkpoint.has_advanced = answer->committed_offset > 0 || own.shape != 0;
-    trust_read(own.text, &own.place);
-    own.checkpoint.has_state = state != 0;
-    own.checkpoint.has_shape = own.shape != 0;
-    none.checkpoint.was_reset = none.checkpoint.has_offset;
-    return count == 4 || count == 5 || count == 10 ? own : none;
+    int64_t offset = answer->committed_offset;
+    struct pipe_metadata stored;
+    bool is_own = pipe_metadata_read(answer->metadata, offset, &stored);
+    return (struct metadata){
+        stored,
+        {.has_offset = offset >= 0,
+         .has_advanced = is_own && (offset > 0 || stored.shape != 0),
+         .was_reset = !is_own && offset >= 0,
+         .has_state = stored.has_state,
+         .has_shape = stored.shape != 0,
+         .totals = stored.totals,
+         .dead_in_row = stored.dead_in_row,
+         .ruled_out = stored.ruled_out,
+         .program = stored.program,
+         .watermark = stored.has_times ? stored.watermark : PIPE_NO_TIME},
+        {.offset = offset,
+         .seen = stored.seen,
+         .last_time = stored.last_time,
+         .last_offset = stored.last_offset,
+         .trust = {(uint32_t)MIN(stored.day, TRUST_DAY_MAX),
+                   (uint16_t)MIN(stored.doubts, TRUST_DOUBTS), stored.has_leapt},
+         .lacks_before = stored.lacks_before}};
 }
 
-static bool is_other_shape(const struct pipe_worker *worker, const struct metadata *metadata)
+static bool is_other_shape(const struct pipe_worker *worker, const struct pipe_metadata *stored)
 {
-    return (metadata->shape != 0 || metadata->checkpoint.has_state) &&
-           metadata->shape != worker->options->shape;
+    return stored->failure.cause == PIPE_CAUSE_REMOVAL ||
+           ((stored->shape != 0 || stored->has_state) && stored->shape != worker->options->shape);
 }
 
-static enum error shape_refuse(struct pipe_worker *worker, const struct metadata *metadata)
+static enum error shape_refuse(struct pipe_worker *worker, const struct pipe_metadata *stored)
 {
-    const char *former = strstr(metadata->text, OPTIONS_WORD);
-    char shown[CHECKPOINT_TEXT_BYTES];
-    former = former != NULL         ? former + strlen(OPTIONS_WORD)
-             : metadata->shape == 0 ? "no --by, --time, window or count"
-                                    : "other inputs, keys, times, windows or counts";
-    return pipe_fail(worker,
-                     "the state of the group %s was made with other options (%s). Use those, or "
-                     "begin again with new topics for the state and the results, and a new group",
-                     worker->options->group,
-                     report_escape(former, strlen(former), shown, sizeof shown));
+    char shown[SHOWN_OPTIONS_BYTES];
+    const char *group = worker->group_word;
+    const struct slice former = stored->options.size > 0 ? stored->options
+                                : stored->shape == 0
+                                    ? slice_of("no --by, --time, window or count")
+                                    : slice_of("other inputs, keys, times, windows or counts");
+    if (stored->failure.cause == PIPE_CAUSE_REMOVAL)
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "topicfs pipes reset or delete has not finished with the group %s. If "
+                            "that command was interrupted, run it again",
+                            group);
+    return pipe_fail_as(worker, PIPE_CAUSE_STATE,
+                        "the state of the group %s was made with other options (%s). Use those, or "
+                        "begin again after: topicfs pipes reset %s",
+                        worker->options->group,
+                        report_escape(former.data, former.size, shown, sizeof shown), group);
 }
 
-/* Without a reader it asks for all partitions. Call client_request_done in any case. */
-static enum error group_ask_await(struct procedure *self, struct pipe_worker *worker,
-                                  const char *group, const struct pipe_reader *reader,
-                                  struct client_request *request)
+enum error checkpoint_ask_await(struct procedure *self, struct pipe_worker *worker,
+                                struct slice group, const struct pipe_reader *reader,
+                                struct client_request *request)
 {
     struct slice topic = reader == NULL ? SLICE_NULL : slice_of(reader->topic->name);
     int32_t partition = reader == NULL ? -1 : reader->partition;
     enum error error = client_request_init(request, worker->broker, SLICE_NULL, API_OFFSET_FETCH,
                                            OFFSET_FETCH_VERSION);
-    if (error == ERROR_NONE &&
-        !client_group_offsets_fill(request, slice_of(group), topic, partition))
+    if (error == ERROR_NONE && !client_group_offsets_fill(request, group, topic, partition))
         error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE) {
         ((struct offset_fetch_request *)request->body)->require_stable = partition >= 0;
@@ -154,22 +171,27 @@ static enum error group_ask_await(struct procedure *self, struct pipe_worker *wo
 static enum error ask_await(struct procedure *self, struct pipe_worker *worker,
                             const struct pipe_reader *reader, struct client_request *request)
 {
-    enum error error = group_ask_await(self, worker, worker->options->group, reader, request);
+    enum error error =
+        checkpoint_ask_await(self, worker, slice_of(worker->options->group), reader, request);
     return pipe_judge(worker, error, "read the group's offsets of", worker->options->input, "READ");
 }
 
-enum error checkpoint_fetch_await(struct procedure *self, const struct pipe_reader *reader,
-                                  struct pipe_checkpoint *ret_checkpoint,
-                                  struct merge_place *ret_place)
+enum error checkpoint_fetch_await(struct procedure *self, struct pipe_source *source,
+                                  struct pipe_checkpoint *ret_checkpoint)
 {
+    const struct pipe_reader *reader = &source->reader;
     struct client_request request;
     enum error error = ask_await(self, reader->worker, reader, &request);
     if (error == ERROR_NONE) {
         const struct metadata own = metadata_of(client_group_offsets(&request)->topics->partitions);
+        const struct pipe_failure *failure = &own.stored.failure;
         *ret_checkpoint = own.checkpoint;
-        *ret_place = own.place;
-        if (is_other_shape(reader->worker, &own))
-            error = shape_refuse(reader->worker, &own);
+        ret_checkpoint->is_outdated =
+            checkpoint_leads(reader) || (failure->cause != PIPE_CAUSE_NONE && !failure->has_offset);
+        source->committed = source->failed_at = own.place;
+        source->failure = failure->has_offset ? *failure : (struct pipe_failure){0};
+        if (is_other_shape(reader->worker, &own.stored))
+            error = shape_refuse(reader->worker, &own.stored);
     }
     client_request_done(&request);
     return error;
@@ -193,17 +215,17 @@ static enum error input_sum(struct pipe_worker *worker, uint32_t number,
 {
     const struct pipe_topic *input = &worker->inputs[number];
     const struct offset_fetch_response_topics *topic = input_find(input, request);
-    struct metadata other = {0};
+    struct pipe_metadata other = {0};
     sum->behind += input->end_count;
     for (uint32_t i = 0; i < topic->partitions_count; i++) {
         const struct metadata own = metadata_of(&topic->partitions[i]);
         uint32_t index = (uint32_t)topic->partitions[i].partition_index;
         checkpoint_join(&sum->all, &own.checkpoint);
-        if (own.first_partitions > 0)
-            sum->first_partitions[number] = own.first_partitions;
+        if (own.stored.first_partitions > 0)
+            sum->first_partitions[number] = own.stored.first_partitions;
         sum->behind -= index < input->end_count && own.place.offset >= input->ends[index];
-        if (is_other_shape(worker, &own) && strstr(other.text, OPTIONS_WORD) == NULL)
-            other = own;
+        if (is_other_shape(worker, &own.stored) && other.options.size == 0)
+            other = own.stored;
     }
     return is_other_shape(worker, &other) ? shape_refuse(worker, &other) : ERROR_NONE;
 }
@@ -239,25 +261,4 @@ enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *wor
         input_list(input_find(&worker->inputs[i], &request), list);
     client_request_done(&request);
     return list->failed ? ERROR_OUT_OF_MEMORY : error;
-}
-
-enum error checkpoint_route_check_await(struct procedure *self, struct pipe_worker *worker,
-                                        const char *output)
-{
-    struct client_request request;
-    char group[(PIPE_INPUTS_MAX + 1) * (TOPIC_NAME_BYTES_MAX + 1)];
-    (void)snprintf(group, sizeof group, "%s:%s", worker->options->input, output);
-    enum error error = group_ask_await(self, worker, group, NULL, &request);
-    bool has_run =
-        error == ERROR_NONE && input_find(worker->inputs, &request)->partitions_count > 0;
-    client_request_done(&request);
-    if (has_run)
-        return pipe_fail(
-            worker,
-            "a pipe from %s to %s has run before, but the first output names the "
-            "group. To go on where it has stopped, add --group %s. To begin again, add --group %s",
-            worker->options->input, output, group, worker->options->group);
-    if (error == ERROR_GROUP_AUTHORIZATION_FAILED) /* So that group is not this user's. */
-        return ERROR_NONE;
-    return pipe_judge(worker, error, "read the group's offsets of", worker->options->input, "READ");
 }

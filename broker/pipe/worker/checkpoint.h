@@ -5,7 +5,7 @@
 
 #include "pipe/input/reader.h"
 
-enum { CHECKPOINT_TEXT_BYTES = 512 };
+enum { CHECKPOINT_TEXT_BYTES = PIPE_METADATA_BYTES };
 
 /* All but the place. In a merged pipe it is that of all sources together. */
 struct pipe_checkpoint {
@@ -14,6 +14,8 @@ struct pipe_checkpoint {
     bool was_reset;    /* It was fetched with an offset, but without the metadata of a pipe. */
     bool has_state;    /* The pipe has written to this partition of the state. */
     bool has_shape;    /* A good record was read under the options' shape, which must stay now. */
+    bool is_outdated;  /* The next start is to commit it again: see checkpoint_fetch_await. */
+    struct pipe_totals totals;
     uint32_t dead_in_row;
     uint32_t ruled_out; /* See partitioners_ruled_out. */
     uint32_t program;   /* The worker's program_hash. 0: not known. */
@@ -25,15 +27,29 @@ struct pipe_checkpoint {
 /* It leaves the program as it is. */
 void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *one);
 
-struct slice checkpoint_metadata(const struct pipe_reader *reader,
+/* Partition 0 of the first input has the names of the pipe's topics. */
+bool checkpoint_leads(const struct pipe_reader *reader);
+struct pipe_roles checkpoint_roles(const struct pipe_worker *worker);
+
+/* The cluster has refused metadata of this detail as too large. False: there is no shorter form. */
+bool checkpoint_shorten(struct pipe_worker *worker, enum pipe_detail refused);
+
+struct slice checkpoint_metadata(const struct pipe_source *source,
                                  const struct pipe_checkpoint *checkpoint,
                                  const struct merge_place *place, char room[CHECKPOINT_TEXT_BYTES]);
 
-/* Waits until no transaction has an offset of the reader's partition. Errors have been through
- * pipe_judge. This and the sum fail the worker if the group's state has another shape. */
-enum error checkpoint_fetch_await(struct procedure *self, const struct pipe_reader *reader,
-                                  struct pipe_checkpoint *ret_checkpoint,
-                                  struct merge_place *ret_place);
+/* OffsetFetch, for the stable offset of the reader's partition, or without a reader for all. The
+ * error is not judged. Call client_request_done in any case. */
+enum error checkpoint_ask_await(struct procedure *self, struct pipe_worker *worker,
+                                struct slice group, const struct pipe_reader *reader,
+                                struct client_request *request);
+
+/* Waits until no transaction has an offset of the source, and sets its place and its failure. The
+ * checkpoint is outdated if it names the topics, or has a failure that a restart has overcome.
+ * Errors have been through pipe_judge. This and the sum fail the worker if the group's state has
+ * another shape, or the pipe is being removed. */
+enum error checkpoint_fetch_await(struct procedure *self, struct pipe_source *source,
+                                  struct pipe_checkpoint *ret_checkpoint);
 
 /* The checkpoints of all partitions, taken together. */
 struct checkpoint_sum {
@@ -48,9 +64,5 @@ enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *work
 /* Adds " TOPIC,PARTITION,OFFSET" for each of the group's offsets. */
 enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *worker,
                                  struct text *list);
-
-/* Fails the worker if a pipe with this further output as its first one has offsets. */
-enum error checkpoint_route_check_await(struct procedure *self, struct pipe_worker *worker,
-                                        const char *output);
 
 #endif

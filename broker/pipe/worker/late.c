@@ -44,7 +44,7 @@ static struct text advice_make(const struct pipe_worker *worker, const struct in
     text_add(&text,
              " The results so far may be short. To remove them before you begin again, run "
              "\"topicfs pipes reset %s",
-             options->group);
+             worker->group_word);
     for (uint32_t i = 0; i < options->output_count; i++)
         text_add(&text, " %s", options->outputs[i]);
     if (options->final != NULL)

@@ -53,16 +53,17 @@ static enum error checkpoint_take_await(struct procedure *self, void *context, s
     struct pipe_source *source = &partition->sources[index];
     struct pipe_checkpoint own, *all = &partition->committed;
     long long former = source->committed.offset;
-    enum error error = checkpoint_fetch_await(self, &source->reader, &own, &source->committed);
+    enum error error = checkpoint_fetch_await(self, source, &own);
     if (error != ERROR_NONE)
         return error;
     if (former >= 0 && !own.has_offset) {
         pipe_topics_check(partition->worker);
-        return pipe_fail(partition->worker,
-                         "the group %s has lost its offset in %s/%d, which was at least %lld: set "
-                         "the offsets, or name a new --group to begin again",
-                         partition->worker->options->group, source->reader.topic->name,
-                         source->reader.partition, former);
+        return pipe_fail_as(
+            partition->worker, PIPE_CAUSE_OFFSETS,
+            "the group %s has lost its offset in %s/%d, which was at least %lld: set "
+            "the offsets, or name a new --group and new topics to begin again",
+            partition->worker->options->group, source->reader.topic->name, source->reader.partition,
+            former);
     }
     if (own.was_reset && source->committed.offset > 0)
         lack_note(source, executor_wall_clock_ms(self->executor));
@@ -110,7 +111,7 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
     struct pipe_worker *worker = partition->worker;
     const struct pipe_checkpoint *committed = &partition->committed;
     bool has_changed = committed->program != 0 && committed->program != worker->program_hash;
-    bool needs_commit = committed->was_reset || has_changed;
+    bool needs_commit = committed->was_reset || committed->is_outdated || has_changed;
     if (has_changed && committed->has_advanced && !worker->has_noted_program) {
         worker->has_noted_program = true;
         pipe_say(worker,
@@ -171,6 +172,8 @@ static enum error gap_cross_await(struct procedure *self, struct pipe_reader *re
     enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
     if (error != ERROR_NONE || is_skipped(reader, lost))
         return error;
+    pipe_blame(reader->worker, (struct pipe_failure){.cause = PIPE_CAUSE_LOST}, topic,
+               reader->partition, lost);
     return pipe_fail(reader->worker,
                      "the offsets %lld to %lld of %s/%d were deleted before this pipe read them. "
                      "To go on behind them, add %s",

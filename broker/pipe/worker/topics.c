@@ -131,11 +131,11 @@ static enum error output_loss_check_await(struct procedure *self, struct pipe_wo
     error = expect_await(self, worker, output, "WRITE");
     if (error != ERROR_NOT_FOUND)
         return error;
-    return pipe_fail(worker,
-                     "there is no topic %s, but the group %s has offsets, so a new topic would "
-                     "lack the earlier records. To begin again, reset the offsets or name a new "
-                     "--group. To go on without those records, create the topic yourself",
-                     output->name, worker->options->group);
+    return pipe_fail_as(worker, PIPE_CAUSE_TOPIC,
+                        "there is no topic %s, but the group %s has offsets, so a new topic would "
+                        "lack the earlier records. To begin again, run topicfs pipes reset %s. To "
+                        "go on without those records, create the topic yourself",
+                        output->name, worker->options->group, worker->group_word);
 }
 
 /* A new topic has the cluster's retention, which the operator has chosen. */
@@ -206,7 +206,7 @@ static enum error source_open_await(struct procedure *self, struct pipe_worker *
     topic->name = name;
     enum error error = expect_await(self, worker, topic, "READ");
     if (error == ERROR_NOT_FOUND)
-        return pipe_fail(worker, "there is no topic %s", name);
+        return pipe_fail_as(worker, PIPE_CAUSE_TOPIC, "there is no topic %s", name);
     return error == ERROR_NONE ? retention_learn_await(self, worker, topic) : error;
 }
 
@@ -235,7 +235,8 @@ static enum error compaction_check_await(struct procedure *self, struct pipe_wor
     if (error != ERROR_NONE)
         return error;
     if (settings == NULL)
-        return pipe_fail(worker, "this user lacks DESCRIBE_CONFIGS on the topic %s", name);
+        return pipe_fail_as(worker, PIPE_CAUSE_RIGHTS,
+                            "this user lacks DESCRIBE_CONFIGS on the topic %s", name);
     if (strcmp(setting_of(settings, "cleanup.policy"), "compact") != 0)
         return pipe_fail(worker,
                          "retention would remove values from the state %s: set its cleanup.policy "
@@ -297,8 +298,9 @@ static void topic_check(struct pipe_worker *worker, struct pipe_topic *topic)
     const struct catalog_topic *known =
         catalog_topic_find(worker->broker->catalog, slice_of(topic->name));
     if (known == NULL || !uuid_equals(&known->id, &topic->id))
-        (void)pipe_fail(worker, "the topic %s was deleted, or this user has lost the right to it",
-                        topic->name);
+        (void)pipe_fail_as(worker, PIPE_CAUSE_TOPIC,
+                           "the topic %s was deleted, or this user has lost the right to it",
+                           topic->name);
     else if (known->partition_count > topic->partition_count)
         topic->partition_count = known->partition_count;
     client_upkeep(worker->broker, &topic->upkeep_ms, FOREIGN_TOPIC, slice_of(topic->name));
@@ -329,10 +331,10 @@ static void merged_counts_check(struct pipe_worker *worker)
                         MERGED_PARTITIONS_MAX, worker->options->input,
                         pipe_input_partitions(worker));
     if (worker->state.partition_count > 1)
-        (void)pipe_fail(worker,
-                        "the state %s has %u partitions, but this pipe needs one with a single "
-                        "partition: name a topic that does not exist yet",
-                        worker->state.name, worker->state.partition_count);
+        (void)pipe_fail_as(worker, PIPE_CAUSE_STATE,
+                           "the state %s has %u partitions, but this pipe needs one with a single "
+                           "partition: name a topic that does not exist yet",
+                           worker->state.name, worker->state.partition_count);
 }
 
 void pipe_topics_check(struct pipe_worker *worker)
@@ -351,9 +353,11 @@ void pipe_topics_check(struct pipe_worker *worker)
         merged_counts_check(worker);
     else if (state->name != NULL && (state->partition_count != input->partition_count ||
                                      input->end_count != input->partition_count))
-        (void)pipe_fail(
-            worker,
+        (void)pipe_fail_as(
+            worker, PIPE_CAUSE_STATE,
             "%s has %u partitions and its state %s has %u, but both must keep the same "
-            "count: name a new state topic and a new group. With --by .key the counts may differ",
-            input->name, input->partition_count, state->name, state->partition_count);
+            "count: begin again after topicfs pipes delete %s. With --by .key the counts may "
+            "differ",
+            input->name, input->partition_count, state->name, state->partition_count,
+            worker->group_word);
 }

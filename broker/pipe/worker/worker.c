@@ -7,6 +7,8 @@
 #include "pipe/lines/tables.h"
 #include "pipe/output/commit.h"
 #include "pipe/state/state.h"
+#include "pipe/worker/failure.h"
+#include "pipe/worker/forerunner.h"
 #include "pipe/worker/mark.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
@@ -21,6 +23,8 @@ enum {
     RETRY_MS = 200,
     GRACE_MS = 5000,
     LAST_MARK_MS = 3000,
+    LAST_NOTE_MS = 3000,
+    JOINED_NOTE_MS = 8000, /* An empty group waits 3 seconds for more members. */
     MARK_PAUSE_MS_MAX = 300000,
     JOIN_PATIENCE_MS = 30000
 };
@@ -71,11 +75,11 @@ static enum error ends_find_await(struct procedure *self, struct pipe_worker *wo
 
 static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker)
 {
-    const struct pipe_options *options = worker->options;
-    enum error error = pipe_mark_check_await(self, worker);
-    for (uint32_t i = 1;
-         options->has_default_group && i < options->output_count && error == ERROR_NONE; i++)
-        error = checkpoint_route_check_await(self, worker, options->outputs[i]);
+    struct text marked = {0};
+    enum error error = pipe_mark_check_await(self, worker, &marked);
+    if (error == ERROR_NONE && worker->options->has_default_group)
+        error = pipe_forerunner_check_await(self, worker, slice_from(marked.bytes, marked.size));
+    text_done(&marked);
     return error;
 }
 
@@ -84,8 +88,9 @@ static enum error group_open_await(struct procedure *self, struct pipe_worker *w
     const struct pipe_options *options = worker->options;
     struct checkpoint_sum sum = {0};
     if (strlen(options->group) > PIPE_GROUP_BYTES_MAX)
-        return pipe_fail(worker, "the group's name may have %d bytes: name one with --group",
-                         PIPE_GROUP_BYTES_MAX);
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "the group's name may have %d bytes: name one with --group",
+                            PIPE_GROUP_BYTES_MAX);
     enum error error = pipe_targets_open_await(self, worker);
     if (error == ERROR_NONE)
         error = checkpoint_sum_await(self, worker, &sum);
@@ -119,6 +124,11 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
                      bool continues)
 {
     struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
+    worker->first_assigned = -1;
+    for (uint32_t i = 0; i < count; i++) {
+        if (worker->first_assigned < 0 || indexes[i] < worker->first_assigned)
+            worker->first_assigned = indexes[i];
+    }
     list_for_each(link, &worker->partitions)
     {
         uint32_t at = 0;
@@ -137,6 +147,7 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
 static void member_failed(struct client_member *member, enum error error)
 {
     struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
+    worker->is_excluded = true;
     if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
         (void)pipe_judge(worker, error, "read", worker->options->input, "READ");
     else if (error == ERROR_INCONSISTENT_GROUP_PROTOCOL)
@@ -215,32 +226,43 @@ static bool supervise_await(struct procedure *self, struct pipe_worker *worker)
     return false;
 }
 
-struct last_mark {
+struct last_step {
     struct procedure procedure;
     struct pipe_worker *worker;
+    void (*step_await)(struct procedure *self, struct pipe_worker *worker);
+    int64_t limit_ms;
 };
 
-static void last_mark_run(struct procedure *self)
+static void last_step_run(struct procedure *self)
 {
-    procedure_set_deadline(self, LAST_MARK_MS);
-    pipe_mark_write_await(self, container_of(self, struct last_mark, procedure)->worker);
+    const struct last_step *last = container_of(self, struct last_step, procedure);
+    procedure_set_deadline(self, last->limit_ms);
+    last->step_await(self, last->worker);
 }
 
 /* It has a deadline of its own, because a slow job may have used up the worker's. */
-static void last_mark_await(struct procedure *self, struct pipe_worker *worker)
+static void last_step_await(struct procedure *self, struct pipe_worker *worker,
+                            void (*step_await)(struct procedure *, struct pipe_worker *),
+                            int64_t limit_ms)
 {
-    struct last_mark mark = {.worker = worker};
+    struct last_step last = {.worker = worker, .step_await = step_await, .limit_ms = limit_ms};
     procedure_shield(self, true);
-    procedure_start_child(&mark.procedure, self, last_mark_run, NULL);
+    procedure_start_child(&last.procedure, self, last_step_run, NULL);
     (void)children_await(self);
     procedure_shield(self, false);
 }
 
-static void membership_await(struct procedure *self, struct pipe_worker *worker)
+static void leave_await(struct procedure *self, struct pipe_worker *worker)
 {
-    struct slice topics[PIPE_INPUTS_MAX] = {0};
+    client_member_end(&worker->member, true);
+    (void)operation_await(self, NULL, NULL);
+}
+
+/* The member borrows the room. */
+static void member_prepare(struct pipe_worker *worker, struct slice topics[PIPE_INPUTS_MAX])
+{
     for (uint32_t i = 0; i < worker->options->input_count; i++)
-        topics[i] = slice_of(worker->inputs[i].name);
+        topics[i] = slice_of(worker->options->inputs[i].topic);
     worker->member = (struct client_member){.broker = worker->broker,
                                             .group = slice_of(worker->options->group),
                                             .topic = topics[0],
@@ -250,6 +272,12 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
                                             .assigned = assigned,
                                             .failed = member_failed,
                                             .ended = member_ended};
+}
+
+static void membership_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct slice topics[PIPE_INPUTS_MAX] = {0};
+    member_prepare(worker, topics);
     pipe_tables_follow(worker);
     client_member_start(&worker->member);
     if (supervise_await(self, worker))
@@ -258,14 +286,34 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
     (void)children_await(self);
     pipe_late_say(worker);
     if (worker->needs_mark)
-        last_mark_await(self, worker);
-    client_member_end(&worker->member, true);
-    (void)operation_await(self, NULL, NULL);
+        last_step_await(self, worker, pipe_mark_write_await, LAST_MARK_MS);
+    if (worker->has_failed)
+        last_step_await(self, worker, pipe_failure_write_await, LAST_NOTE_MS);
+    leave_await(self, worker);
     worker->screen->end(worker->screen, &worker->counts);
+}
+
+static void note_join_await(struct procedure *self, struct pipe_worker *worker)
+{
+    worker->has_joined_for_note = pipe_failure_wants_group_await(self, worker);
+    if (!worker->has_joined_for_note)
+        return;
+    client_member_start(&worker->member);
+    pipe_failure_write_await(self, worker);
+}
+
+static void give_up_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct slice topics[PIPE_INPUTS_MAX] = {0};
+    member_prepare(worker, topics);
+    last_step_await(self, worker, note_join_await, JOINED_NOTE_MS);
+    if (worker->has_joined_for_note)
+        leave_await(self, worker);
 }
 
 const struct pipe_committer group_committer = {.open_await = group_open_await,
                                                .work_await = membership_await,
+                                               .give_up_await = give_up_await,
                                                .take_over_await = pipe_take_over_await,
                                                .follow_await = pipe_state_follow_await,
                                                .store_await = pipe_store_await,
@@ -273,19 +321,35 @@ const struct pipe_committer group_committer = {.open_await = group_open_await,
 
 /* ---- its life ---- */
 
+static void lists_make(struct pipe_worker *worker)
+{
+    const struct pipe_options *options = worker->options;
+    for (uint32_t i = 0; i < options->output_count; i++)
+        text_add(&worker->outputs_list, "%s%s", i == 0 ? "" : ",", options->outputs[i]);
+    for (uint32_t i = 0; i < options->table_count; i++)
+        text_add(&worker->tables_list, "%s%s", i == 0 ? "" : ",", options->tables[i].topic);
+    if (worker->outputs_list.failed || worker->tables_list.failed)
+        (void)pipe_fail_as(worker, PIPE_CAUSE_NONE, "out of memory");
+}
+
 static void worker_run(struct procedure *self)
 {
     struct pipe_worker *worker = container_of(self, struct pipe_worker, procedure);
+    lists_make(worker);
     while (!worker->is_stopping && prepare_await(self, worker) != ERROR_NONE)
         (void)pause_await(self, RETRY_MS);
     if (!worker->is_stopping)
         worker->committer->work_await(self, worker);
+    else if (worker->committer->give_up_await != NULL)
+        worker->committer->give_up_await(self, worker);
     if (worker->options->sifts && worker->counts.read > 0 && !worker->has_sifted_line &&
         !worker->has_failed)
         pipe_say(worker, "the program has printed no line for %lld record%s, so none has counted",
                  (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
+    text_done(&worker->outputs_list);
+    text_done(&worker->tables_list);
     for (uint32_t i = 0; i < worker->options->input_count; i++)
         memory_free(worker->inputs[i].ends);
 }
@@ -305,6 +369,7 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     worker->committer = options->dry_run > 0 ? &dry_committer : &group_committer;
     worker->records_left = INT64_MAX;
     list_init(&worker->partitions);
+    (void)pipe_shell_word(slice_of(options->group), worker->group_word);
     worker->program_hash = program_hash_of(options->program.arguments);
     worker->rounding.seed = executor_random(executor);
     worker->rounding.lines = options->view == PIPE_VIEW_JSON ? ROUNDING_QUOTED

@@ -5,6 +5,7 @@
 #define BROKER_PIPE_WORKER_WORKER_H
 
 #include "client/member.h"
+#include "group/pipe_metadata.h"
 #include "pipe/lines/rounding.h"
 #include "pipe/options.h"
 #include "pipe/output/committer.h"
@@ -37,6 +38,15 @@ struct pipe_worker {
     bool needs_mark;   /* The offsets may have changed since the last mark. */
     int64_t marked_ms, mark_pause_ms;
     struct client_member member;
+    char group_word[PIPE_WORD_BYTES]; /* For the commands that messages propose. */
+    int32_t first_assigned;           /* Its lowest partition, or -1. */
+    bool has_joined_for_note;
+    bool is_excluded;                      /* The group refuses it as a member. */
+    enum pipe_detail detail;               /* Of the metadata that the cluster takes. */
+    struct text outputs_list, tables_list; /* For struct pipe_roles. */
+    struct pipe_failure failure;           /* The first one. With an offset, it has the next two. */
+    const struct pipe_topic *failed_topic;
+    int32_t failed_partition;
     struct list partitions; /* struct pipe_partition: all that it has ever had. */
     struct gate batches, programs;
     struct pace pace;

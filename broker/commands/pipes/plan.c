@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks a reset or a deletion before anything is changed. */
+#include "commands/pipes/state.h"
+
+#include "base/topic_name.h"
+#include "pipe/worker/topics.h"
+
+#define UNCHANGED ". Nothing was removed"
+
+static const char *verb_of(const struct removal *removal)
+{
+    return removal->resets ? "reset" : "delete";
+}
+
+static bool is_named(const struct command_line *line, struct slice name)
+{
+    for (uint32_t i = 1; i < line->operand_count; i++) {
+        if (slice_equals_text(name, line->operands[i]))
+            return true;
+    }
+    return false;
+}
+
+/* PIPE_ROLE_COUNT: it has none. A topic that is both read and written counts as read. */
+static enum pipe_role role_of(const struct known_pipe *pipe, struct slice name)
+{
+    enum pipe_role role = 0;
+    while (role < PIPE_ROLE_COUNT && !pipe_list_has(pipe->lists[role], name))
+        role++;
+    return role;
+}
+
+static const char *role_text(enum pipe_role role)
+{
+    return role == PIPE_ROLE_INPUT ? "an input" : role == PIPE_ROLE_TABLE ? "a table" : "an output";
+}
+
+/* NULL: no other pipe uses the topic. */
+static const struct known_pipe *user_find(const struct pipes_command *command,
+                                          const struct known_pipe *own, struct slice name)
+{
+    for (uint32_t i = 0; i < command->pipe_count; i++) {
+        const struct known_pipe *other = &command->pipes[i];
+        if (!slice_equals(other->group.name, own->group.name) &&
+            role_of(other, name) != PIPE_ROLE_COUNT)
+            return other;
+    }
+    return NULL;
+}
+
+/* NULL: it does not exist. A topic that is hidden from the user must not look like that. */
+static const struct metadata_response_topic *topic_find(struct pipes_command *command,
+                                                        struct slice name)
+{
+    const struct metadata_response_topic *topic;
+    enum error error;
+    do {
+        topic = pipes_topic_ask(command, NULL, name);
+        error = error_from_kafka(topic->error_code);
+    } while (error != ERROR_UNKNOWN_TOPIC_OR_PARTITION &&
+             admin_retries(command->admin, topic->error_code));
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        tool_fail(&command->tool, "this user lacks DESCRIBE on the topic %s" UNCHANGED,
+                  pipes_word(command, name));
+    if (error != ERROR_NONE && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        tool_fail(&command->tool, "cannot find the topic %s: %s" UNCHANGED,
+                  pipes_word(command, name), error_text(error));
+    return error == ERROR_NONE ? topic : NULL;
+}
+
+/* ---- the topics ---- */
+
+static void sharing_check(struct pipes_command *command, const struct removal *removal,
+                          struct slice name)
+{
+    const struct known_pipe *other = user_find(command, &removal->pipe, name);
+    if (other == NULL)
+        return;
+    enum pipe_role role = role_of(other, name);
+    const char *group = pipes_word(command, other->group.name);
+    const char *remedy =
+        role <= PIPE_ROLE_TABLE
+            ? tool_format(&command->tool, "Reset or delete that pipe first: topicfs pipes %s %s",
+                          verb_of(removal), group)
+            : tool_format(&command->tool,
+                          "To let that pipe begin again too, first run: topicfs pipes delete "
+                          "--keep-rest %s",
+                          group);
+    tool_fail(&command->tool, "%.*s is %s of the pipe %s, so nothing was removed. %s",
+              SLICE_PRINT(name), role_text(role), group, remedy);
+}
+
+static void name_check(struct pipes_command *command, const struct removal *removal,
+                       const char *name)
+{
+    const struct known_pipe *pipe = &removal->pipe;
+    enum pipe_role role = role_of(pipe, slice_of(name));
+    for (uint32_t i = 0; i < pipe->offsets->topics_count; i++) {
+        if (role == PIPE_ROLE_COUNT && slice_equals_text(pipe->offsets->topics[i].name, name))
+            role = PIPE_ROLE_INPUT;
+    }
+    if (!topic_name_valid(slice_of(name)))
+        line_fail(command->line, "%s is not a topic's name; put blanks between the topics",
+                  pipes_word(command, slice_of(name)));
+    if (role <= PIPE_ROLE_TABLE)
+        tool_fail(&command->tool, "%s is %s of this pipe, and stays" UNCHANGED, name,
+                  role_text(role));
+    if (topic_name_internal(slice_of(name)) || strcmp(name, PIPE_MARKS_TOPIC) == 0 ||
+        (role == PIPE_ROLE_COUNT && pipe_knows_topics(pipe) &&
+         topic_find(command, slice_of(name)) != NULL))
+        tool_fail(&command->tool, "this pipe did not write %s when it last ran" UNCHANGED, name);
+    sharing_check(command, removal, slice_of(name));
+}
+
+/* The options that choose the cluster belong to it, but -X may have a secret. */
+static const char *whole_command(struct pipes_command *command, const struct removal *removal,
+                                 const char *unnamed)
+{
+    const struct command_line *line = command->line;
+    struct tool *tool = &command->tool;
+    const char *words = "", *options = "";
+    for (uint32_t i = 0; i < line->operand_count; i++)
+        words = tool_format(tool, "%s %s", words, pipes_word(command, slice_of(line->operands[i])));
+    words = tool_format(tool, "%s%s", words, unnamed);
+    for (uint32_t i = 0; i < line->option_count; i++) {
+        enum option_id id = line->options[i].id;
+        if (id == OPTION_BROKERS || id == OPTION_CLIENT_FILE)
+            options = tool_format(tool, "%s -%c %s", options, option_rows[id].letter,
+                                  pipes_word(command, slice_of(line->options[i].value)));
+    }
+    options =
+        tool_format(tool, "%s%s%s%s", options, line_has(line, OPTION_PROPERTY) ? " -X ..." : "",
+                    line_has(line, OPTION_KEEP_REST) ? " --keep-rest" : "",
+                    pipe_knows_topics(&removal->pipe) ? "" : " --accept unknown");
+    return strstr(words, " -") == NULL
+               ? tool_format(tool, "topicfs pipes %s%s%s", verb_of(removal), words, options)
+               : tool_format(tool, "topicfs pipes %s%s --%s", verb_of(removal), options, words);
+}
+
+/* Dead letters are no results, and several pipes often share their topic. So it may stay. */
+static void rest_check(struct pipes_command *command, struct removal *removal)
+{
+    const struct command_line *line = command->line;
+    const struct known_pipe *pipe = &removal->pipe;
+    struct tool *tool = &command->tool;
+    const char *proposed = "";
+    bool keeps_rest = line_has(line, OPTION_KEEP_REST);
+    for (enum pipe_role role = PIPE_ROLE_OUTPUT; role <= PIPE_ROLE_DEAD; role++) {
+        for (struct slice rest = pipe->lists[role], name; pipe_list_next(&rest, &name);) {
+            if (is_named(line, name) || (!keeps_rest && topic_find(command, name) == NULL) ||
+                (keeps_rest && admin_topic(command->metadata, name) == NULL))
+                continue;
+            removal->kept = tool_format(tool, "%s %.*s", removal->kept, SLICE_PRINT(name));
+            removal->keeps_results |= role != PIPE_ROLE_DEAD;
+            if (removal->resets && role != PIPE_ROLE_DEAD)
+                sharing_check(command, removal, name);
+            if (!keeps_rest && role_of(pipe, name) == role &&
+                (role != PIPE_ROLE_DEAD || user_find(command, pipe, name) == NULL))
+                proposed = tool_format(tool, "%s %.*s", proposed, SLICE_PRINT(name));
+        }
+    }
+    if (!pipe_knows_topics(pipe) && !line_has(line, OPTION_PIPES_ACCEPT) &&
+        !(keeps_rest && line->operand_count == 1))
+        tool_fail(tool,
+                  "this pipe has not stored the names of its topics, so nothing was removed. Check "
+                  "that this names each output and state, and no table: %s",
+                  whole_command(command, removal, proposed));
+    if (removal->keeps_results && removal->resets)
+        tool_fail(tool,
+                  "the pipe would write its results twice, so nothing was removed. To remove them "
+                  "too, run: %s",
+                  whole_command(command, removal, proposed));
+    if (removal->keeps_results && !keeps_rest)
+        tool_fail(tool,
+                  "the pipe has topics with results, so nothing was removed. To keep them, add "
+                  "--keep-rest. To delete them too, run: %s",
+                  whole_command(command, removal, proposed));
+}
+
+/* ---- rights ---- */
+
+static void right_check(struct pipes_command *command, int32_t operations,
+                        enum acl_operation operation, const char *kind, struct slice name)
+{
+    if (!rights_have(operations, operation))
+        tool_fail(&command->tool, "this user lacks %s on the %s %s" UNCHANGED,
+                  operation == ACL_DELETE  ? "DELETE"
+                  : operation == ACL_READ  ? "READ"
+                  : operation == ACL_WRITE ? "WRITE"
+                                           : "DESCRIBE_CONFIGS",
+                  kind, pipes_word(command, name));
+}
+
+static void anew_plan(struct pipes_command *command, struct doomed_topic *doomed)
+{
+    const struct metadata_response_topic *topic = doomed->topic;
+    right_check(command, topic->topic_authorized_operations, ACL_DESCRIBE_CONFIGS, "topic",
+                topic->name);
+    const struct describe_configs_response_describe_configs_result *settings =
+        admin_configs(command->admin, NULL, RESOURCE_TOPIC, topic->name);
+    tool_check(&command->tool, settings->error_code, settings->error_message);
+    struct create_topics_request_creatable_topic *anew = &doomed->anew;
+    *anew = (struct create_topics_request_creatable_topic){
+        .name = topic->name,
+        .num_partitions = (int32_t)topic->partitions_count,
+        .replication_factor = INT16_MAX,
+        .assignments = WIRE_EMPTY,
+        .configs = tool_allocate(&command->tool, settings->configs_count, sizeof *anew->configs)};
+    /* A partition has more replicas while it moves. */
+    for (uint32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].replica_nodes_count < (uint32_t)anew->replication_factor)
+            anew->replication_factor = (int16_t)topic->partitions[i].replica_nodes_count;
+    }
+    for (uint32_t i = 0; i < settings->configs_count; i++) {
+        if (settings->configs[i].config_source == SOURCE_TOPIC &&
+            !slice_is_null(settings->configs[i].value))
+            anew->configs[anew->configs_count++] =
+                (struct create_topics_request_creatable_topic_config){settings->configs[i].name,
+                                                                      settings->configs[i].value};
+    }
+    const struct create_topics_response_creatable_topic_result *result =
+        pipes_topic_create(command, doomed, true);
+    enum error error = error_from_kafka(result->error_code);
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED || error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
+        tool_fail(&command->tool, "this user lacks CREATE on the topic %.*s" UNCHANGED,
+                  SLICE_PRINT(topic->name));
+}
+
+static void topics_plan(struct pipes_command *command, struct removal *removal)
+{
+    const struct command_line *line = command->line;
+    removal->topics = tool_allocate(&command->tool, line->operand_count, sizeof *removal->topics);
+    for (uint32_t i = 1; i < line->operand_count; i++) {
+        struct doomed_topic *doomed = &removal->topics[removal->topic_count];
+        const struct slice name = slice_of(line->operands[i]);
+        for (uint32_t k = 1; k < i; k++) {
+            if (slice_equals_text(name, line->operands[k]))
+                line_fail(line, "%s is named twice", line->operands[i]);
+        }
+        doomed->topic = topic_find(command, name);
+        if (doomed->topic == NULL) {
+            removal->missing =
+                tool_format(&command->tool, "%s %s", removal->missing, line->operands[i]);
+            continue;
+        }
+        right_check(command, doomed->topic->topic_authorized_operations, ACL_DELETE, "topic", name);
+        if (removal->resets)
+            anew_plan(command, doomed);
+        removal->topic_count++;
+    }
+}
+
+static void rights_check(struct pipes_command *command, const struct removal *removal)
+{
+    const struct known_pipe *pipe = &removal->pipe;
+    const struct describe_groups_response_described_group *description = pipe->group.description;
+    const struct slice marks = slice_of(PIPE_MARKS_TOPIC);
+    int32_t operations =
+        description->error_code == 0 ? description->authorized_operations : INT32_MIN;
+    right_check(command, operations, ACL_DELETE, "group", pipe->group.name);
+    if (admin_topic(command->metadata, marks) != NULL) {
+        int32_t own = pipes_topic_ask(command, NULL, marks)->topic_authorized_operations;
+        if (pipe->mark != NULL)
+            right_check(command, own, ACL_WRITE, "topic", marks);
+        if (!rights_have(own, ACL_READ))
+            tool_warn(&command->tool, "this user lacks READ on the topic " PIPE_MARKS_TOPIC
+                                      ", so the pipe's mark stays if it has one");
+    }
+    if (removal->topic_count == 0)
+        return;
+    right_check(command, operations, ACL_READ, "group", pipe->group.name);
+    for (struct slice rest = pipe->lists[PIPE_ROLE_INPUT], name; pipe_list_next(&rest, &name);) {
+        const struct metadata_response_topic *input = topic_find(command, name);
+        if (input != NULL)
+            right_check(command, input->topic_authorized_operations, ACL_READ, "topic", name);
+    }
+}
+
+static void inputs_warn(struct pipes_command *command, const struct known_pipe *pipe)
+{
+    for (struct slice rest = pipe->lists[PIPE_ROLE_INPUT], name; pipe_list_next(&rest, &name);) {
+        const struct metadata_response_topic *input = admin_topic(command->metadata, name);
+        bool is_whole = true;
+        for (int32_t i = 0; input != NULL && is_whole && i < (int32_t)input->partitions_count; i++)
+            is_whole =
+                admin_offset(command->admin, command->metadata, name, i, OFFSET_EARLIEST) <= 0;
+        if (!is_whole)
+            tool_warn(&command->tool,
+                      "the first records of %s are deleted, so the results after a reset lack them",
+                      pipes_word(command, name));
+    }
+}
+
+void pipes_plan(struct pipes_command *command, struct removal *removal)
+{
+    const struct command_line *line = command->line;
+    struct known_pipe *pipe = &removal->pipe;
+    removal->kept = removal->missing = "";
+    *pipe = pipes_survey_one(command, line->operands[0]);
+    uint32_t workers = pipe->group.description->members_count;
+    if (workers > 0)
+        tool_fail(&command->tool,
+                  "the pipe %s is running, so nothing was removed. Stop its %s first. A killed "
+                  "worker counts for ten seconds more",
+                  pipes_word(command, pipe->group.name), workers == 1 ? "worker" : "workers");
+    pipes_settle(command, pipe);
+    pipes_survey(command);
+    for (uint32_t i = 1; i < line->operand_count; i++)
+        name_check(command, removal, line->operands[i]);
+    if (removal->resets)
+        inputs_warn(command, pipe);
+    rest_check(command, removal);
+    topics_plan(command, removal);
+    rights_check(command, removal);
+}
