@@ -63,8 +63,7 @@ void lookup_tables_free(struct lookup_tables *tables)
 
 size_t lookup_table_bytes(const struct lookup_table *table)
 {
-    return table->values.rows.bytes + table->values.tombstones.bytes + table->forms.rows.bytes +
-           table->forms.tombstones.bytes;
+    return table->values.rows.bytes + table->values.tombstones.bytes;
 }
 
 void lookup_tombstones_drop(struct lookup_table *table)
