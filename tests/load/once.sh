@@ -14,6 +14,8 @@ count() { wc -l < "$MOUNT/$1/.all"; }
 numbers 1 3 > small.csv
 says 'a load creates its topic' 'stored 3 rows in small' load small.csv small
 check_equal 'a row is an object' '{"id":"1","shop":"s1","note":"a note that makes the row longer"}' "$(head -n 1 "$MOUNT/small/0")"
+read -ra next < <(load small.csv other | sed -n 's/^Next.*: topicfs //p')
+says 'the next step that it names works' '"shop":"s3"' "$TOPICFS" "${next[@]}"
 says 'a second load stores nothing' 'add --again' load small.csv small
 says 'nor do the same rows from a pipe' 'add --again' load - small < <(gzip < small.csv)
 check 'so each row is there once' has_ids small 3
@@ -28,6 +30,8 @@ says '--again stores a file once more' 'stored 2 rows' load small.csv small --ag
 check_equal 'behind the others' 9 "$(count small)"
 rmdir "$MOUNT/small" && mkdir "$MOUNT/small"
 says 'a new topic of that name gets the rows' 'stored 2 rows' load small.csv small
+printf 'shop,sum\na,1\nTotal,1\n' > totals.csv
+says 'a row of totals is named' 'line 3: the last row seems to hold totals' load totals.csv totals
 echo id,shop > names.csv
 says 'names alone are no rows' 'stored 0 rows' load names.csv none
 check_equal 'the groups of a load have no lag' 0 "$(awk 'NR > 1 {print $5}' "$MOUNT/.groups/load:small:file:small.csv/.lag")"
@@ -42,6 +46,7 @@ check_error 'a mistake in the last line is found first' 'open.csv, line 100002: 
 check_error 'so is a row beyond the default limit' 'long.csv, line 100002: the record needs' load long.csv refused
 check_error 'a missing file is named' 'absent.csv: No such file' load absent.csv refused
 check_error 'an unknown encoding is named' "not 'ebcdic'" load big.csv refused --encoding ebcdic
+check_error 'an internal topic is refused' 'internal topic' load big.csv __consumer_offsets --key id
 check_equal 'a dry run prints the first records' 2 "$(load big.csv refused --dry-run=2 | wc -l)"
 check_not 'none of them has created the topic' test -e "$MOUNT/refused"
 mkdir "$MOUNT"/{narrow,table}

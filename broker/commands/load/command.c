@@ -56,6 +56,8 @@ static struct load_options options_read(struct command_line *line)
                                          .array = line_value(line, OPTION_ARRAY, NULL)};
     if (!topic_name_valid(slice_of(line->operands[1])))
         line_fail(line, "'%s' is no name of a topic", line->operands[1]);
+    if (topic_name_internal(slice_of(line->operands[1])))
+        line_fail(line, "%s is an internal topic", line->operands[1]);
     if (options.key != NULL && options.key[0] == '\0')
         line_fail(line, "--key takes the name of a column");
     if (options.names != NULL &&
@@ -123,7 +125,7 @@ static bool rows_print(struct load_source *source, int64_t count)
     return !input_has_failed(&source->input);
 }
 
-static void result_print(const struct load *load)
+static void result_print(const struct load *load, const char *brokers)
 {
     long long added = load->added_rows, all = load->whole.rows;
     const char *topic = load->topic.name;
@@ -142,7 +144,8 @@ static void result_print(const struct load *load)
         tool_print("Each value is text, or null if it is empty. Sums read numbers in text, but jq "
                    "needs tonumber.\n");
     if (all > 0)
-        tool_print("Next, look at the records: topicfs pipe %s --dry-run -- jq -c .\n", topic);
+        tool_print("Next, look at the records: topicfs pipe %s%s%s --dry-run -- cat\n", topic,
+                   brokers[0] == '\0' ? "" : " -b ", brokers);
 }
 
 int load_command_run(struct command_line *line)
@@ -175,7 +178,7 @@ int load_command_run(struct command_line *line)
     if (!is_done && input_has_failed(&load.source.input))
         (void)load_refuse(&load, "%s", load.source.input.problem);
     if (is_done && !is_dry)
-        result_print(&load);
+        result_print(&load, line_value(line, OPTION_BROKERS, ""));
     load_source_close(&load.source);
     client_properties_done(&client);
     command_tool_close(load.tool);

@@ -7,9 +7,8 @@
 #include "client/await.h"
 #include "handle/broker.h"
 
-/* A chunk grows while the cluster is quick. On a slow link it must not outlast its transaction. */
 enum { CHUNK_BYTES_MIN = 64 << 10, CHUNK_BYTES_FIRST = 512 << 10, CHUNK_BYTES_MAX = 8 << 20 };
-enum { QUICK_MS = 1000, SLOW_MS = 5000, ABORT_MS = 3000, WORK_THREADS = 2 };
+enum { ABORT_MS = 3000, WORK_THREADS = 2 };
 enum { TURN_BYTES = 900000 }; /* Rows without a key then go to the next partition. */
 
 /* The groups read nothing. With an offset beyond the end, they raise no alert for their lag. */
@@ -172,11 +171,17 @@ static bool chunk_store_await(struct procedure *self, struct load *load,
     return error == ERROR_NONE;
 }
 
-static size_t chunk_bytes_after(size_t bytes, int64_t took_ms)
+/* A chunk costs a round trip for each partition, so it should be large. But on a slow link it must
+ * not outlast its transaction. Its last record comes on top of its size. */
+static size_t chunk_bytes_after(const struct load *load, size_t bytes, int64_t took_ms)
 {
-    if (took_ms < QUICK_MS && bytes < CHUNK_BYTES_MAX)
-        return 2 * bytes;
-    return took_ms > SLOW_MS && bytes > CHUNK_BYTES_MIN ? bytes / 2 : bytes;
+    size_t most = load->largest_bytes + CHUNK_BYTES_FIRST < CHUNK_BYTES_MAX
+                      ? CHUNK_BYTES_MAX - load->largest_bytes
+                      : CHUNK_BYTES_FIRST;
+    int64_t limit_ms = load->transaction.timeout_ms;
+    if (took_ms < limit_ms / 6)
+        return 2 * bytes < most ? 2 * bytes : most;
+    return took_ms > limit_ms / 3 && bytes > CHUNK_BYTES_MIN ? bytes / 2 : bytes;
 }
 
 static void chunks_store_await(struct procedure *self, struct load *load)
@@ -199,7 +204,7 @@ static void chunks_store_await(struct procedure *self, struct load *load)
         int64_t began_ms = executor_monotonic_ms(self->executor);
         if (!chunk_store_await(self, load, &chunks[i], run))
             break;
-        bytes = chunk_bytes_after(bytes, executor_monotonic_ms(self->executor) - began_ms);
+        bytes = chunk_bytes_after(load, bytes, executor_monotonic_ms(self->executor) - began_ms);
         progress_show(&load->progress, "storing", chunks[i].position, input->opened.st_size);
     }
     (void)children_await(self);
