@@ -90,8 +90,8 @@ static bool value_take(struct load_input *input, struct slice *ret_text)
     struct schema_problem problem;
     struct json_counts counts;
     const uint8_t *end;
-*ret_text = SLICE_EMPTY;
-if (values_peek(input) < 0)
+    *ret_text = SLICE_EMPTY;
+    if (values_peek(input) < 0)
         return input_refuse(input, input->line, "the JSON is cut off");
     while ((end = value_end(input->at, input->end)) == input->end && !input->is_whole &&
            input_held(input) <= LOAD_ROW_BYTES_MAX) {
