@@ -20,6 +20,9 @@ hours=(file hours "${by_field[@]}" --window 1h)
 visits=(file visits "${by_field[@]}" --expire 30m --unsorted --dead bad)
 check_error 'the stop at a late record proposes --unsorted' 'begin again with --unsorted' pipe "${hours[@]/hours/short}"
 check_error 'and tells how to begin again' 'topicfs pipes reset file:short short short.open' pipe "${hours[@]/hours/short}"
+check 'which works' "$TOPICFS" pipes reset -b "$BOOTSTRAP" file:short short short.open
+check 'with that option' pipe "${hours[@]/hours/short}" --unsorted --close
+check_equal 'and counts each record once' '09:00=1 10:00=2 11:00=1 12:00=1' "$(counts short)"
 check_error '--unsorted takes no --idle' 'takes no --idle' pipe "${hours[@]}" --unsorted --idle 1s
 check 'it holds all windows' says '4 windows are still open in hours.open, until you add --close' pipe "${hours[@]}" --unsorted
 echo '{}' >> "$MOUNT/file/1"

@@ -34,10 +34,11 @@ struct feed {
     const struct pipe_options *options;
     struct merge *merge;
     struct merge_order order;
-    bool is_bounded;  /* It reads only up to the ends that it has. */
-    uint32_t *hungry; /* The sources of the Fetches that are under way. */
-    bool has_fetched; /* One of those has moved its reader. */
-    bool has_news;    /* Something was fetched or merged since the last batch. */
+    struct inbox_sizes last; /* Of the last batch. */
+    bool is_bounded;         /* It reads only up to the ends that it has. */
+    uint32_t *hungry;        /* The sources of the Fetches that are under way. */
+    bool has_fetched;        /* One of those has moved its reader. */
+    bool has_news;           /* Something was fetched or merged since the last batch. */
     int64_t surveys, survey_wall_ms;
     int64_t surveyed_ms, grown_ms, quiet_since_ms, fetched_ms; /* Monotonic. */
 };
@@ -210,8 +211,12 @@ static enum error batch_make_await(struct procedure *self, struct feed *feed, in
     feed->order.bytes_max = batch->bytes_max;
     batch->rests = memory_allocate_array(feed->merge->source_count, sizeof *batch->rests);
     enum error error = batch->rests == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    if (error == ERROR_NONE && closes_until == PIPE_NO_TIME)
+    if (error == ERROR_NONE && closes_until == PIPE_NO_TIME) {
+        if (feed->order.stop == MERGE_FULL)
+            inbox_reserve(&batch->inbox, &feed->last);
         error = batch_fill_await(self, feed);
+        feed->last = inbox_measure(&batch->inbox);
+    }
     if (error != ERROR_NONE || (!feed->has_news && closes_until == PIPE_NO_TIME)) {
         pipe_batch_free(batch);
         return error;

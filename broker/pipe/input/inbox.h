@@ -33,17 +33,27 @@ struct inbox {
     uint32_t count;
 };
 
-/* These two fail with OUT_OF_MEMORY. The second takes the bytes and the note of another entry. */
+/* OUT_OF_MEMORY. */
 enum error inbox_add(struct inbox *inbox, const struct record_place *place,
                      const struct record *record);
-enum error inbox_copy(struct inbox *inbox, struct inbox_entry entry, const void *bytes,
-                      const void *note);
+/* Adds an entry of another inbox, with its bytes and its note. NULL: out of memory. */
+struct inbox_entry *inbox_copy(struct inbox *inbox, const struct inbox_entry *other,
+                               const void *bytes, const void *note);
 
 /* The results of these three are valid until the inbox changes. */
 struct inbox_entry *inbox_entry(const struct inbox *inbox, uint32_t index);
 struct record inbox_record(const struct inbox *inbox, uint32_t index);
 struct slice inbox_note(const struct inbox *inbox, uint32_t index);
 
+struct inbox_sizes {
+    size_t bytes, notes, index;
+};
+
+struct inbox_sizes inbox_measure(const struct inbox *inbox);
+/* An inbox that grows step by step is copied. A failure shows at the next entry. */
+void inbox_reserve(struct inbox *inbox, const struct inbox_sizes *sizes);
+/* Removes the entries, and keeps their room. */
+void inbox_clear(struct inbox *inbox);
 void inbox_done(struct inbox *inbox);
 
 #endif

@@ -70,7 +70,10 @@ static const struct inbox_entry *head_find(const struct merge *merge, struct mer
         if (entry->offset >= source->begun.seen || sorts_behind(entry, &source->begun))
             return entry;
     }
-    inbox_done(&source->queue);
+    if (source->next < source->end) /* The next Fetch needs the room. */
+        inbox_clear(&source->queue);
+    else
+        inbox_done(&source->queue);
     source->taken = 0;
     source->is_judged = false;
     return NULL;
@@ -106,35 +109,39 @@ void merge_source_cut(struct merge_source *source, int64_t now_ms)
 
 /* ---- sorting ---- */
 
-static enum error hold(struct merge *merge, struct merge_source *source, struct inbox_entry entry,
-                       const void *note)
+static enum error hold(struct merge *merge, struct merge_source *source,
+                       const struct inbox_entry *entry, const void *note)
 {
-    struct held *held = memory_allocate_raw(held_size(&entry));
+    struct held *held = memory_allocate_raw(held_size(entry));
     if (held == NULL)
         return ERROR_OUT_OF_MEMORY;
-    held->entry = entry;
-    memcpy(held->bytes, source->queue.bytes.bytes + entry.position, entry.size);
-    memcpy(held->bytes + entry.size, note, entry.note_size);
-    if (time_heap_push(&merge->held, (struct time_node){entry.time, {.item = held}}) !=
+    held->entry = *entry;
+    held->entry.source = (uint16_t)(source - merge->sources);
+    memcpy(held->bytes, source->queue.bytes.bytes + entry->position, entry->size);
+    memcpy(held->bytes + entry->size, note, entry->note_size);
+    if (time_heap_push(&merge->held, (struct time_node){entry->time, {.item = held}}) !=
         ERROR_NONE) {
         memory_free(held);
         return ERROR_OUT_OF_MEMORY;
     }
     list_init(&held->link);
     list_push(&source->held, &held->link);
-    merge->held_bytes += held_size(&entry) + HELD_OVERHEAD_BYTES;
+    merge->held_bytes += held_size(entry) + HELD_OVERHEAD_BYTES;
     return ERROR_NONE;
 }
 
 static enum error release(struct merge *merge, struct inbox *batch)
 {
     struct held *held = time_heap_pop(&merge->held).item;
-    held->entry.watermark = merge->watermark = MAX(merge->watermark, held->entry.time);
-    enum error error = inbox_copy(batch, held->entry, held->bytes, held->bytes + held->entry.size);
+    struct inbox_entry *copy =
+        inbox_copy(batch, &held->entry, held->bytes, held->bytes + held->entry.size);
+    merge->watermark = MAX(merge->watermark, held->entry.time);
+    if (copy != NULL)
+        copy->watermark = merge->watermark;
     merge->held_bytes -= held_size(&held->entry) + HELD_OVERHEAD_BYTES;
     list_remove(&held->link);
     memory_free(held);
-    return error;
+    return copy == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 /* Whether it holds every record. */
@@ -161,16 +168,20 @@ static bool must_release(struct merge *merge, int64_t flushes_until)
 
 static enum error head_take(struct merge *merge, struct merge_source *source, struct inbox *batch)
 {
-    struct inbox_entry entry = *inbox_entry(&source->queue, source->taken);
+    const struct inbox_entry *entry = inbox_entry(&source->queue, source->taken);
     const void *note = inbox_note(&source->queue, source->taken++).data;
-    entry.source = (uint16_t)(source - merge->sources);
-    merge->has_good_record |= entry.time != PIPE_NO_TIME;
+    merge->has_good_record |= entry->time != PIPE_NO_TIME;
     if (!merge->is_unsorted)
-        merge->bound = MAX(merge->bound, entry.turn - merge->grace_ms);
-    if (merge->sorts && (waits(merge) || entry.turn != entry.time || batch == NULL))
+        merge->bound = MAX(merge->bound, entry->turn - merge->grace_ms);
+    if (merge->sorts && (waits(merge) || entry->turn != entry->time || batch == NULL))
         return hold(merge, source, entry, note);
-    entry.watermark = merge->watermark = merge->bound;
-    return inbox_copy(batch, entry, source->queue.bytes.bytes + entry.position, note);
+    struct inbox_entry *copy =
+        inbox_copy(batch, entry, source->queue.bytes.bytes + entry->position, note);
+    if (copy == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    copy->source = (uint16_t)(source - merge->sources);
+    copy->watermark = merge->watermark = merge->bound;
+    return ERROR_NONE;
 }
 
 /* Holds the records before each begun.seen again. A place would be wrong if any record left before
