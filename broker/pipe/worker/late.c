@@ -42,7 +42,8 @@ static struct text advice_make(const struct pipe_worker *worker, const struct in
     if (options->dry_run > 0)
         return text;
     text_add(&text,
-             " The results so far may be short. To remove them before you begin again, run "
+             " The results so far may be short. If the input still has all its records, "
+             "you can remove the results and begin again: run "
              "\"topicfs pipes reset %s",
              worker->group_word);
     for (uint32_t i = 0; i < options->output_count; i++)
