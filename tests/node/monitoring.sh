@@ -19,7 +19,9 @@ mkdir "$MOUNT/.groups/crew"
 echo share > "$MOUNT/.groups/crew/.type"
 head -n 1 "$MOUNT/.groups/crew/orders/take" > /dev/null
 
-minutes() { "$TOPICFS" pipe -b "$BOOTSTRAP" orders minutes --by all --count --time .payload:s --window 1s --grace 0s --until-end "$@"; }
+minutes() { "$TOPICFS" pipe -b "127.0.0.1:$PORT" events minutes --by all --count --time .payload:s --window 1m --until-end "$@"; }
+mkdir "$MOUNT/events"
+printf '%s\n' 1700000000 1700000600 >> "$MOUNT/events/0"
 minutes
 
 # The example's files, in a hurry.
@@ -82,7 +84,7 @@ read -r _ <&5
 check 'a consumer that is stuck in its first record gets a warning' wait_for 30 finds 'ALERTS{alertname="TopicfsGroupStuck",consumergroup="stuck"}'
 exec 5<&-
 check_not 'a sound pipe has no alert' finds 'ALERTS{alertname=~"TopicfsPipe.*"}'
-append_line "$MOUNT/orders/0" 1
+append_line "$MOUNT/events/0" 1700000000
 check_error 'a late record stops it' 'is late' minutes
 check 'which has one' wait_for 30 fires TopicfsPipeFailed
 minutes --dead late

@@ -59,10 +59,12 @@ echo ann:5 | send
 pipe in --state total --view kv -- sh -c 'mkdir once 2> /dev/null && echo ann:100 | kcat -P -b "$0" -t total -K :; exec "$@"' "$BOOTSTRAP" "${awk_sum[@]}"
 check_equal "another writer's change during a run is applied" 105 "$(read_all total | awk '{print $NF}')"
 
+check_error 'a new pipe fails at its start' 'no topic none' pipe in again --table none=.key -- cat
+check_equal 'and is listed without an offset' '["topic",5]' "$(pipes list in:again --json | jq -c '.pipes[0] | [.error.cause, .lag]')"
+tool kafka-topics --create --topic again --config retention.ms=-1
 check_error 'a pipe fails' 'offset' pipe in again --state sums --view kv -- false
 check_equal 'and is listed so' '["failed",1,["again"]]' "$(pipes list in:again --json | jq -c '.pipes[0] | [.state, .error.status, .outputs]')"
 again() { pipe in again --state sums --view kv -- sh -c 'tee "$STATE"'; }
-tool kafka-configs --alter --topic again --add-config retention.ms=-1
 check 'it is mended' again
 check_error 'its reset needs the topics' 'topicfs pipes reset in:again again sums' pipes reset in:again
 check 'and gets them' pipes reset in:again again sums

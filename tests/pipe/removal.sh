@@ -60,6 +60,8 @@ check 'the list says so' grep -q 'in:out  *failed .* has not finished' <(pipes)
 check_equal 'the output is as it was' '1 2' "$(values out)"
 check 'the same command finishes' pipes delete in:out last out letters
 check_equal 'all of the pipe is gone' 'in names next other ordinary' "$(cd "$MOUNT" && echo * "$(ls .groups)")"
+check_error 'a mistyped line fails at its start' 'no topic none' pipe in other --table none=.key -- cat
+check 'its deletion asks for no topic' grep -q 'stay: other' <(pipes delete in:other)
 
 topic eu && topic us && topic asia
 echo 1 >> "$MOUNT/eu/0" && echo 2 >> "$MOUNT/us/0" && echo 3 >> "$MOUNT/asia/0"

@@ -85,7 +85,7 @@ check_equal 'a deleted table stops the worker' '1 1' "$? $(grep -c 'customers wa
 topic large
 seq -f $'%g\t1' 50000 >> "$MOUNT/large/.kv/0"
 check_error 'a table must fit into the memory' 'raise --state-memory' pipe live big --table large=.payload --state-memory 1M -- cat
-check_not 'or the group does not begin' test -e "$MOUNT/.groups/live:big"
+check_equal 'or the group gets no offset' - "$(awk 'NR > 1 {print $3}' "$MOUNT/.groups/live:big/.lag" | sort -u)"
 echo 86400000 > "$MOUNT/large/.config/retention.ms"
 check_equal 'a table with retention is named' 1 "$(pipe live big --table large=.payload -- cat 2>&1 | grep -c 'loses a key')"
 

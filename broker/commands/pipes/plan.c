@@ -144,14 +144,16 @@ static void rest_check(struct pipes_command *command, struct removal *removal)
     const struct known_pipe *pipe = &removal->pipe;
     struct tool *tool = &command->tool;
     const char *proposed = "";
-    bool keeps_rest = line_has(line, OPTION_KEEP_REST);
+    /* A line that has failed at its start may name topics that it has never written. */
+    bool has_run = pipe->has_offsets || pipe->summary.totals.is_partial || removal->resets;
+    bool keeps_rest = line_has(line, OPTION_KEEP_REST) || !has_run;
     for (enum pipe_role role = PIPE_ROLE_OUTPUT; role <= PIPE_ROLE_DEAD; role++) {
         for (struct slice rest = pipe->lists[role], name; pipe_list_next(&rest, &name);) {
             if (is_named(line, name) || (!keeps_rest && topic_find(command, name) == NULL) ||
                 (keeps_rest && admin_topic(command->metadata, name) == NULL))
                 continue;
             removal->kept = tool_format(tool, "%s %.*s", removal->kept, SLICE_PRINT(name));
-            removal->keeps_results |= role != PIPE_ROLE_DEAD;
+            removal->keeps_results |= has_run && role != PIPE_ROLE_DEAD;
             if (removal->resets && role != PIPE_ROLE_DEAD)
                 sharing_check(command, removal, name);
             if (!keeps_rest && role_of(pipe, name) == role &&

@@ -256,7 +256,7 @@ static void add_line(struct node_op *op, const struct row *row, const struct cli
     if (!row->has_commit && lag == 0 && member_find(all, row->place) == NULL)
         return;
     text_add(&op->text, "%.*s\t%d", SLICE_PRINT(row->place.topic), row->place.partition);
-    add_cell(&op->text, row->has_commit, row->committed);
+    add_cell(&op->text, row->has_commit && row->committed >= 0, row->committed);
     add_cell(&op->text, is_known, end);
     add_cell(&op->text, is_known, lag);
     add_members(&op->text, all, row->place);
