@@ -149,6 +149,42 @@ static void a_doubt_names_the_option_that_decides(void **state)
     CHECK_ALL(examples);
 }
 
+#define FIVE(row) row row row row row
+#define TWENTY(row) FIVE(row row row row)
+#define DOUBT "!line 1: this seems to be data"
+
+static void a_first_row_with_numbers_is_taken_only_with_proof(void **state)
+{
+    static const struct example examples[] = {
+        ROW("1.5,7,2\n-2.25,1,3\n", "{'column0':'1.5','column1':'7','column2':'2'}"
+                                    "{'column0':'-2.25','column1':'1','column2':'3'}"),
+        ROW("x;1,5\nx;2,5\n", "{'column0':'x','column1':'1,5'}{'column0':'x','column1':'2,5'}",
+            .options.separator = ';'),
+        ROW("2024-01-01,5\n2024-01-02,6\n",
+            "5={'column0':'2024-01-01','column1':'5'}6={'column0':'2024-01-02','column1':'6'}",
+            .options.key = "column1"),
+        ROW("1.5,7,2\n2.5,1,3\n", "{'1.5':'2.5','7':'1','2':'3'}", SKIP(0)),
+        ROW("1.5,7,2\n2.5,1,3\n4.5,1\n", "!line 3: expected 3 fields, found 2"),
+        ROW("0.25,0.5,0.75\n1.5,0.2,3.5\n", DOUBT),
+        ROW("400.5,300.5,200.5\n1.5,0.2,3.5\n", DOUBT),
+        ROW("ham,Hello\nspam,Win\nham,Bye\n", DOUBT),
+        ROW("17,4,230\n1,2,3\n", DOUBT),
+        ROW("17,18-24,25\n1,2-3,3\n", DOUBT),
+        ROW("2024-01-01,2024-01-02\n5,6\n", DOUBT),
+        ROW(",0.5,0.1,0.9\n0,1.5,2.5,3.5\n", DOUBT),
+        ROW("id,0.5,0.1,0.9\nx,1.5,2.5,3.5\n", DOUBT),
+        ROW("q,0.5\nx,1.5\nq,0.5\ny,2.5\n", DOUBT),
+        ROW("a,2018\n" TWENTY("x,R+1.5\n"), TWENTY("{'a':'x','2018':'R+1.5'}")),
+        ROW("a,2018\n" FIVE("x,1.5\n"), DOUBT),
+        ROW("a,2018\n" TWENTY("x,1.5\n") "y,7\n", DOUBT),
+        ROW("a,2018\n" TWENTY("x,1999.5\n"), DOUBT),
+        ROW("x,2018\n" TWENTY("x,1.5\n"), DOUBT),
+        ROW("Orwell,1984\n" TWENTY("Austen,Emma\n"), DOUBT),
+    };
+    (void)state;
+    CHECK_ALL(examples);
+}
+
 #define GZIP_START "\x1f\x8b\x08\0\0\0\0\0\0\x03\x4b\xe4\x32\xe4\x02\0"
 
 static void encodings_are_read_and_other_formats_are_named(void **state)
@@ -295,6 +331,7 @@ int main(void)
         cmocka_unit_test(values_of_csv_keep_their_text),
         cmocka_unit_test(a_mistake_in_csv_is_named_with_its_line),
         cmocka_unit_test(a_doubt_names_the_option_that_decides),
+        cmocka_unit_test(a_first_row_with_numbers_is_taken_only_with_proof),
         cmocka_unit_test(encodings_are_read_and_other_formats_are_named),
         cmocka_unit_test(rows_of_json_keep_their_spelling),
         cmocka_unit_test(a_row_has_a_limit),

@@ -171,6 +171,8 @@ bool columns_open(struct columns *columns, struct load_input *input,
     columns->line_end = reader->line_end;
     if (options->names != NULL)
         given_names_cut(reader, options->names);
+    for (uint32_t i = 0; columns->shape.lacks_names && i < reader->count; i++)
+        reader->fields[i].text.size = 0;
     return names_take(columns) && key_find(columns);
 }
 
@@ -205,7 +207,7 @@ bool columns_start(struct columns *columns)
     columns->width = 0;
     reader->keeps_blank_lines = false;
     if (!csv_start(reader, columns->shape.separator, columns->shape.skip) ||
-        (columns->options->names == NULL && !csv_next(reader)))
+        (columns->options->names == NULL && !columns->shape.lacks_names && !csv_next(reader)))
         return input_refuse(reader->input, 0, "the file has changed while it was read");
     reader->keeps_blank_lines = columns->count == 1;
     return true;

@@ -107,6 +107,11 @@ static bool file_check(struct load *load)
     else
         load_say(load, "%s: %s", source->input.name, found.bytes);
     text_done(&found);
+    if (source->columns.shape.lacks_names)
+        load_say(load,
+                 "%s: the first row is data, so the columns are numbered. To name them, add "
+                 "--names NAME,...",
+                 source->input.name);
     if (source->columns.totals_line > 0)
         load_say(load,
                  "%s, line %lld: the last row seems to hold totals, and is a record like the "

@@ -3,13 +3,16 @@
  * error, so every doubt is a refusal that names an option. */
 #include "commands/load/survey.h"
 
+#include "base/crc32c.h"
 #include "base/typed_text.h"
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 enum { SAMPLE_ROWS = 200, SAMPLE_BYTES = 4 << 20, TITLE_ROWS = 50, JUDGED_COLUMNS = 256 };
+enum { ROWS_BELOW_YEAR_MIN = 20 };
 
 #define USUAL_SEPARATORS ",;\t|"
 #define RARE_SEPARATORS " :^~\x01\x1f" /* These are proposed, and never taken. */
@@ -183,6 +186,10 @@ static enum cell cell_of(struct slice text)
 struct column {
     enum cell first, second;
     uint32_t numbers, texts; /* From the third row on. */
+    uint32_t first_form;
+    bool is_year;   /* The first cell. */
+    bool has_alike; /* A later cell has the form of the first. */
+    uint32_t small_fractions;
 };
 
 struct top {
@@ -193,6 +200,8 @@ struct top {
     uint32_t fuller_filled;
     bool is_fuller_text, has_second_number;
     bool has_series; /* The numbers of the first row are years in order, or count from 0. */
+    bool has_fraction_or_date, has_measures; /* In the first row. */
+    uint32_t first_checksum, rows;
 };
 
 /* -1: it is no whole number of up to four digits. */
@@ -207,6 +216,11 @@ static int small_number(struct slice text)
     return number;
 }
 
+static bool is_year(int number)
+{
+    return number >= 1700 && number <= 2200;
+}
+
 static bool has_series(const struct csv_reader *reader)
 {
     int count = 0, last = 0;
@@ -215,20 +229,89 @@ static bool has_series(const struct csv_reader *reader)
         if (cell_of(reader->fields[i].text) != CELL_NUMBER)
             continue;
         int number = small_number(reader->fields[i].text);
-        are_years &= number >= 1700 && number <= 2200 && number > last;
+        are_years &= is_year(number) && number > last;
         are_indexes &= number == count++;
         last = number;
     }
     return count >= 3 && (are_years || (are_indexes && reader->fields->text.size == 0));
 }
 
-static void row_note(struct top *top, const struct csv_reader *reader, uint32_t row)
+/* Numbers that serve as names, such as years, quantiles or wavelengths, are of one kind. They are
+ * also in order, or else they are ids, which are whole and distinct. Measures are none of that. */
+static void first_numbers_note(struct top *top, const struct csv_reader *reader)
 {
-    uint32_t filled = 0, texts = 0, numbers = 0;
+    bool has_date = false, has_fraction = false, rises = false, falls = false, repeats = false;
+    uint32_t count = 0;
+    double last = 0;
+    for (uint32_t i = 0; i < reader->count; i++) {
+        char text[64], *end;
+        if (cell_of(reader->fields[i].text) != CELL_NUMBER)
+            continue;
+        (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(typed_trim(reader->fields[i].text)));
+        char *comma = strchr(text, ',');
+        if (comma != NULL)
+            *comma = '.';
+        double number = strtod(text, &end);
+        if (*end != '\0') {
+            /* A date has three parts, where a range such as 18-24 has two. */
+            has_date |=
+                *end == ':' || (strchr("-/.", *end) != NULL && strchr(end + 1, *end) != NULL);
+            continue;
+        }
+        has_fraction |= strchr(text, '.') != NULL;
+        rises |= count > 0 && number > last;
+        falls |= count > 0 && number < last;
+        repeats |= count > 0 && !(number > last || number < last);
+        last = number;
+        count++;
+    }
+    top->has_fraction_or_date = has_fraction || has_date;
+    top->has_measures = (has_date && count > 0) || (rises && falls && (has_fraction || repeats));
+}
+
+/* A checksum of the text. A number leaves out its sign, and each run of digits counts as one. */
+static uint32_t form_of(struct slice text, enum cell cell)
+{
+    uint32_t form = 0;
+    if (cell != CELL_NUMBER)
+        return crc32c(1, text.data, text.size);
+    text = typed_trim(text);
+    for (size_t i = text.data[0] == '-'; i < text.size; i++) {
+        if (!isdigit(text.data[i]))
+            form = crc32c(form, &text.data[i], 1);
+        else if (i == 0 || !isdigit(text.data[i - 1]))
+            form = crc32c(form, "9", 1);
+    }
+    return form;
+}
+
+/* As "-14.6" or "R+15.21": its only point has one to three digits before it. */
+static bool is_small_fraction(struct slice text)
+{
+    size_t at = 0, digits = 0;
+    for (; at < text.size && text.data[at] != '.'; at++)
+        digits += isdigit(text.data[at]) != 0;
+    return digits > 0 && digits < 4 && at + 1 < text.size && isdigit(text.data[at + 1]) &&
+           memchr(text.data + at + 1, '.', text.size - at - 1) == NULL;
+}
+
+static void row_note(struct top *top, const struct csv_reader *reader)
+{
+    uint32_t row = top->rows++, filled = 0, texts = 0, numbers = 0, checksum = 0;
+    for (uint32_t i = 1; i < reader->count; i++) /* Field 0 may have a byte order mark. */
+        checksum = crc32c(checksum + 1, reader->fields[i].text.data, reader->fields[i].text.size);
     for (uint32_t i = 0; i < reader->count && i < JUDGED_COLUMNS; i++) {
         struct column *column = &top->columns[i];
-        enum cell cell = cell_of(reader->fields[i].text);
-        filled += reader->fields[i].text.size > 0;
+        struct slice text = reader->fields[i].text;
+        enum cell cell = cell_of(text);
+        if (row == 0) {
+            column->first_form = form_of(text, cell);
+            column->is_year = is_year(small_number(text));
+        } else if (checksum != top->first_checksum) { /* Joined files repeat their names. */
+            column->has_alike |= form_of(text, cell) == column->first_form;
+            column->small_fractions += is_small_fraction(text);
+        }
+        filled += text.size > 0;
         texts += cell == CELL_TEXT;
         numbers += cell == CELL_NUMBER;
         if (row < 2)
@@ -241,6 +324,8 @@ static void row_note(struct top *top, const struct csv_reader *reader, uint32_t 
         top->filled = top->fuller_filled = filled;
         top->first_line = reader->line;
         top->has_series = has_series(reader);
+        top->first_checksum = checksum;
+        first_numbers_note(top, reader);
     } else if (row == 1) {
         top->second_line = reader->line;
         top->has_second_number = numbers > 0;
@@ -260,14 +345,38 @@ static bool has_padded_title(const struct top *top, bool has_index)
     return 2 * top->filled <= top->fuller_filled || top->is_fuller_text;
 }
 
-static bool top_judge(struct load_input *input, const struct top *top)
+/* Each cell of the first row is like a later one, and the row has something that names lack. */
+static bool is_surely_data(const struct top *top)
 {
-    bool has_name = false, has_number = false, has_second_name = false;
+    bool has_category = false;
+    for (const struct column *one = top->columns; one < top->columns + top->width; one++) {
+        if (!one->has_alike)
+            return false;
+        has_category |= one->first == CELL_TEXT;
+    }
+    return top->width < JUDGED_COLUMNS &&
+           (top->has_measures || (has_category && top->has_fraction_or_date));
+}
+
+/* Each number of the first row is a year that cannot be a value of its column. */
+static bool has_years_as_names(const struct top *top)
+{
+    for (const struct column *one = top->columns; one < top->columns + top->width; one++) {
+        if (one->first == CELL_NUMBER ? !one->is_year || one->small_fractions < top->rows - 1
+                                      : one->has_alike)
+            return false;
+    }
+    return top->rows > ROWS_BELOW_YEAR_MIN;
+}
+
+static bool top_judge(struct load_input *input, const struct top *top, struct csv_shape *shape)
+{
+    bool has_name = false, has_value = false, has_second_name = false;
     long long line = top->first_line;
     for (const struct column *one = top->columns; one < top->columns + top->width; one++) {
         bool is_numeric = one->texts == 0 && (one->numbers > 0 || one->second == CELL_NUMBER);
         has_name |= one->first == CELL_TEXT && one->second != CELL_TEXT && is_numeric;
-        has_number |= one->first == CELL_NUMBER;
+        has_value |= one->first == CELL_NUMBER || (one->first == CELL_TEXT && one->has_alike);
         has_second_name |= one->second == CELL_TEXT && is_numeric && one->numbers > 1;
     }
     bool has_index = top->columns->first == CELL_EMPTY;
@@ -279,7 +388,10 @@ static bool top_judge(struct load_input *input, const struct top *top)
                             "--skip %lld. If it has units, add --skip %lld --names NAME,... If it "
                             "is data, add --skip %lld",
                             (long long)top->second_line - 1, (long long)top->second_line, line - 1);
-    if (has_number && !has_name && !top->has_series)
+    if (!has_value || has_name || top->has_series || has_years_as_names(top))
+        return true;
+    shape->lacks_names = is_surely_data(top);
+    if (!shape->lacks_names)
         return input_refuse(input, line,
                             "this seems to be data, and not the names of %u column%s. If so, add "
                             "--names NAME,... " OR_NAMES_FIRST,
@@ -287,7 +399,7 @@ static bool top_judge(struct load_input *input, const struct top *top)
     return true;
 }
 
-static bool names_check(struct csv_reader *reader, const struct csv_shape *shape,
+static bool names_check(struct csv_reader *reader, struct csv_shape *shape,
                         const struct reading *best, bool is_uneven)
 {
     struct top top = {0};
@@ -301,9 +413,9 @@ static bool names_check(struct csv_reader *reader, const struct csv_shape *shape
         return title_refuse(reader->input, best->first_line, best->last_run_line);
     if (!csv_start(reader, shape->separator, shape->skip))
         return false;
-    for (uint32_t rows = 0; sample_next(reader, rows, &is_broken); rows++)
-        row_note(&top, reader, rows);
-    return top_judge(reader->input, &top);
+    while (sample_next(reader, top.rows, &is_broken))
+        row_note(&top, reader);
+    return top_judge(reader->input, &top, shape);
 }
 
 /* ---- all of it ---- */

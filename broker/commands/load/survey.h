@@ -10,6 +10,7 @@ struct csv_shape {
     uint8_t separator;
     int64_t skip;
     bool is_declared; /* By Excel's line "sep=;". */
+    bool lacks_names; /* The first row is data, and no option names the columns. */
 };
 
 bool csv_survey(struct csv_reader *reader, const struct load_options *options,
