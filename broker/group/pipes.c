@@ -4,8 +4,7 @@
 
 #include "group/logs.h"
 #include "group/pipe_metadata.h"
-
-#define LOAD_PREFIX "load rows=" /* See commands/load/ledger.c. */
+#include "wire/load_metadata.h"
 
 /* A worker that fails before its first commit leaves the offset -1, which may expire. */
 static bool is_of_pipe(const struct group_offset_entry *entry)
@@ -16,8 +15,7 @@ static bool is_of_pipe(const struct group_offset_entry *entry)
 
 static bool is_of_load(const struct group_offset_entry *entry)
 {
-    return offset_is_committed(entry) &&
-           strncmp(entry->committed.metadata, LOAD_PREFIX, strlen(LOAD_PREFIX)) == 0;
+    return offset_is_committed(entry) && load_metadata_marks(slice_of(entry->committed.metadata));
 }
 
 bool pipe_offset_is_kept(const struct group *group, const struct group_offset_entry *entry)

@@ -20,6 +20,7 @@
 #include "page/shares.h"
 #include "page/stay.h"
 #include "partition/purge.h"
+#include "wire/load_metadata.h"
 
 #include <stdlib.h>
 
@@ -179,7 +180,7 @@ static void add_offset(void *context, const struct group_offset *offset)
     struct offsets_taking *taking = context;
     struct picture_group *group = taking->group;
     struct slice name = offsets_topic_name(taking->catalog, offset->topic);
-    if (slice_is_null(name))
+    if (slice_is_null(name) || load_metadata_marks(offset->metadata))
         return;
     pipe_summary_begin(&taking->pipe, offset->metadata);
     if (!slice_equals(taking->topic, name))

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "client/group_list.h"
+#include "wire/load_metadata.h"
 
 #include <semaphore.h>
 
@@ -219,12 +220,15 @@ static enum error offsets_copy(struct picture *picture, struct picture_group *gr
         struct slice name = arena_copy(&picture->arena, topic->name);
         if (slice_is_null(name))
             return ERROR_OUT_OF_MEMORY;
-        for (uint32_t i = 0; i < topic->partitions_count; i++)
+        for (uint32_t i = 0; i < topic->partitions_count; i++) {
+            if (load_metadata_marks(topic->partitions[i].metadata))
+                continue;
             group->offsets[group->offset_count++] =
                 (struct picture_offset){.topic = name,
                                         .partition = topic->partitions[i].partition_index,
                                         .committed = topic->partitions[i].committed_offset,
                                         .lag = -1};
+        }
     }
     return ERROR_NONE;
 }

@@ -9,6 +9,7 @@
 #include "wire/api_delete_groups.h"
 #include "wire/api_list_groups.h"
 #include "wire/consumer_protocol.h"
+#include "wire/load_metadata.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -183,10 +184,13 @@ static struct row *rows_make(struct admin *admin, struct group *group, size_t *r
     struct row *rows = tool_allocate(tool, room, sizeof *rows);
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        for (uint32_t j = 0; j < topic->partitions_count; j++)
-            rows[count++] = (struct row){topic->name, topic->partitions[j].partition_index,
-                                         topic->partitions[j].committed_offset, NULL,
-                                         topic->partitions[j].committed_leader_epoch};
+        for (uint32_t j = 0; j < topic->partitions_count; j++) {
+            const struct offset_fetch_response_partitions *one = &topic->partitions[j];
+            rows[count++] =
+                (struct row){topic->name, one->partition_index,
+                             load_metadata_marks(one->metadata) ? -1 : one->committed_offset, NULL,
+                             one->committed_leader_epoch};
+        }
     }
     size_t committed_count = count;
     qsort(rows, count, sizeof *rows, row_compare);

@@ -32,9 +32,17 @@ rmdir "$MOUNT/small" && mkdir "$MOUNT/small"
 says 'a new topic of that name gets the rows' 'stored 2 rows' load small.csv small
 printf 'shop,sum\na,1\nTotal,1\n' > totals.csv
 says 'a row of totals is named' 'line 3: the last row seems to hold totals' load totals.csv totals
+printf '2024-01-01,5\n2024-01-02,6\n' > bare.csv
+says 'a file without names is told of --names' 'add --names' load bare.csv bare
 echo id,shop > names.csv
 says 'names alone are no rows' 'stored 0 rows' load names.csv none
-check_equal 'the groups of a load have no lag' 0 "$(awk 'NR > 1 {print $5}' "$MOUNT/.groups/load:small:file:small.csv/.lag")"
+tool() { "${TOPICFS%/*}/topicfs-tools" "kafka-$1" --bootstrap-server "$BOOTSTRAP" "${@:2}"; }
+tool topics --create --topic parted --partitions 3 > /dev/null
+numbers 1 30 > parted.csv
+says 'rows with keys go to several partitions' 'stored 30 rows' load parted.csv parted --key id
+check_equal 'the groups of a load have no lag' 1 "$(wc -l < "$MOUNT/.groups/load:parted:file:parted.csv/.lag")"
+check_equal 'nor in the metrics' kafka_consumergroup_members "$(grep -o '^kafka_consumergroup[a-z_]*' "$MOUNT/.metrics" | sort -u)"
+check_equal 'nor in topicfs-tools' '- -' "$(tool consumer-groups --describe --group load:parted:file:parted.csv | awk '$2 == "parted" {print $4, $6}')"
 append_line "$MOUNT/.groups/load:small:file:small.csv/small/0" 0
 check_error 'a reset of such a group is noticed' 'delete the group' load small.csv small
 

@@ -3,6 +3,7 @@
 #include "commands/load/ledger.h"
 
 #include "base/crc32c.h"
+#include "wire/load_metadata.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -39,10 +40,10 @@ void load_ledger_groups_name(const char *topic, const char *path, struct load_di
 
 const char *load_ledger_write(const struct ledger_entry *entry, char out[LEDGER_TEXT_BYTES])
 {
-    (void)snprintf(out, LEDGER_TEXT_BYTES,
-                   "load rows=%" PRId64 "/%" PRId64 " crc=%" PRIx64 "/%" PRIx64 " run=%" PRIx64,
-                   entry->stored.rows, entry->whole.rows, entry->stored.crc, entry->whole.crc,
-                   entry->run);
+    (void)snprintf(
+        out, LEDGER_TEXT_BYTES,
+        LOAD_METADATA_PREFIX "%" PRId64 "/%" PRId64 " crc=%" PRIx64 "/%" PRIx64 " run=%" PRIx64,
+        entry->stored.rows, entry->whole.rows, entry->stored.crc, entry->whole.crc, entry->run);
     return out;
 }
 
@@ -61,7 +62,8 @@ bool load_ledger_read(struct slice text, struct ledger_entry *ret_entry)
     char copy[LEDGER_TEXT_BYTES], *at = copy;
     uint64_t stored, whole;
     (void)snprintf(copy, sizeof copy, "%.*s", SLICE_PRINT(text));
-    if (!number_take(&at, "load rows=", 10, &stored) || !number_take(&at, "/", 10, &whole) ||
+    if (!number_take(&at, LOAD_METADATA_PREFIX, 10, &stored) ||
+        !number_take(&at, "/", 10, &whole) ||
         !number_take(&at, " crc=", 16, &ret_entry->stored.crc) ||
         !number_take(&at, "/", 16, &ret_entry->whole.crc) ||
         !number_take(&at, " run=", 16, &ret_entry->run))

@@ -11,7 +11,8 @@ enum { CHUNK_BYTES_MIN = 64 << 10, CHUNK_BYTES_FIRST = 512 << 10, CHUNK_BYTES_MA
 enum { ABORT_MS = 3000, WORK_THREADS = 2 };
 enum { TURN_BYTES = 900000 }; /* Rows without a key then go to the next partition. */
 
-/* The groups read nothing. With an offset beyond the end, they raise no alert for their lag. */
+/* The groups read nothing. With an offset beyond the end, monitors that do not know them raise
+ * no alert for their lag. */
 #define LEDGER_OFFSET INT64_C(1000000000000000)
 
 struct load_chunk {

@@ -6,6 +6,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "wire/consumer_protocol.h"
+#include "wire/load_metadata.h"
 
 #include <stdlib.h>
 
@@ -113,14 +114,17 @@ static bool known_rows_make(struct node_op *op, const group_offsets *offsets,
     struct row *each = node_op_allocate(op, room, sizeof *each);
     if (each == NULL)
         return false;
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+    for (uint32_t i = 0, told = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        for (uint32_t k = 0; k < topic->partitions_count; k++, count++)
-            each[count] = (struct row){
+        for (uint32_t k = 0; k < topic->partitions_count; k++, told++) {
+            if (load_metadata_marks(topic->partitions[k].metadata))
+                continue;
+            each[count++] = (struct row){
                 .place = {.topic = topic->name, .partition = topic->partitions[k].partition_index},
                 .has_commit = true,
                 .committed = topic->partitions[k].committed_offset,
-                .share_lag = share_lags == NULL ? -1 : share_lags[count]};
+                .share_lag = share_lags == NULL ? -1 : share_lags[told]};
+        }
     }
     for (uint32_t i = 0; i < assigned->topics_count; i++)
         each[count++].place = (struct assigned){.topic = assigned->topics[i].name, .partition = -1};
