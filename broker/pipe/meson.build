@@ -47,6 +47,7 @@ pipe_library = build_target('pipe', files(
     'worker/late.c',
     'worker/mark.c',
     'worker/messages.c',
+    'worker/optional.c',
     'worker/pace.c',
     'worker/partition.c',
     'worker/place.c',

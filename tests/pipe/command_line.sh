@@ -13,6 +13,8 @@ behind -- the program|a b
 behind -- the program|a b --
 name the topics|-- cat
 put -- before the program|a b jq -c .
+put -- before the program|a b jq --compact-output .
+unknown option --timezone; the nearest is --zone|a b --timezone UTC --count
 a word too many: c|a b c -- cat
 is empty|a '' -- cat
 is empty|a b -- ''

@@ -105,5 +105,21 @@ echo '{"fare":10,"tip":"1,5"}' >> "$MOUNT/trips/0"
 check_error 'other text is no null' 'is no number' pipe "${tips[@]}" --mean '.payload.tip?'
 pipe trips pairs --by '.payload.fare,.payload."tip"?' --count
 check_equal 'a null is a part of a key' '{"count":2}' "$(total pairs '["10",null]')"
+said=$(pipe trips typos --by '.payload.shp?' --sum '.payload.tp?' --max '.payload.fare?' 2>&1)
+check_equal 'an optional field that no record has is named' '.payload.tp .payload.shp' "$(grep -oP 'optional field \K[^:]*' <<< "$said" | xargs)"
+
+# ---- dead letters that are copied back ----
+topic fares
+printf 'k\t{"n":%s}\n' 1 null '"2,5"' >> "$MOUNT/fares/.kv/0"
+copy_back() { pipe fares.bad fares --view json -- sed 's/2,5/2.5/g'; }
+pipe fares sums --sum .payload.n --dead fares.bad && copy_back
+pipe fares sums --sum '.payload.n?' --dead fares.bad
+check_equal 'a letter counts in the pipe in which it has failed' '{"count":3,"count_n":2,"sum":3.5}' "$(total sums k)"
+"$TOPICFS" pipes reset -b "$BOOTSTRAP" fares:sums sums > /dev/null
+check 'after a reset the worker says that it leaves the copy out' grep -q 'reads their originals' <<< "$(pipe fares sums --sum '.payload.n?' --dead fares.bad 2>&1)"
+check_equal 'but a corrected one counts' '{"count":3,"count_n":2,"sum":3.5}' "$(total sums k)"
+# shellcheck disable=SC2016
+pipe fares --state lines -- jq -sc --slurpfile old /dev/fd/3 '{key: "k", payload: ($old[0].payload + length)}'
+check_equal 'so it is in a program with a state' 4 "$(total lines k)"
 check_error 'a time cannot be optional' 'needs a time' pipe trips days --count --time '.payload.at?'
 finish

@@ -85,7 +85,9 @@ struct nearest {
 static void nearest_offer(struct nearest *nearest, const char *name)
 {
     const char *word = nearest->word;
-    uint32_t edits = strncmp(name, word, strlen(word)) == 0 ? 1 : edit_distance(word, name);
+    bool is_near = strncmp(name, word, strlen(word)) == 0 ||
+                   (strlen(word) > strlen(name) && slice_ends_with(slice_of(word), name));
+    uint32_t edits = is_near ? 1 : edit_distance(word, name);
     uint32_t distance = 2 * edits + (word[strspn(word, name)] != '\0');
     if (nearest->name == NULL || distance < nearest->distance)
         *nearest = (struct nearest){word, name, distance};
@@ -163,6 +165,8 @@ static enum option_id option_read(struct command_line *line, const char *word)
         return id;
     const char *mistake = option_mistake(line, word);
     problem_note(line, mistake);
+    line->has_own_mistake |= word[1] == '-' && line->operand_count <= line->verb->operands_max &&
+                             line->problem == mistake;
     id = option_find_below(line->verb, word);
     if (id == OPTION_NONE && line->operand_count == 0)
         line->early_problem = mistake;
@@ -207,7 +211,7 @@ static void words_read(struct command_line *line, int count, char **words, uint3
     line->option_count = line->operand_count = line->program_count = 0;
     line->problem = line->early_problem = NULL;
     line->unfilled = OPTION_NONE;
-    line->has_ended_options = false;
+    line->has_ended_options = line->has_own_mistake = false;
     for (int i = 0; i < count; i++) {
         char *word = words[i];
         bool is_operand = !is_option(word) || line->has_ended_options ||
@@ -438,7 +442,8 @@ void line_check(struct command_line *line)
         line_fail(line, "no command is given; there are%s", names + 1);
     }
     /* Without "--", the program's own options would be called unknown. */
-    if (verb->takes_program && !line->has_ended_options && line->operand_count > verb->operands_max)
+    if (verb->takes_program && !line->has_ended_options && !line->has_own_mistake &&
+        line->operand_count > verb->operands_max)
         line_fail(line, "put -- before the program");
     options_check(line);
     if (line->operand_count < verb->operands_min)

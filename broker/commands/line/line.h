@@ -27,6 +27,7 @@ struct command_line {
     const char *problem;       /* The first mistake in the options. */
     const char *early_problem; /* An unknown option, whose value may be the first operand. */
     enum option_id unfilled;   /* The last word is this option, and lacks its value. */
+    bool has_own_mistake;      /* The problem is a long option that stands before any program. */
     bool has_ended_options;    /* By "--". */
     bool is_mount_helper;      /* The caller is topicfs-mount or mount.fuse3(8). */
     bool is_reaped;            /* A container ends with this process, so it cannot detach. */

@@ -62,6 +62,7 @@ static enum error stamps_await(struct procedure *self, const struct feed *feed,
         if (error == ERROR_PENDING)
             error = pipe_schemas_await(self, feed->worker, topic, queue, &stamping.lines);
     }
+    pipe_optional_note(feed->worker, &stamping);
     stamping_done(&stamping);
     return error;
 }
@@ -72,9 +73,12 @@ static enum error source_fetch_await(struct procedure *self, struct feed *feed, 
     struct pipe_reader *reader = &feed->partition->sources[index].reader;
     size_t share = MAX(QUEUES_BYTES / feed->merge->source_count, FETCH_BYTES_MIN);
     size_t bytes = MIN(share, FETCH_BYTES_MAX);
-    struct pipe_intake intake = {reader, &source->queue,
-                                 (uint32_t)(EXPANSION * bytes / ENTRY_BYTES), EXPANSION * bytes,
-                                 .end = feed->is_bounded ? source->end : INT64_MAX};
+    struct pipe_intake intake = {reader,
+                                 &source->queue,
+                                 (uint32_t)(EXPANSION * bytes / ENTRY_BYTES),
+                                 EXPANSION * bytes,
+                                 .end = feed->is_bounded ? source->end : INT64_MAX,
+                                 .run = feed->partition->committed.run};
     enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
     feed->has_fetched |= reader->next != source->next;
     source->next = reader->next;

@@ -86,13 +86,6 @@ static enum error absence_refuse(struct stamping *stamping, const char *path, st
                                is_printed ? "program's line" : "record", path);
 }
 
-static enum error field_get(struct stamping *stamping, const char *path, struct slice *ret_json)
-{
-    enum error error = field_look(stamping, path, ret_json);
-    return error == ERROR_NONE && is_absent(*ret_json) ? absence_refuse(stamping, path, *ret_json)
-                                                       : error;
-}
-
 /* Extends the reason of a refusal. */
 static enum error optional_propose(struct stamping *stamping, const char *path, const char *effect)
 {
@@ -122,14 +115,28 @@ static enum error field_refuse(struct stamping *stamping, const char *path, stru
 
 /* ---- the time ---- */
 
+static enum error absent_time_refuse(struct stamping *stamping, const char *path, struct slice json)
+{
+    char *reason = stamping->lines.input.reason;
+    enum error error = absence_refuse(stamping, path, json);
+    size_t size = strlen(reason);
+    if (stamping->lines.options->tallies)
+        (void)snprintf(reason + size, sizeof stamping->lines.input.reason - size,
+                       ". --time reads the input record, so a program behind -- can drop such "
+                       "records, but cannot give them a time");
+    return error;
+}
+
 static enum error field_time_find(struct stamping *stamping, const struct pipe_input *input,
                                   int64_t *ret_ms)
 {
     struct slice text;
     struct decimal number;
-    enum error error = field_get(stamping, input->time, &text);
+    enum error error = field_look(stamping, input->time, &text);
     if (error != ERROR_NONE)
         return error;
+    if (is_absent(text))
+        return absent_time_refuse(stamping, input->time, text);
     text = unquoted(stamping, text);
     if (decimal_parse(text, &number)) {
         *ret_ms = decimal_shift(number, input->time_exponent);
@@ -188,11 +195,17 @@ static enum error number_find(struct stamping *stamping, const struct tally_fiel
     enum error error = field_look(stamping, field->path, &json);
     if (error != ERROR_NONE)
         return error;
+    stamping->found_fields |= (uint32_t)!slice_is_null(json)
+                              << (field - stamping->lines.options->tally.fields);
     struct slice text = unquoted(stamping, json);
     if (decimal_parse(text, ret_number))
         return ERROR_NONE;
     if (!is_absent(json) && !is_placeholder(text))
-        return field_refuse(stamping, field->path, text, "which is no number below 10^38");
+        return field_refuse(
+            stamping, field->path, text,
+            text.size > 0 && json.data[0] == '"' && memchr(text.data, ',', text.size) != NULL
+                ? "which is no number. A program behind -- can remove its comma, or make it a point"
+                : "which is no number below 10^38");
     *ret_number = TALLY_NULL;
     if (field->is_optional)
         return ERROR_NONE;
@@ -202,9 +215,12 @@ static enum error number_find(struct stamping *stamping, const struct tally_fiel
 }
 
 /* The part is null if an optional field is absent. */
-static enum error key_part_find(struct stamping *stamping, const char *path, bool is_optional,
-                                struct slice *ret_part)
+static enum error key_part_find(struct stamping *stamping, const struct pipe_input *input,
+                                uint32_t index, struct slice *ret_part)
 {
+    const char *path = input->by[index];
+    bool is_optional = (input->by_optional & 1U << index) != 0;
+    uint32_t bit = 1U << (TALLY_FIELDS_MAX + index);
     struct schema_tag claim;
     struct schema_datum datum;
     struct schema_problem problem;
@@ -213,6 +229,7 @@ static enum error key_part_find(struct stamping *stamping, const char *path, boo
     /* This view makes no record of a sifted line. */
     bool is_own = strcmp(path, "key") == 0 && (!is_decoded || slice_is_null(stamping->sifted_line));
     *ret_part = stamping->record.key;
+    stamping->found_fields |= is_own ? bit : 0;
     if (is_own && slice_is_null(*ret_part) && !is_optional)
         return record_input_refuse(&stamping->lines.input,
                                    "the record has no key: name a field with --by, or take all "
@@ -221,6 +238,7 @@ static enum error key_part_find(struct stamping *stamping, const char *path, boo
                    !claim_read(&stamping->record, true, &claim, &datum)))
         return ERROR_NONE;
     enum error error = field_look(stamping, path, ret_part);
+    stamping->found_fields |= slice_is_null(*ret_part) ? 0 : bit;
     if (error == ERROR_NONE && is_absent(*ret_part) && !is_optional) {
         (void)absence_refuse(stamping, path, *ret_part);
         return optional_propose(stamping, path, "give such records the key null");
@@ -244,8 +262,7 @@ static enum error key_add(struct stamping *stamping, const struct pipe_input *in
 {
     for (uint32_t i = 0; i < input->by_count; i++) {
         struct slice part;
-        enum error error =
-            key_part_find(stamping, input->by[i], (input->by_optional & 1U << i) != 0, &part);
+        enum error error = key_part_find(stamping, input, i, &part);
         if (error != ERROR_NONE)
             return error;
         if (part.size > KEY_BYTES_MAX)
@@ -268,6 +285,7 @@ static enum error key_add(struct stamping *stamping, const struct pipe_input *in
 static enum error note_add(struct stamping *stamping, struct text *notes)
 {
     const struct pipe_options *options = stamping->lines.options;
+    stamping->note_count++;
     for (uint32_t i = 0; i < options->tally.field_count; i++) {
         struct decimal number;
         enum error error = number_find(stamping, &options->tally.fields[i], &number);

@@ -20,6 +20,9 @@ struct stamping {
     uint32_t stamped;
     struct record record;
     bool is_checked[2]; /* Whether the record's value and its key are known to be JSON. */
+    /* A bit for each field of the tally that was there, and then for each of the key. */
+    uint32_t found_fields;
+    int64_t note_count;
     struct text line, scratch;
     struct slice sifted_line; /* The fields are those of this line, unless it is null. */
     struct text long_numbers; /* The fields of such lines that a program may have rounded. */

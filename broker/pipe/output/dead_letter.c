@@ -2,6 +2,7 @@
 /* A letter is the original record, with the headers that the letters of queues have (KIP-1191). */
 #include "pipe/output/dead_letter.h"
 
+#include "base/crc32c.h"
 #include "pipe/output/commit.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
@@ -43,8 +44,9 @@ static void number_add(struct headers *headers, const char *key, int64_t number)
 
 struct letter {
     struct slice topic, group, dead_topic; /* Null: the header is missing. */
-    bool has_timestamp;
-    int64_t timestamp;
+    bool has_timestamp, has_checksum;
+    int64_t timestamp, checksum;
+    struct letter_origin origin;
 };
 
 static bool number_read(struct slice digits, int64_t *ret_number)
@@ -72,6 +74,14 @@ static struct letter letter_read(const struct record *record)
             letter.dead_topic = value;
         else if (slice_equals_text(key, PREFIX "timestamp"))
             letter.has_timestamp = number_read(value, &letter.timestamp);
+        else if (slice_equals_text(key, PREFIX "checksum"))
+            letter.has_checksum = number_read(value, &letter.checksum);
+        else if (slice_equals_text(key, PREFIX "run"))
+            (void)number_read(value, &letter.origin.run);
+        else if (slice_equals_text(key, PREFIX "partition"))
+            (void)number_read(value, &letter.origin.partition);
+        else if (slice_equals_text(key, PREFIX "offset"))
+            (void)number_read(value, &letter.origin.offset);
     }
     return letter;
 }
@@ -87,6 +97,23 @@ bool pipe_timestamp_find(const struct record *record, const char *topic, const c
         *ret_ms = letter.timestamp;
     return letter.has_timestamp || group == NULL || !slice_equals_text(letter.topic, topic) ||
            !slice_equals_text(letter.group, group);
+}
+
+static uint32_t checksum_of(const struct record *record)
+{
+    uint32_t sum = record->key.size == 0 ? 0 : crc32c(0, record->key.data, record->key.size);
+    return record->value.size == 0 ? sum : crc32c(sum, record->value.data, record->value.size);
+}
+
+bool pipe_letter_is_copy(const struct record *record, const char *topic,
+                         struct letter_origin *ret_origin)
+{
+    if (record->header_count < RELEASED_HEADERS)
+        return false;
+    const struct letter letter = letter_read(record);
+    *ret_origin = letter.origin;
+    return letter.has_checksum && slice_equals_text(letter.topic, topic) &&
+           letter.checksum == checksum_of(record);
 }
 
 /* ---- a new letter ---- */
@@ -111,6 +138,8 @@ enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *caus
     number_add(&headers, PREFIX "delivery.count", tries);
     header_add(&headers, slice_of(PREFIX "message"), slice_of(cause));
     header_add(&headers, slice_of(PREFIX "dead.topic"), slice_of(options->dead));
+    number_add(&headers, PREFIX "run", piece->run);
+    number_add(&headers, PREFIX "checksum", checksum_of(&record));
     if (former.has_timestamp || slice_is_null(former.group))
         number_add(&headers, PREFIX "timestamp",
                    former.has_timestamp ? former.timestamp : record.timestamp);

@@ -18,4 +18,13 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
 bool pipe_timestamp_find(const struct record *record, const char *topic, const char *group,
                          int64_t *ret_ms);
 
+struct letter_origin {
+    int64_t partition, offset;
+    int64_t run; /* Of the checkpoint of the pipe in which it has failed. */
+};
+
+/* Whether the record is a letter that has come back unchanged to the topic of its original. */
+bool pipe_letter_is_copy(const struct record *record, const char *topic,
+                         struct letter_origin *ret_origin);
+
 #endif

@@ -230,6 +230,7 @@ static enum error sift_await(struct procedure *self, struct piece *piece)
         sifting.sieve->end = sifting.end;
         run->worker->has_sifted_line |= sifting.sieve->lines.size > 0;
     }
+    pipe_optional_note(run->worker, &sifting.stamping);
     stamping_done(&sifting.stamping);
     key_table_done(&sifting.places);
     run_done(run);

@@ -126,6 +126,7 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
                           .first = first,
                           .count = count,
                           .now_ms = executor_wall_clock_ms(batch->procedure.executor),
+                          .run = batch->partition->committed.run,
                           .changes = {.seed = executor_random(batch->procedure.executor),
                                       .extra_bytes = change_extra_bytes(worker->options)},
                           .windows = {.options = worker->options, .whole_from = batch->whole_from},

@@ -52,6 +52,7 @@ struct piece {
     bool is_last_try;
     struct outbox outputs[PIPE_OUTPUTS_MAX], changelog, finals, dead;
     int64_t now_ms;           /* The time of the records that it writes. */
+    int64_t run;              /* Of the checkpoint, for its dead letters. */
     struct text printed;      /* For the worker's standard output. */
     struct key_table changes; /* The new state of each of its keys. */
     uint32_t ruled_out;       /* See partitioners_ruled_out. */

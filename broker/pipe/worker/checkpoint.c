@@ -29,6 +29,7 @@ void checkpoint_join(struct pipe_checkpoint *all, const struct pipe_checkpoint *
     pipe_totals_add(&all->totals, &one->totals);
     all->dead_in_row += one->dead_in_row;
     all->ruled_out |= one->ruled_out;
+    all->run = MAX(all->run, one->run);
     all->watermark = MAX(all->watermark, one->watermark);
 }
 
@@ -76,6 +77,7 @@ struct slice checkpoint_metadata(const struct pipe_source *source,
         .first_partitions = source->reader.topic->first_partitions,
         .program = checkpoint->program,
         .shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0,
+        .run = checkpoint->run,
         .watermark = checkpoint->watermark,
         .seen = place->seen,
         .last_time = place->last_time,
@@ -114,6 +116,7 @@ static struct metadata metadata_of(const struct offset_fetch_response_partitions
          .dead_in_row = stored.dead_in_row,
          .ruled_out = stored.ruled_out,
          .program = stored.program,
+         .run = stored.run,
          .watermark = stored.has_times ? stored.watermark : PIPE_NO_TIME},
         {.offset = offset,
          .seen = stored.seen,

@@ -19,7 +19,10 @@ struct pipe_checkpoint {
     uint32_t dead_in_row;
     uint32_t ruled_out; /* See partitioners_ruled_out. */
     uint32_t program;   /* The worker's program_hash. 0: not known. */
-    int64_t watermark;  /* The windows that end up to here take no more records. */
+    /* When a pipe with a state began at the first record of its input. 0: it did not, or is older.
+     */
+    int64_t run;
+    int64_t watermark; /* The windows that end up to here take no more records. */
 };
 
 #define CHECKPOINT_NONE ((struct pipe_checkpoint){.watermark = PIPE_NO_TIME})

@@ -3,6 +3,7 @@
 #include "pipe/worker/place.h"
 
 #include "pipe/output/commit.h"
+#include "pipe/output/dead_letter.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/messages.h"
 
@@ -94,6 +95,9 @@ static enum error checkpoints_take_await(struct procedure *self, struct pipe_par
             source->committed.offset < 0 &&
             (uint32_t)source->reader.partition < source->reader.topic->first_partitions;
     }
+    if (!committed->has_offset && worker->state.name != NULL &&
+        worker->options->from == PIPE_FROM_START)
+        committed->run = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE && worker->state.name != NULL)
         error = pipe_state_load_await(self, partition);
     if (error == ERROR_NONE && is_first && committed->has_offset && worker->options->has_from &&
@@ -152,12 +156,12 @@ const char *pipe_skip_text(const struct pipe_options *options, const char *topic
     return room;
 }
 
-static bool is_skipped(const struct pipe_reader *reader, int64_t offset)
+static bool is_skipped(const struct pipe_reader *reader, int64_t partition, int64_t offset)
 {
     const struct pipe_options *options = reader->worker->options;
     for (size_t i = 0; i < options->skip_count; i++) {
         const struct pipe_skip *skip = &options->skips[i];
-        if (skip->offset == offset && skip->partition == reader->partition &&
+        if (skip->offset == offset && skip->partition == partition &&
             &reader->worker->inputs[skip->input] == reader->topic)
             return true;
     }
@@ -170,7 +174,7 @@ static enum error gap_cross_await(struct procedure *self, struct pipe_reader *re
     const char *topic = reader->topic->name;
     char skip[SKIP_TEXT_BYTES];
     enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
-    if (error != ERROR_NONE || is_skipped(reader, lost))
+    if (error != ERROR_NONE || is_skipped(reader, reader->partition, lost))
         return error;
     pipe_blame(reader->worker, (struct pipe_failure){.cause = PIPE_CAUSE_LOST}, topic,
                reader->partition, lost);
@@ -179,6 +183,18 @@ static enum error gap_cross_await(struct procedure *self, struct pipe_reader *re
                      "To go on behind them, add %s",
                      lost, (long long)reader->next - 1, topic, reader->partition,
                      pipe_skip_text(reader->worker->options, topic, reader->partition, lost, skip));
+}
+
+/* A dead letter that was copied back counts in the run in which its original has failed. Any other
+ * run reads the original too, and would count the record twice. */
+static bool repeats_original(const struct pipe_intake *intake, const struct record *record)
+{
+    const struct pipe_reader *reader = intake->reader;
+    struct letter_origin origin;
+    return intake->run != 0 && pipe_letter_is_copy(record, reader->topic->name, &origin) &&
+           origin.run != intake->run &&
+           (reader->worker->options->is_merged || origin.partition == reader->partition) &&
+           !is_skipped(reader, origin.partition, origin.offset);
 }
 
 static enum error record_take(void *context, const struct record_place *place,
@@ -190,13 +206,25 @@ static enum error record_take(void *context, const struct record_place *place,
     intake->is_full = inbox->count >= intake->records_max || inbox->bytes.size >= intake->bytes_max;
     if (intake->is_full || intake->is_at_end)
         return ERROR_PENDING;
-    return is_skipped(intake->reader, record->offset) ? ERROR_NONE
-                                                      : inbox_add(inbox, place, record);
+    if (is_skipped(intake->reader, intake->reader->partition, record->offset))
+        return ERROR_NONE;
+    if (!repeats_original(intake, record))
+        return inbox_add(inbox, place, record);
+    intake->has_passed_copy = true;
+    return ERROR_NONE;
 }
 
 enum error pipe_intake_await(struct procedure *self, struct pipe_intake *intake, int32_t bytes)
 {
     enum error error = pipe_fetch_await(self, intake->reader, bytes, record_take, intake);
+    struct pipe_worker *worker = intake->reader->worker;
+    if (intake->has_passed_copy && !worker->has_noted_copies) {
+        worker->has_noted_copies = true;
+        pipe_say(worker,
+                 "%s has dead letters that were copied back for another pipe, or before a reset. "
+                 "They are left out, because this pipe reads their originals",
+                 intake->reader->topic->name);
+    }
     if (intake->is_at_end) /* Compaction may have removed the records just before the end. */
         intake->reader->next = MAX(intake->reader->next, intake->end);
     intake->has_crossed_gap = error == ERROR_OFFSET_OUT_OF_RANGE;

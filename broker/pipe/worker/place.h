@@ -18,8 +18,9 @@ struct pipe_intake {
     struct inbox *inbox;
     uint32_t records_max;
     size_t bytes_max;
-    int64_t end;                              /* No record from this offset on is taken. */
-    bool is_full, is_at_end, has_crossed_gap; /* Results. */
+    int64_t end; /* No record from this offset on is taken. */
+    int64_t run; /* Of the checkpoint. */
+    bool has_passed_copy, is_full, is_at_end, has_crossed_gap; /* Results. */
 };
 
 /* Follows --skip. The worker fails if retention has removed other records. */

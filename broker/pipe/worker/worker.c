@@ -346,6 +346,7 @@ static void worker_run(struct procedure *self)
         !worker->has_failed)
         pipe_say(worker, "the program has printed no line for %lld record%s, so none has counted",
                  (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
+    pipe_optional_judge(worker);
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
     text_done(&worker->outputs_list);

@@ -11,6 +11,7 @@
 #include "pipe/output/committer.h"
 #include "pipe/worker/gate.h"
 #include "pipe/worker/late.h"
+#include "pipe/worker/optional.h"
 #include "pipe/worker/pace.h"
 #include "pipe/worker/screen.h"
 #include "pipe/worker/topics.h"
@@ -56,7 +57,8 @@ struct pipe_worker {
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
     bool has_noted_program, has_noted_topic, has_noted_marks, has_noted_quiet, has_noted_disorder;
-    bool has_sifted_line;
+    bool has_noted_copies, has_sifted_line;
+    struct optional_log optional_log;
     bool has_noted_partial;
     struct late_log late_log;
     int64_t quiet_until_ms;
