@@ -3,6 +3,7 @@
 #include "commands/client_file.h"
 
 #include "foreign/brokers.h"
+#include "group/pipe_metadata.h"
 
 static bool address_is_among(const struct foreign_address *address, const struct brokers *brokers)
 {
@@ -58,4 +59,17 @@ enum error client_file_read(struct command_line *line, struct login *login, stru
         memset(pairs[i], '*', strlen(pairs[i])); /* ps(1) shows no password. */
     }
     return error;
+}
+
+const char *client_file_words(struct command_line *line)
+{
+    const char *words = "";
+    char room[PIPE_WORD_BYTES];
+    for (uint32_t i = 0; i < line->option_count; i++) {
+        enum option_id id = line->options[i].id;
+        if (id == OPTION_BROKERS || id == OPTION_CLIENT_FILE)
+            words = tool_format(&line->tool, "%s -%c %s", words, option_rows[id].letter,
+                                pipe_shell_word(slice_of(line->options[i].value), room));
+    }
+    return line_has(line, OPTION_PROPERTY) ? tool_format(&line->tool, "%s -X ...", words) : words;
 }

@@ -12,4 +12,8 @@ enum error client_file_read(struct command_line *line, struct login *login,
 
 const char *client_file_protocol(const struct login *login);
 
+/* For a command that a message proposes: " -b ... -F ...", as the line has them. -X may have a
+ * secret, so it becomes " -X ...", which no command accepts. */
+const char *client_file_words(struct command_line *line);
+
 #endif

@@ -54,6 +54,7 @@ commands_sources = files(
     'pipes/marks.c',
     'pipes/plan.c',
     'pipes/removal.c',
+    'pipes/sharing.c',
     'pipes/show.c',
     'pipes/survey.c',
     'recover/recover_backup.c',

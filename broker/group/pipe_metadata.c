@@ -5,7 +5,7 @@
  *   shape=7c01d2e4 watermark=MS seen=OFFSET last=MS@OFFSET           a merged pipe
  *   day=N doubts=N leapt=1 lacks=MS                                  its trust in the times
  *   run=MS letters=7 late=5 partial=1 failed=record when=MS offset=17 status=5 signal=9
- *   at=MS in=A,B tables=C out=D,E final=F store=G dlq=H
+ *   at=MS in=A,B tables=C out=D,E final=F store=G dlq=H prior=D
  *   options=TEXT                                                     to the end, for messages
  *
  * Release 0.6.0 scans the first two parts, searches for the last, and ignores the rest. So new
@@ -44,8 +44,8 @@ static const struct {
     [PIPE_CAUSE_REMOVAL] = {"removal", "a reset or deletion has not finished"},
 };
 
-static const char *const role_words[PIPE_ROLE_COUNT] = {"in",    "tables", "out",
-                                                        "final", "store",  "dlq"};
+static const char *const role_words[PIPE_ROLE_COUNT] = {"in",    "tables", "out",  "final",
+                                                        "store", "dlq",    "prior"};
 
 const char *pipe_cause_name(enum pipe_cause cause)
 {

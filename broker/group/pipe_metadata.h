@@ -56,6 +56,8 @@ enum pipe_role {
     PIPE_ROLE_FINAL,
     PIPE_ROLE_STATE,
     PIPE_ROLE_DEAD,
+    PIPE_ROLE_PRIOR, /* Topics of the last four roles that had records before the pipe wrote them.
+                      */
     PIPE_ROLE_COUNT
 };
 

@@ -62,6 +62,8 @@ struct pipe_options {
     uint32_t table_count;
     const char *group;
     bool has_default_group;
+    /* For the commands that messages propose: " -b HOST:PORT", and a whole one in quotes. */
+    const char *cluster_words, *reset_command;
     enum pipe_view view; /* With `each` it is PIPE_VIEW_VALUES. */
     enum codec codec;
     bool drops_keys, each, until_end, allows_rounding;

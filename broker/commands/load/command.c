@@ -3,6 +3,7 @@
 #include "commands/load/command.h"
 
 #include "base/topic_name.h"
+#include "commands/client_file.h"
 #include "commands/load/load.h"
 
 #include <fcntl.h>
@@ -130,7 +131,7 @@ static bool rows_print(struct load_source *source, int64_t count)
     return !input_has_failed(&source->input);
 }
 
-static void result_print(const struct load *load, const char *brokers)
+static void result_print(const struct load *load, const char *cluster_words)
 {
     long long added = load->added_rows, all = load->whole.rows;
     const char *topic = load->topic.name;
@@ -149,8 +150,8 @@ static void result_print(const struct load *load, const char *brokers)
         tool_print("Each value is text, or null if it is empty. Sums read numbers in text, but jq "
                    "needs tonumber.\n");
     if (all > 0)
-        tool_print("Next, look at the records: topicfs pipe %s%s%s --dry-run -- cat\n", topic,
-                   brokers[0] == '\0' ? "" : " -b ", brokers);
+        tool_print("Next, look at the records: topicfs pipe %s%s --dry-run -- cat\n", topic,
+                   cluster_words);
 }
 
 int load_command_run(struct command_line *line)
@@ -183,7 +184,7 @@ int load_command_run(struct command_line *line)
     if (!is_done && input_has_failed(&load.source.input))
         (void)load_refuse(&load, "%s", load.source.input.problem);
     if (is_done && !is_dry)
-        result_print(&load, line_value(line, OPTION_BROKERS, ""));
+        result_print(&load, client_file_words(line));
     load_source_close(&load.source);
     client_properties_done(&client);
     command_tool_close(load.tool);

@@ -5,9 +5,11 @@
 #include "base/size.h"
 #include "base/topic_name.h"
 #include "commands/backup/progress.h"
+#include "commands/client_file.h"
 #include "commands/pipe/option_words.h"
 #include "config/node/resources.h"
 #include "fs/formats/selector.h"
+#include "group/pipe_metadata.h"
 
 #include <errno.h>
 
@@ -323,6 +325,15 @@ static const char *group_read(struct command_line *line, const struct pipe_optio
     return tool_format(&line->tool, "%s:%s", options->input, target != NULL ? target : "");
 }
 
+static void proposals_make(struct command_line *line, struct pipe_options *options)
+{
+    char group[PIPE_WORD_BYTES];
+    options->cluster_words = client_file_words(line);
+    options->reset_command =
+        tool_format(&line->tool, "\"topicfs pipes reset %s%s\"",
+                    pipe_shell_word(slice_of(options->group), group), options->cluster_words);
+}
+
 void pipe_options_parse(struct command_line *line, struct pipe_options *ret_options)
 {
     const char *memory = line_value(line, OPTION_STATE_MEMORY, "1G");
@@ -357,6 +368,7 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
     topics_check(line, ret_options);
     combinations_check(line, ret_options);
     ret_options->group = group_read(line, ret_options);
+    proposals_make(line, ret_options);
     program_read(line, ret_options);
     skips_read(line, ret_options);
     from_read(line, ret_options);

@@ -6,6 +6,8 @@
 #include "pipe/worker/topics.h"
 
 #define UNCHANGED ". Nothing was removed"
+#define KEEPING_VERB "delete --keep-rest"
+#define CAUTION "This command cannot know whether other producers write to these topics"
 
 static const char *verb_of(const struct removal *removal)
 {
@@ -21,31 +23,19 @@ static bool is_named(const struct command_line *line, struct slice name)
     return false;
 }
 
-/* PIPE_ROLE_COUNT: it has none. A topic that is both read and written counts as read. */
-static enum pipe_role role_of(const struct known_pipe *pipe, struct slice name)
+static bool accepts(const struct command_line *line, const char *kind)
 {
-    enum pipe_role role = 0;
-    while (role < PIPE_ROLE_COUNT && !pipe_list_has(pipe->lists[role], name))
-        role++;
-    return role;
+    for (uint32_t i = 0; i < line->option_count; i++) {
+        if (line->options[i].id == OPTION_PIPES_ACCEPT &&
+            pipe_list_has(slice_of(line->options[i].value), slice_of(kind)))
+            return true;
+    }
+    return false;
 }
 
 static const char *role_text(enum pipe_role role)
 {
     return role == PIPE_ROLE_INPUT ? "an input" : role == PIPE_ROLE_TABLE ? "a table" : "an output";
-}
-
-/* NULL: no other pipe uses the topic. */
-static const struct known_pipe *user_find(const struct pipes_command *command,
-                                          const struct known_pipe *own, struct slice name)
-{
-    for (uint32_t i = 0; i < command->pipe_count; i++) {
-        const struct known_pipe *other = &command->pipes[i];
-        if (!slice_equals(other->group.name, own->group.name) &&
-            role_of(other, name) != PIPE_ROLE_COUNT)
-            return other;
-    }
-    return NULL;
 }
 
 /* NULL: it does not exist. A topic that is hidden from the user must not look like that. */
@@ -68,33 +58,77 @@ static const struct metadata_response_topic *topic_find(struct pipes_command *co
     return error == ERROR_NONE ? topic : NULL;
 }
 
+/* ---- proposed commands ---- */
+
+/* Each of the words and of the options has a blank before it. */
+static const char *command_text(struct pipes_command *command, const char *verb, const char *words,
+                                const char *options)
+{
+    const char *cluster = command->cluster_words;
+    return strstr(words, " -") == NULL ? tool_format(&command->tool, "topicfs pipes %s%s%s%s", verb,
+                                                     words, cluster, options)
+                                       : tool_format(&command->tool, "topicfs pipes %s%s%s --%s",
+                                                     verb, cluster, options, words);
+}
+
+static const char *group_command(struct pipes_command *command, const char *verb,
+                                 const struct known_pipe *pipe)
+{
+    return command_text(command, verb,
+                        tool_format(&command->tool, " %s", pipes_word(command, pipe->group.name)),
+                        "");
+}
+
+static const char *whole_command(struct pipes_command *command, const struct removal *removal,
+                                 const char *unnamed, bool keeps_rest)
+{
+    const struct command_line *line = command->line;
+    struct tool *tool = &command->tool;
+    const char *words = "";
+    for (uint32_t i = 0; i < line->operand_count; i++)
+        words = tool_format(tool, "%s %s", words, pipes_word(command, slice_of(line->operands[i])));
+    return command_text(command, verb_of(removal), tool_format(tool, "%s%s", words, unnamed),
+                        tool_format(tool, "%s%s%s", keeps_rest ? " --keep-rest" : "",
+                                    pipe_knows_topics(&removal->pipe) ? "" : " --accept unknown",
+                                    accepts(line, "shared") ? " --accept shared" : ""));
+}
+
 /* ---- the topics ---- */
 
+/* Fails if the topic must not be removed, because others have written it or still use it. */
 static void sharing_check(struct pipes_command *command, const struct removal *removal,
                           struct slice name)
 {
-    const struct known_pipe *other = user_find(command, &removal->pipe, name);
+    const struct known_pipe *pipe = &removal->pipe;
+    const char *strangers = pipes_strangers_text(command, pipe, name);
+    if (strangers != NULL && !(accepts(command->line, "shared") && is_named(command->line, name)))
+        tool_fail(&command->tool,
+                  "%s, so nothing was removed. Only if all its records may be lost, name it and "
+                  "add --accept shared. To remove the pipe and keep its topics, run: %s",
+                  strangers, group_command(command, KEEPING_VERB, pipe));
+    const struct known_pipe *other =
+        pipes_user_find(command, pipe, name, PIPE_ROLE_INPUT, PIPE_ROLE_DEAD);
     if (other == NULL)
         return;
-    enum pipe_role role = role_of(other, name);
-    const char *group = pipes_word(command, other->group.name);
-    const char *remedy =
-        role <= PIPE_ROLE_TABLE
-            ? tool_format(&command->tool, "Reset or delete that pipe first: topicfs pipes %s %s",
-                          verb_of(removal), group)
-            : tool_format(&command->tool,
-                          "To let that pipe begin again too, first run: topicfs pipes delete "
-                          "--keep-rest %s",
-                          group);
-    tool_fail(&command->tool, "%.*s is %s of the pipe %s, so nothing was removed. %s",
-              SLICE_PRINT(name), role_text(role), group, remedy);
+    enum pipe_role role = pipes_role_of(other, name);
+    const char *remedy = "Reset or delete that pipe first", *verb = verb_of(removal);
+    if (role > PIPE_ROLE_TABLE) {
+        remedy = "Only if the records of that pipe may be lost too, first run";
+        verb = KEEPING_VERB;
+    } else if (pipes_feeds(command, other, pipe)) {
+        remedy = "That pipe feeds this one, so first delete it without its topics";
+        verb = KEEPING_VERB;
+    }
+    tool_fail(&command->tool, "%.*s is %s of the pipe %s, so nothing was removed. %s: %s",
+              SLICE_PRINT(name), role_text(role), pipes_word(command, other->group.name), remedy,
+              group_command(command, verb, other));
 }
 
 static void name_check(struct pipes_command *command, const struct removal *removal,
                        const char *name)
 {
     const struct known_pipe *pipe = &removal->pipe;
-    enum pipe_role role = role_of(pipe, slice_of(name));
+    enum pipe_role role = pipes_role_of(pipe, slice_of(name));
     for (uint32_t i = 0; i < pipe->offsets->topics_count; i++) {
         if (role == PIPE_ROLE_COUNT && slice_equals_text(pipe->offsets->topics[i].name, name))
             role = PIPE_ROLE_INPUT;
@@ -112,29 +146,50 @@ static void name_check(struct pipes_command *command, const struct removal *remo
     sharing_check(command, removal, slice_of(name));
 }
 
-/* The options that choose the cluster belong to it, but -X may have a secret. */
-static const char *whole_command(struct pipes_command *command, const struct removal *removal,
-                                 const char *unnamed)
+/* NULL: the command may propose to remove the topic. */
+static const char *spared_text(struct pipes_command *command, const struct known_pipe *pipe,
+                               struct slice name, enum pipe_role role)
+{
+    const char *strangers = pipes_strangers_text(command, pipe, name);
+    const struct known_pipe *other = pipes_user_find(
+        command, pipe, name, role == PIPE_ROLE_DEAD ? PIPE_ROLE_INPUT : PIPE_ROLE_OUTPUT,
+        PIPE_ROLE_DEAD);
+    if (strangers != NULL || other == NULL)
+        return strangers;
+    return tool_format(&command->tool, "%.*s is %s of the pipe %s", SLICE_PRINT(name),
+                       role_text(pipes_role_of(other, name)),
+                       pipes_word(command, other->group.name));
+}
+
+/* `spared` says why a topic with results is not among the proposed ones. A reset spares none. */
+static void rest_refuse(struct pipes_command *command, const struct removal *removal,
+                        bool keeps_rest, const char *proposed, const char *spared)
 {
     const struct command_line *line = command->line;
     struct tool *tool = &command->tool;
-    const char *words = "", *options = "";
-    for (uint32_t i = 0; i < line->operand_count; i++)
-        words = tool_format(tool, "%s %s", words, pipes_word(command, slice_of(line->operands[i])));
-    words = tool_format(tool, "%s%s", words, unnamed);
-    for (uint32_t i = 0; i < line->option_count; i++) {
-        enum option_id id = line->options[i].id;
-        if (id == OPTION_BROKERS || id == OPTION_CLIENT_FILE)
-            options = tool_format(tool, "%s -%c %s", options, option_rows[id].letter,
-                                  pipes_word(command, slice_of(line->options[i].value)));
-    }
-    options =
-        tool_format(tool, "%s%s%s%s", options, line_has(line, OPTION_PROPERTY) ? " -X ..." : "",
-                    line_has(line, OPTION_KEEP_REST) ? " --keep-rest" : "",
-                    pipe_knows_topics(&removal->pipe) ? "" : " --accept unknown");
-    return strstr(words, " -") == NULL
-               ? tool_format(tool, "topicfs pipes %s%s%s", verb_of(removal), words, options)
-               : tool_format(tool, "topicfs pipes %s%s --%s", verb_of(removal), options, words);
+    const char *whole = whole_command(command, removal, proposed,
+                                      spared != NULL || line_has(line, OPTION_KEEP_REST));
+    bool lacks_names = removal->keeps_results && !keeps_rest;
+    if (lacks_names && spared != NULL && proposed[0] == '\0')
+        tool_fail(tool, "%s, so nothing was removed. To keep it, run: %s", spared, whole);
+    const char *note = spared == NULL ? "" : tool_format(tool, "%s, and stays. ", spared);
+    if (!pipe_knows_topics(&removal->pipe) && !accepts(line, "unknown") &&
+        !(keeps_rest && line->operand_count == 1))
+        tool_fail(
+            tool,
+            "this pipe has not stored the names of its topics, so nothing was removed. %s" CAUTION
+            ". Check that, and that this names each output and state, and no table: %s",
+            note, whole);
+    if (lacks_names && removal->resets)
+        tool_fail(tool,
+                  "the pipe would write its results twice, so nothing was removed. " CAUTION
+                  ". To empty them, run: %s",
+                  whole);
+    if (lacks_names)
+        tool_fail(tool,
+                  "the pipe has topics with results, so nothing was removed. To keep them, add "
+                  "--keep-rest. %s" CAUTION ". To delete them, run: %s",
+                  note, whole);
 }
 
 /* Dead letters are no results, and several pipes often share their topic. So it may stay. */
@@ -143,9 +198,9 @@ static void rest_check(struct pipes_command *command, struct removal *removal)
     const struct command_line *line = command->line;
     const struct known_pipe *pipe = &removal->pipe;
     struct tool *tool = &command->tool;
-    const char *proposed = "";
+    const char *proposed = "", *spared = NULL;
     /* A line that has failed at its start may name topics that it has never written. */
-    bool has_run = pipe->has_offsets || pipe->summary.totals.is_partial || removal->resets;
+    bool has_run = pipe_has_run(pipe) || removal->resets;
     bool keeps_rest = line_has(line, OPTION_KEEP_REST) || !has_run;
     for (enum pipe_role role = PIPE_ROLE_OUTPUT; role <= PIPE_ROLE_DEAD; role++) {
         for (struct slice rest = pipe->lists[role], name; pipe_list_next(&rest, &name);) {
@@ -156,27 +211,16 @@ static void rest_check(struct pipes_command *command, struct removal *removal)
             removal->keeps_results |= has_run && role != PIPE_ROLE_DEAD;
             if (removal->resets && role != PIPE_ROLE_DEAD)
                 sharing_check(command, removal, name);
-            if (!keeps_rest && role_of(pipe, name) == role &&
-                (role != PIPE_ROLE_DEAD || user_find(command, pipe, name) == NULL))
+            if (keeps_rest || pipes_role_of(pipe, name) != role)
+                continue;
+            const char *reason = spared_text(command, pipe, name, role);
+            if (reason == NULL)
                 proposed = tool_format(tool, "%s %.*s", proposed, SLICE_PRINT(name));
+            else if (role != PIPE_ROLE_DEAD)
+                spared = reason;
         }
     }
-    if (!pipe_knows_topics(pipe) && !line_has(line, OPTION_PIPES_ACCEPT) &&
-        !(keeps_rest && line->operand_count == 1))
-        tool_fail(tool,
-                  "this pipe has not stored the names of its topics, so nothing was removed. Check "
-                  "that this names each output and state, and no table: %s",
-                  whole_command(command, removal, proposed));
-    if (removal->keeps_results && removal->resets)
-        tool_fail(tool,
-                  "the pipe would write its results twice, so nothing was removed. To remove them "
-                  "too, run: %s",
-                  whole_command(command, removal, proposed));
-    if (removal->keeps_results && !keeps_rest)
-        tool_fail(tool,
-                  "the pipe has topics with results, so nothing was removed. To keep them, add "
-                  "--keep-rest. To delete them too, run: %s",
-                  whole_command(command, removal, proposed));
+    rest_refuse(command, removal, keeps_rest, proposed, spared);
 }
 
 /* ---- rights ---- */

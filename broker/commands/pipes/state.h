@@ -31,16 +31,24 @@ struct pipes_command {
     struct tool tool;
     struct session session;
     struct admin *admin;
+    const char *cluster_words;                /* See client_file_words. */
     const struct metadata_response *metadata; /* With all topics that the user may describe. */
     struct known_mark *marks;
     uint32_t mark_count;
     struct known_pipe *pipes; /* Sorted by group. */
     uint32_t pipe_count;
+    const char *loaded; /* A list of the topics that have rows of `topicfs load`. */
 };
 
 static inline bool pipe_knows_topics(const struct known_pipe *pipe)
 {
     return pipe->summary.roles.time_ms > 0;
+}
+
+/* False: it has failed at its start, and has written nothing. */
+static inline bool pipe_has_run(const struct known_pipe *pipe)
+{
+    return pipe->has_offsets || pipe->summary.totals.is_partial;
 }
 
 /* A broker that does not tell the rights finds a missing one later. */
@@ -51,7 +59,7 @@ static inline bool rights_have(int32_t operations, enum acl_operation operation)
 
 /* ---- survey.c ---- */
 
-/* Sets `pipes`: those that the user may describe. */
+/* Sets `pipes` and `loaded`, from the groups that the user may describe. */
 void pipes_survey(struct pipes_command *command);
 /* Fails unless the group is a pipe's. */
 struct known_pipe pipes_survey_one(struct pipes_command *command, const char *group);
@@ -71,6 +79,22 @@ const char *pipes_word(struct pipes_command *command, struct slice text);
 /* Sets `marks`, unless the user may not read them. */
 void pipes_marks_read(struct pipes_command *command);
 void pipes_mark_remove(struct pipes_command *command, const struct known_mark *mark);
+
+/* ---- sharing.c ---- */
+
+/* PIPE_ROLE_COUNT: it has none. A topic that is both read and written counts as read. */
+enum pipe_role pipes_role_of(const struct known_pipe *pipe, struct slice name);
+/* Another pipe that has the topic in one of these roles, or NULL. */
+const struct known_pipe *pipes_user_find(const struct pipes_command *command,
+                                         const struct known_pipe *own, struct slice name,
+                                         enum pipe_role first, enum pipe_role last);
+/* Whether what one pipe writes reaches the other, also through further pipes. */
+bool pipes_feeds(struct pipes_command *command, const struct known_pipe *from,
+                 const struct known_pipe *to);
+/* A sentence that says why the topic has records that no present pipe accounts for. NULL: nothing
+ * shows that, but any producer may have written to it. */
+const char *pipes_strangers_text(struct pipes_command *command, const struct known_pipe *pipe,
+                                 struct slice name);
 
 /* ---- plan.c ---- */
 

@@ -3,6 +3,7 @@
 #include "commands/pipes/state.h"
 
 #include "wire/api_list_groups.h"
+#include "wire/load_metadata.h"
 
 #include <stdlib.h>
 
@@ -178,8 +179,10 @@ struct known_pipe pipes_survey_one(struct pipes_command *command, const char *gr
     if (code != 0)
         group_refuse(command, slice_of(group), code);
     if (!pipe.summary.is_pipe)
-        tool_fail(&command->tool, "no pipe has the group %s: topicfs pipes lists them",
-                  pipes_word(command, slice_of(group)));
+        tool_fail(&command->tool,
+                  "no pipe has the group %s, or its first worker is still starting. To see all "
+                  "pipes, run: topicfs pipes list%s",
+                  pipes_word(command, slice_of(group)), command->cluster_words);
     return pipe;
 }
 
@@ -253,9 +256,22 @@ static int name_compare(const void *one, const void *other)
     return slice_compare(*(const struct slice *)one, *(const struct slice *)other);
 }
 
+static void loaded_add(struct pipes_command *command,
+                       const struct offset_fetch_response_group *offsets)
+{
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
+        if (topic->partitions_count > 0 && load_metadata_marks(topic->partitions->metadata) &&
+            !pipe_list_has(slice_of(command->loaded), topic->name))
+            command->loaded =
+                tool_format(&command->tool, "%.*s,%s", SLICE_PRINT(topic->name), command->loaded);
+    }
+}
+
 void pipes_survey(struct pipes_command *command)
 {
     struct names names = {0};
+    command->loaded = "";
     names_grow(&command->tool, &names, command->mark_count);
     for (uint32_t i = 0; i < command->mark_count; i++)
         names.each[names.count++] = command->marks[i].group;
@@ -270,6 +286,8 @@ void pipes_survey(struct pipes_command *command)
         int16_t code = pipe_ask(command, names.each[i], pipe);
         if (code != 0 && error_from_kafka(code) != ERROR_GROUP_AUTHORIZATION_FAILED)
             group_refuse(command, names.each[i], code);
+        if (code == 0)
+            loaded_add(command, pipe->offsets);
         command->pipe_count += code == 0 && pipe->summary.is_pipe;
     }
 }

@@ -15,7 +15,7 @@ enum {
     CHILD_RUNS_MAX = 256, /* At the same time. */
     CHILD_STATUSES = 256,
     CHILD_CAUSE_BYTES = 768,
-    CHILD_REDO_BYTES = 512
+    CHILD_REDO_BYTES = 1024
 };
 
 /* The lists end with NULL, and outlive the runner. */

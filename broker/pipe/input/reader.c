@@ -121,9 +121,9 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
     return pipe_fail_as(
         reader->worker, PIPE_CAUSE_LOST,
         "%s/%d has lost records before offset %lld, which this pipe has read: set the "
-        "offsets of the group %s, or begin again after topicfs pipes reset %s",
+        "offsets of the group %s, or begin again after %s",
         name, reader->partition, (long long)reader->next, reader->worker->options->group,
-        reader->worker->group_word);
+        reader->worker->options->reset_command);
 }
 
 /* It has a deadline, so that partitions without a leader do not keep all the room for batches. */

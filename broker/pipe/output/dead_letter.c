@@ -191,13 +191,13 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                          failure, skip);
     if (in_row >= options->dead_limit)
         return pipe_fail(worker,
-                         "%s. It follows %u dead letters in a row, so check the %s. If the "
+                         "%s. It follows %u dead letters in a row, so check the %s%s. If the "
                          "records are bad, add %s or raise --dead-limit",
                          failure, in_row,
-                         options->tallies ? "fields, and begin again after topicfs pipes reset, "
-                                            "because the results lack those records"
-                                          : "program",
-                         skip);
+                         options->tallies
+                             ? "fields. The results lack those records, so begin again after "
+                             : "program",
+                         options->tallies ? options->reset_command : "", skip);
     if (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
         outbox_finish(&piece->dead) != ERROR_NONE)
         return pipe_fail(worker, "out of memory");

@@ -274,13 +274,14 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
         return error;
     (void)report_escape(stranger.key.data, stranger.key.size, shown, sizeof shown);
     if (!slice_is_null(stranger.value))
-        return pipe_fail(
-            partition->worker,
-            "the window \"%s\" of the state %s was opened under other rules of the "
-            "zone %s, and may hold records of its neighbour: install the same tzdata "
-            "for all workers. After an update, begin again after topicfs pipes reset, or set "
-            "TZDIR to the former database until such windows have closed",
-            shown, partition->worker->state.name, partition->worker->options->zone_name);
+        return pipe_fail(partition->worker,
+                         "the window \"%s\" of the state %s was opened under other rules of the "
+                         "zone %s, and may hold records of its neighbour: install the same tzdata "
+                         "for all workers. After an update, begin again after %s, or set "
+                         "TZDIR to the former database until such windows have closed",
+                         shown, partition->worker->state.name,
+                         partition->worker->options->zone_name,
+                         partition->worker->options->reset_command);
     return pipe_fail_as(
         partition->worker, PIPE_CAUSE_STATE,
         "the key \"%s\" of the state %s was written by hand or with other options "
@@ -310,8 +311,8 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
         return pipe_fail_as(
             worker, PIPE_CAUSE_STATE,
             "the state %s is empty, but the group %s has stored values before: name "
-            "the former state topic, or begin again after topicfs pipes reset %s",
-            options->state, options->group, worker->group_word);
+            "the former state topic, or begin again after %s",
+            options->state, options->group, options->reset_command);
     if (!partition->committed.has_offset && partition->state.value_count > 0 && !options->has_from)
         return pipe_fail_as(
             worker, PIPE_CAUSE_STATE,
@@ -329,18 +330,18 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
         return pipe_fail_as(
             worker, PIPE_CAUSE_OFFSETS,
             "an offset of the group %s was reset or deleted, but the state %s is in "
-            "use, so records might count twice. To begin again, run topicfs pipes reset %s. To go "
+            "use, so records might count twice. To begin again, run %s. To go "
             "on at the present offsets, run once with --from offsets",
-            options->group, options->state, worker->group_word);
+            options->group, options->state, options->reset_command);
     if (partition->committed.was_reset && partition->state.value_count > 0 &&
         !options->accepts_reset)
         return pipe_fail_as(
             worker, PIPE_CAUSE_OFFSETS,
             "the offset of the group %s in %s/%d was reset, but the state %s has values, so "
-            "records might count twice. To begin again, run topicfs pipes reset %s. To "
+            "records might count twice. To begin again, run %s. To "
             "keep the values and go on at offset %lld, run once with --from offsets",
-            options->group, options->input, partition->index, options->state, worker->group_word,
-            (long long)partition->sources->committed.offset);
+            options->group, options->input, partition->index, options->state,
+            options->reset_command, (long long)partition->sources->committed.offset);
     partition->committed.has_state |= partition->state.value_count > 0;
     return ERROR_NONE;
 }

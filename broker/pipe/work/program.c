@@ -41,8 +41,8 @@ static void redo_explain(const struct pipe_batch *batch, uint32_t first,
     if (options->is_merged || options->state != NULL)
         (void)snprintf(text, CHILD_REDO_BYTES,
                        ". The records from %s/%d, offset %lld on may be committed without their "
-                       "output. If so, mend the program, and begin again after topicfs pipes reset",
-                       place.topic, place.partition, offset);
+                       "output. If so, mend the program, and begin again after %s",
+                       place.topic, place.partition, offset, options->reset_command);
     else
         (void)snprintf(text, CHILD_REDO_BYTES,
                        ". The records from %s/%d, offset %lld on may be committed without their "

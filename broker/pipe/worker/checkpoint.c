@@ -47,7 +47,8 @@ struct pipe_roles checkpoint_roles(const struct pipe_worker *worker)
                                 [PIPE_ROLE_OUTPUT] = slice_of(worker->outputs_list.bytes),
                                 [PIPE_ROLE_FINAL] = slice_of(options->final),
                                 [PIPE_ROLE_STATE] = slice_of(options->state),
-                                [PIPE_ROLE_DEAD] = slice_of(options->dead)}};
+                                [PIPE_ROLE_DEAD] = slice_of(options->dead),
+                                [PIPE_ROLE_PRIOR] = slice_of(worker->prior_list.bytes)}};
 }
 
 bool checkpoint_shorten(struct pipe_worker *worker, enum pipe_detail refused)
@@ -136,7 +137,6 @@ static bool is_other_shape(const struct pipe_worker *worker, const struct pipe_m
 static enum error shape_refuse(struct pipe_worker *worker, const struct pipe_metadata *stored)
 {
     char shown[SHOWN_OPTIONS_BYTES];
-    const char *group = worker->group_word;
     const struct slice former = stored->options.size > 0 ? stored->options
                                 : stored->shape == 0
                                     ? slice_of("no --by, --time, window or count")
@@ -145,12 +145,13 @@ static enum error shape_refuse(struct pipe_worker *worker, const struct pipe_met
         return pipe_fail_as(worker, PIPE_CAUSE_NONE,
                             "topicfs pipes reset or delete has not finished with the group %s. If "
                             "that command was interrupted, run it again",
-                            group);
+                            worker->group_word);
     return pipe_fail_as(worker, PIPE_CAUSE_STATE,
                         "the state of the group %s was made with other options (%s). Use those, or "
-                        "begin again after: topicfs pipes reset %s",
+                        "begin again after %s",
                         worker->options->group,
-                        report_escape(former.data, former.size, shown, sizeof shown), group);
+                        report_escape(former.data, former.size, shown, sizeof shown),
+                        worker->options->reset_command);
 }
 
 enum error checkpoint_ask_await(struct procedure *self, struct pipe_worker *worker,
@@ -200,6 +201,18 @@ enum error checkpoint_fetch_await(struct procedure *self, struct pipe_source *so
     return error;
 }
 
+bool checkpoint_has_any(const struct client_request *request)
+{
+    const group_offsets *offsets = client_group_offsets(request);
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++) {
+            if (offsets->topics[i].partitions[k].committed_offset >= 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* It has no partitions if the group has no offset in that topic. */
 static const struct offset_fetch_response_topics *input_find(const struct pipe_topic *input,
                                                              const struct client_request *request)
@@ -224,6 +237,7 @@ static enum error input_sum(struct pipe_worker *worker, uint32_t number,
         const struct metadata own = metadata_of(&topic->partitions[i]);
         uint32_t index = (uint32_t)topic->partitions[i].partition_index;
         checkpoint_join(&sum->all, &own.checkpoint);
+        sum->has_offsets[number] |= own.checkpoint.has_offset;
         if (own.stored.first_partitions > 0)
             sum->first_partitions[number] = own.stored.first_partitions;
         sum->behind -= index < input->end_count && own.place.offset >= input->ends[index];
@@ -238,7 +252,8 @@ enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *work
 {
     struct client_request request;
     enum error error = ask_await(self, worker, NULL, &request);
-    *ret_sum = (struct checkpoint_sum){.all = CHECKPOINT_NONE};
+    *ret_sum = (struct checkpoint_sum){
+        .all = CHECKPOINT_NONE, .has_run = error == ERROR_NONE && checkpoint_has_any(&request)};
     for (uint32_t i = 0; i < worker->options->input_count && error == ERROR_NONE; i++)
         error = input_sum(worker, i, &request, ret_sum);
     client_request_done(&request);

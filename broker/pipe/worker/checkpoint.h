@@ -54,10 +54,15 @@ enum error checkpoint_ask_await(struct procedure *self, struct pipe_worker *work
 enum error checkpoint_fetch_await(struct procedure *self, struct pipe_source *source,
                                   struct pipe_checkpoint *ret_checkpoint);
 
+/* Of an answer to checkpoint_ask_await: whether the group has an offset in any topic. */
+bool checkpoint_has_any(const struct client_request *request);
+
 /* The checkpoints of all partitions, taken together. */
 struct checkpoint_sum {
     struct pipe_checkpoint all;
     uint32_t first_partitions[PIPE_INPUTS_MAX]; /* 0: not known. */
+    bool has_offsets[PIPE_INPUTS_MAX];
+    bool has_run;    /* The group has an offset, if only in a former input. */
     uint32_t behind; /* The partitions that have not reached the `ends` of their topic. */
 };
 

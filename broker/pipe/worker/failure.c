@@ -91,12 +91,8 @@ static bool group_is_new_await(struct procedure *self, struct pipe_worker *worke
 {
     struct client_request request;
     bool is_new =
-        checkpoint_ask_await(self, worker, worker->member.group, NULL, &request) == ERROR_NONE;
-    const group_offsets *offsets = is_new ? client_group_offsets(&request) : NULL;
-    for (uint32_t i = 0; is_new && i < offsets->topics_count; i++) {
-        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++)
-            is_new &= offsets->topics[i].partitions[k].committed_offset < 0;
-    }
+        checkpoint_ask_await(self, worker, worker->member.group, NULL, &request) == ERROR_NONE &&
+        !checkpoint_has_any(&request);
     client_request_done(&request);
     return is_new;
 }

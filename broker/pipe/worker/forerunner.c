@@ -11,51 +11,72 @@
 
 #include <stdio.h>
 
-struct search {
-    struct pipe_worker *worker;
-    const struct pipe_topic *results[PIPE_OUTPUTS_MAX + 2]; /* The first one names the group. */
-    uint32_t result_count;
-    const struct pipe_topic *probed;
-    bool has_records;
-    struct client_group_list list;
+enum { WRITTEN_MAX = PIPE_OUTPUTS_MAX + 3 };
+
+struct forerunner {
+    char group[PIPE_WORD_BYTES], input[TOPIC_NAME_BYTES_MAX + 1], result[TOPIC_NAME_BYTES_MAX + 1];
+    uint32_t shape;
 };
 
-/* ---- empty topics cannot have a record twice ---- */
+struct search {
+    struct pipe_worker *worker;
+    const struct pipe_topic *results[WRITTEN_MAX]; /* The first one names the group. */
+    uint32_t result_count;
+    struct client_group_list list;
+    struct forerunner found[2]; /* More would not change the advice. */
+    uint32_t found_count;
+};
+
+/* ---- the topics of the results ---- */
+
+struct probe {
+    struct pipe_worker *worker;
+    const struct pipe_topic *topic;
+    bool *has_records;
+};
 
 static enum error end_probe_await(struct procedure *self, void *context, size_t index)
 {
-    struct search *search = context;
+    const struct probe *probe = context;
     const struct pipe_reader reader = {
-        .worker = search->worker, .topic = search->probed, .partition = (int32_t)index};
+        .worker = probe->worker, .topic = probe->topic, .partition = (int32_t)index};
     int64_t end = 0;
-    enum error error = search->has_records
+    enum error error = *probe->has_records
                            ? ERROR_NONE
                            : pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &end);
-    search->has_records |= end > 0;
+    *probe->has_records |= end > 0;
     return error;
 }
 
-static enum error results_probe_await(struct procedure *self, struct search *search)
+static enum error probe_await(struct procedure *self, struct probe probe)
 {
-    const struct pipe_worker *worker = search->worker;
-    enum error error = ERROR_NONE;
+    return each_await(self, probe.topic->partition_count, PIPE_REQUESTS_AT_ONCE, end_probe_await,
+                      &probe);
+}
+
+static uint32_t results_list(const struct pipe_worker *worker, const struct pipe_topic **results)
+{
+    uint32_t count = 0;
     for (uint32_t i = 0; i < worker->options->output_count; i++)
-        search->results[search->result_count++] = &worker->outputs[i];
+        results[count++] = &worker->outputs[i];
     if (worker->final.name != NULL)
-        search->results[search->result_count++] = &worker->final;
+        results[count++] = &worker->final;
     if (worker->state.name != NULL)
-        search->results[search->result_count++] = &worker->state;
-    for (uint32_t i = 0; i < search->result_count && error == ERROR_NONE; i++) {
-        search->probed = search->results[i];
-        error = each_await(self, search->probed->partition_count, PIPE_REQUESTS_AT_ONCE,
-                           end_probe_await, search);
-    }
-    return error;
+        results[count++] = &worker->state;
+    return count;
+}
+
+static bool roles_write(const struct pipe_roles *roles, enum pipe_role last, struct slice name)
+{
+    bool is_written = false;
+    for (enum pipe_role role = PIPE_ROLE_OUTPUT; role <= last; role++)
+        is_written |= pipe_list_has(roles->lists[role], name);
+    return is_written;
 }
 
 /* ---- one group ---- */
 
-/* NULL: the group has read none of the worker's inputs. */
+/* NULL: the group has read none of the worker's new inputs. */
 static const char *summary_make(const struct pipe_worker *worker, const group_offsets *offsets,
                                 struct pipe_summary *summary)
 {
@@ -75,7 +96,7 @@ static const char *summary_make(const struct pipe_worker *worker, const group_of
             has_read |= one->committed_offset > 0 || summary->shape != 0;
         }
         for (uint32_t k = 0; has_read && k < worker->options->input_count; k++) {
-            if (slice_equals_text(topic->name, worker->inputs[k].name))
+            if (worker->inputs[k].is_new && slice_equals_text(topic->name, worker->inputs[k].name))
                 shared = worker->inputs[k].name;
         }
     }
@@ -90,11 +111,13 @@ static const char *shared_result(const struct search *search, struct slice group
     struct slice inputs, target;
     bool is_default = pipe_group_split(group, &inputs, &target);
     bool is_same_program = summary->program == search->worker->program_hash;
+    if (!is_same_program && summary->program != 0 &&
+        !pipe_group_split(slice_of(search->worker->options->group), &(struct slice){0},
+                          &(struct slice){0}))
+        return NULL;
     for (uint32_t i = 0; i < search->result_count; i++) {
         const struct slice name = slice_of(search->results[i]->name);
-        bool is_written = false;
-        for (enum pipe_role role = PIPE_ROLE_OUTPUT; role <= PIPE_ROLE_STATE; role++)
-            is_written |= pipe_list_has(summary->roles.lists[role], name);
+        bool is_written = roles_write(&summary->roles, PIPE_ROLE_STATE, name);
         if ((is_default && slice_equals(target, name)) ||
             (is_written && (is_same_program || (is_default && i == 0))))
             return search->results[i]->name;
@@ -102,25 +125,50 @@ static const char *shared_result(const struct search *search, struct slice group
     return NULL;
 }
 
-/* The pipe of the new group never runs, so its failure is not noted. */
-static enum error refuse(struct pipe_worker *worker, struct slice group, struct slice input,
-                         struct slice result, uint32_t shape)
+static void found_add(struct search *search, struct slice group, struct slice input,
+                      struct slice result, uint32_t shape)
 {
-    char old[PIPE_WORD_BYTES];
-    (void)pipe_shell_word(group, old);
-    if (shape != 0 && shape != worker->options->shape)
-        return pipe_fail_as(
-            worker, PIPE_CAUSE_NONE,
-            "a pipe from %.*s to %.*s has run before, with other inputs or options, so "
-            "records would count twice. Name new topics for the results, or begin "
-            "again after: topicfs pipes reset %s",
-            SLICE_PRINT(input), SLICE_PRINT(result), old);
-    return pipe_fail_as(
-        worker, PIPE_CAUSE_NONE,
-        "a pipe from %.*s to %.*s has run before, but in another group, because the "
-        "inputs and the first output name the group. To go on where it has "
-        "stopped, add --group %s. To write all output again, add --group %s",
-        SLICE_PRINT(input), SLICE_PRINT(result), old, worker->options->group);
+    if (search->found_count == 2)
+        return;
+    struct forerunner *one = &search->found[search->found_count];
+    (void)pipe_shell_word(group, one->group);
+    (void)snprintf(one->input, sizeof one->input, "%.*s", SLICE_PRINT(input));
+    (void)snprintf(one->result, sizeof one->result, "%.*s", SLICE_PRINT(result));
+    one->shape = shape;
+    search->found_count += one == search->found || strcmp(one->group, search->found->group) != 0;
+}
+
+/* The refused line never runs, so its failure is not noted. */
+static enum error refuse(const struct search *search, bool has_run)
+{
+    struct pipe_worker *worker = search->worker;
+    const struct pipe_options *options = worker->options;
+    const struct forerunner *old = search->found, *other = old + 1;
+    if (has_run)
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "the pipe %s has already written from %s to %s, and the group %s would "
+                            "write those records again. Leave that input to that pipe, or see "
+                            "CHANGING THE TOPICS in topicfs-pipe(1)",
+                            old->group, old->input, old->result, worker->group_word);
+    if (search->found_count > 1)
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "the pipe %s has already written from %s to %s, and the pipe %s from "
+                            "%s to %s. One group cannot go on for both. Keep them separate, name "
+                            "new topics for the results, or see CHANGING THE TOPICS in "
+                            "topicfs-pipe(1)",
+                            old->group, old->input, old->result, other->group, other->input,
+                            other->result);
+    if (old->shape != 0 && old->shape != options->shape)
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "a pipe from %s to %s has run before, with other inputs or options, so "
+                            "records would count twice. Name new topics for the results, or begin "
+                            "again after \"topicfs pipes reset %s%s\"",
+                            old->input, old->result, old->group, options->cluster_words);
+    return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                        "a pipe from %s to %s has run before, but in another group, because the "
+                        "inputs and the first output name the group. To go on where it has "
+                        "stopped, add --group %s. To write all output again, add --group %s",
+                        old->input, old->result, old->group, options->group);
 }
 
 static enum error group_check_await(struct procedure *self, struct search *search,
@@ -137,7 +185,7 @@ static enum error group_check_await(struct procedure *self, struct search *searc
     const char *result = input == NULL ? NULL : shared_result(search, group, &summary);
     client_request_done(&request);
     if (result != NULL)
-        return refuse(worker, group, slice_of(input), slice_of(result), summary.shape);
+        found_add(search, group, slice_of(input), slice_of(result), summary.shape);
     /* Such a group is another user's, or of another type. */
     if (error == ERROR_GROUP_AUTHORIZATION_FAILED || error == ERROR_GROUP_ID_NOT_FOUND ||
         error == ERROR_INVALID_GROUP_ID)
@@ -181,13 +229,18 @@ static enum error all_check_await(struct procedure *self, struct search *search)
 }
 
 enum error pipe_forerunner_check_await(struct procedure *self, struct pipe_worker *worker,
-                                       struct slice marked)
+                                       bool has_run, struct slice marked)
 {
     struct search search = {.worker = worker};
     struct slice inputs, target;
     char name[(PIPE_INPUTS_MAX + 1) * (TOPIC_NAME_BYTES_MAX + 1)];
-    enum error error = results_probe_await(self, &search);
-    if (error != ERROR_NONE || !search.has_records)
+    bool has_records = false;
+    enum error error = ERROR_NONE;
+    search.result_count = results_list(worker, search.results);
+    for (uint32_t i = 0; i < search.result_count && error == ERROR_NONE; i++)
+        error = probe_await(self, (struct probe){worker, search.results[i], &has_records});
+    /* Empty topics cannot get a record twice. */
+    if (error != ERROR_NONE || !has_records)
         return error;
     /* These names are found even where no group can be listed. */
     for (uint32_t i = 1; i < search.result_count && error == ERROR_NONE; i++) {
@@ -196,7 +249,63 @@ enum error pipe_forerunner_check_await(struct procedure *self, struct pipe_worke
     }
     if (error == ERROR_NONE)
         error = all_check_await(self, &search);
-    if (error != ERROR_NONE || !pipe_group_split(marked, &inputs, &target))
-        return error;
-    return refuse(worker, marked, inputs, target, 0);
+    if (pipe_group_split(marked, &inputs, &target))
+        found_add(&search, marked, inputs, target, 0);
+    return error == ERROR_NONE && search.found_count > 0 ? refuse(&search, has_run) : error;
+}
+
+/* ---- earlier writers of any kind ---- */
+
+struct written {
+    const struct pipe_topic *topics[WRITTEN_MAX];
+    uint32_t count;
+    bool is_new[WRITTEN_MAX], was_prior[WRITTEN_MAX], has_records[WRITTEN_MAX];
+};
+
+/* A group that has offsets but no names may have written any of the topics. */
+static enum error written_sort_await(struct procedure *self, struct pipe_worker *worker,
+                                     struct written *written)
+{
+    struct pipe_summary summary = {0};
+    const struct pipe_roles *roles = &summary.roles;
+    struct client_request request;
+    enum error error =
+        checkpoint_ask_await(self, worker, slice_of(worker->options->group), NULL, &request);
+    bool has_run = error == ERROR_NONE && checkpoint_has_any(&request);
+    if (has_run)
+        (void)summary_make(worker, client_group_offsets(&request), &summary);
+    for (uint32_t i = 0; i < written->count; i++) {
+        const struct slice name = slice_of(written->topics[i]->name);
+        written->was_prior[i] = pipe_list_has(roles->lists[PIPE_ROLE_PRIOR], name);
+        written->is_new[i] =
+            !has_run || (roles->time_ms > 0 && !roles_write(roles, PIPE_ROLE_DEAD, name));
+    }
+    client_request_done(&request);
+    return pipe_judge(worker, error, "read the group's offsets of", worker->options->input, "READ");
+}
+
+enum error pipe_prior_find_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct written written = {0};
+    struct text *list = &worker->prior_list;
+    bool has_found = false;
+    written.count = results_list(worker, written.topics);
+    if (worker->dead.name != NULL)
+        written.topics[written.count++] = &worker->dead;
+    enum error error = written_sort_await(self, worker, &written);
+    for (uint32_t i = 0; i < written.count && error == ERROR_NONE; i++) {
+        if (written.is_new[i])
+            error = probe_await(self,
+                                (struct probe){worker, written.topics[i], &written.has_records[i]});
+        has_found |= written.has_records[i];
+    }
+    /* Another worker of this group may have written those records meanwhile. */
+    if (error == ERROR_NONE && has_found)
+        error = written_sort_await(self, worker, &written);
+    text_done(list);
+    for (uint32_t i = 0; i < written.count && error == ERROR_NONE; i++) {
+        if (written.was_prior[i] || (written.is_new[i] && written.has_records[i]))
+            text_add(list, "%s%s", list->size == 0 ? "" : ",", written.topics[i]->name);
+    }
+    return list->failed ? pipe_fail_as(worker, PIPE_CAUSE_NONE, "out of memory") : error;
 }

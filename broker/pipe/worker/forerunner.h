@@ -7,10 +7,13 @@
 
 #include "pipe/worker/worker.h"
 
-/* For a default group without offsets: fails the worker if it has a forerunner among the groups
- * that this user may describe. `marked` is one whose mark was found, or empty. Errors have been
- * through pipe_judge. */
+/* Fails the worker if it has a forerunner for a new input among the groups that this user may
+ * describe. `has_run`: its own group has offsets. `marked` is a forerunner whose mark was found, or
+ * empty. Errors have been through pipe_judge. */
 enum error pipe_forerunner_check_await(struct procedure *self, struct pipe_worker *worker,
-                                       struct slice marked);
+                                       bool has_run, struct slice marked);
+
+/* Sets the worker's prior_list, so that `topicfs pipes` spares the records of earlier writers. */
+enum error pipe_prior_find_await(struct procedure *self, struct pipe_worker *worker);
 
 #endif

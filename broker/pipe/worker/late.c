@@ -41,16 +41,22 @@ static struct text advice_make(const struct pipe_worker *worker, const struct in
     remedies_add(worker, entry, &text);
     if (options->dry_run > 0)
         return text;
+    /* Without the topics, the command explains why it keeps them. */
+    if (worker->prior_list.size > 0) {
+        text_add(&text, " The results so far may be short. To begin again, see %s.",
+                 options->reset_command);
+        return text;
+    }
     text_add(&text,
-             " The results so far may be short. If the input still has all its records, "
-             "you can remove the results and begin again: run "
+             " The results so far may be short. If the input still has all its records, and "
+             "only this pipe writes its topics, you can remove the results and begin again: run "
              "\"topicfs pipes reset %s",
              worker->group_word);
     for (uint32_t i = 0; i < options->output_count; i++)
         text_add(&text, " %s", options->outputs[i]);
     if (options->final != NULL)
         text_add(&text, " %s", options->final);
-    text_add(&text, " %s\".", options->state);
+    text_add(&text, " %s%s\".", options->state, options->cluster_words);
     return text;
 }
 

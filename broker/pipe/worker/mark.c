@@ -88,7 +88,8 @@ static enum error other_take(struct mark *mark, const struct record *record)
         return ERROR_NONE;
     bool reads = false, writes = is_target(&worker->state, target, record->value);
     for (uint32_t i = 0; i < worker->options->input_count; i++)
-        reads |= pipe_list_has(inputs, slice_of(worker->inputs[i].name));
+        reads |=
+            worker->inputs[i].is_new && pipe_list_has(inputs, slice_of(worker->inputs[i].name));
     for (uint32_t i = 0; i < worker->options->output_count; i++)
         writes |= is_target(&worker->outputs[i], target, record->value);
     if (reads && writes)
@@ -140,10 +141,10 @@ static enum error refuse_await(struct procedure *self, struct pipe_worker *worke
     return pipe_fail_as(
         worker, PIPE_CAUSE_OFFSETS,
         "this pipe has run before, but the offsets of its group %s have expired or "
-        "were deleted. To begin again, run topicfs pipes reset %s. To go on, set the offsets "
+        "were deleted. To begin again, run %s. To go on, set the offsets "
         "with kafka-consumer-groups --reset-offsets --from-file. Unless the last worker "
         "was killed, they were%s",
-        worker->options->group, worker->group_word,
+        worker->options->group, worker->options->reset_command,
         size < sizeof shown / 2
             ? report_escape(mark->value.bytes + mark->ids_size, size, shown, sizeof shown)
             : " written to the topic " PIPE_MARKS_TOPIC);

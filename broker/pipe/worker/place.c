@@ -120,8 +120,9 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
         worker->has_noted_program = true;
         pipe_say(worker,
                  "the group %s has run another program before, so this one gets only the records "
-                 "that are left. For a separate pipe, name another --group",
-                 worker->options->group);
+                 "that are left. To begin again with all records, run %s. For a separate pipe, "
+                 "name another --group",
+                 worker->options->group, worker->options->reset_command);
     }
     for (uint32_t i = 0; i < partition->source_count; i++)
         needs_commit |= partition->sources[i].committed.offset < 0;

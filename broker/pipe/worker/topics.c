@@ -133,9 +133,9 @@ static enum error output_loss_check_await(struct procedure *self, struct pipe_wo
         return error;
     return pipe_fail_as(worker, PIPE_CAUSE_TOPIC,
                         "there is no topic %s, but the group %s has offsets, so a new topic would "
-                        "lack the earlier records. To begin again, run topicfs pipes reset %s. To "
+                        "lack the earlier records. To begin again, run %s. To "
                         "go on without those records, create the topic yourself",
-                        output->name, worker->options->group, worker->group_word);
+                        output->name, worker->options->group, worker->options->reset_command);
 }
 
 /* A new topic has the cluster's retention, which the operator has chosen. */
@@ -356,8 +356,8 @@ void pipe_topics_check(struct pipe_worker *worker)
         (void)pipe_fail_as(
             worker, PIPE_CAUSE_STATE,
             "%s has %u partitions and its state %s has %u, but both must keep the same "
-            "count: begin again after topicfs pipes delete %s. With --by .key the counts may "
+            "count: begin again after \"topicfs pipes delete %s%s\". With --by .key the counts may "
             "differ",
             input->name, input->partition_count, state->name, state->partition_count,
-            worker->group_word);
+            worker->group_word, worker->options->cluster_words);
 }

@@ -22,6 +22,7 @@ struct pipe_topic {
     int64_t *ends; /* At the worker's start, if an option needs them. */
     uint32_t end_count;
     uint32_t first_partitions; /* It had so many when the group began. */
+    bool is_new;               /* The group had no offset in it when this worker started. */
 };
 
 /* Finds the inputs and the tables. Errors have been through pipe_judge. It may be repeated. */

@@ -73,12 +73,22 @@ static enum error ends_find_await(struct procedure *self, struct pipe_worker *wo
                       &(struct pipe_reader){.worker = worker, .topic = input});
 }
 
-static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker)
+/* A new group that the user has named may repeat the output of other pipes. */
+static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker,
+                                           const struct checkpoint_sum *sum)
 {
     struct text marked = {0};
+    bool has_new_input = false;
+    for (uint32_t i = 0; i < worker->options->input_count; i++) {
+        worker->inputs[i].is_new = !sum->has_offsets[i];
+        has_new_input |= worker->inputs[i].is_new;
+    }
+    if (!has_new_input)
+        return ERROR_NONE;
     enum error error = pipe_mark_check_await(self, worker, &marked);
-    if (error == ERROR_NONE && worker->options->has_default_group)
-        error = pipe_forerunner_check_await(self, worker, slice_from(marked.bytes, marked.size));
+    if (error == ERROR_NONE && (worker->options->has_default_group || sum->has_run))
+        error = pipe_forerunner_check_await(self, worker, sum->has_run,
+                                            slice_from(marked.bytes, marked.size));
     text_done(&marked);
     return error;
 }
@@ -101,8 +111,9 @@ static enum error group_open_await(struct procedure *self, struct pipe_worker *w
     /* Otherwise each restart would let a wrong program make as many letters again. */
     worker->dead_in_row = sum.all.dead_in_row;
     worker->is_new_group = !sum.all.has_offset;
-    return error == ERROR_NONE && worker->is_new_group ? earlier_work_check_await(self, worker)
-                                                       : error;
+    if (error == ERROR_NONE)
+        error = earlier_work_check_await(self, worker, &sum);
+    return error == ERROR_NONE ? pipe_prior_find_await(self, worker) : error;
 }
 
 static enum error prepare_await(struct procedure *self, struct pipe_worker *worker)
@@ -344,13 +355,17 @@ static void worker_run(struct procedure *self)
         worker->committer->give_up_await(self, worker);
     if (worker->options->sifts && worker->counts.read > 0 && !worker->has_sifted_line &&
         !worker->has_failed)
-        pipe_say(worker, "the program has printed no line for %lld record%s, so none has counted",
-                 (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
+        pipe_say(worker,
+                 "the program has printed no line for %lld record%s, so none has counted. If the "
+                 "program is wrong, mend it, and begin again after %s",
+                 (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s",
+                 worker->options->reset_command);
     pipe_optional_judge(worker);
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
     text_done(&worker->outputs_list);
     text_done(&worker->tables_list);
+    text_done(&worker->prior_list);
     for (uint32_t i = 0; i < worker->options->input_count; i++)
         memory_free(worker->inputs[i].ends);
 }

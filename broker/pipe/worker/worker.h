@@ -42,10 +42,10 @@ struct pipe_worker {
     char group_word[PIPE_WORD_BYTES]; /* For the commands that messages propose. */
     int32_t first_assigned;           /* Its lowest partition, or -1. */
     bool has_joined_for_note;
-    bool is_excluded;                      /* The group refuses it as a member. */
-    enum pipe_detail detail;               /* Of the metadata that the cluster takes. */
-    struct text outputs_list, tables_list; /* For struct pipe_roles. */
-    struct pipe_failure failure;           /* The first one. With an offset, it has the next two. */
+    bool is_excluded;                                  /* The group refuses it as a member. */
+    enum pipe_detail detail;                           /* Of the metadata that the cluster takes. */
+    struct text outputs_list, tables_list, prior_list; /* For struct pipe_roles. */
+    struct pipe_failure failure; /* The first one. With an offset, it has the next two. */
     const struct pipe_topic *failed_topic;
     int32_t failed_partition;
     struct list partitions; /* struct pipe_partition: all that it has ever had. */
