@@ -85,6 +85,9 @@ static void values_of_csv_keep_their_text(void **state)
         ROW("a,b\n#1,\\\n2,\x01\n", "{'a':'#1','b':'\\\\'}{'a':'2','b':'\\u0001'}"),
         ROW("a\r\n1\n2\" nail\r\n\"\"\n \n", "{'a':'1'}{'a':'2\\' nail'}{'a':null}{'a':' '}"),
         ROW("a,b\n", ""),
+        ROW("a,b\r\n1,2\r\n\x1a", "{'a':'1','b':'2'}"),
+        ROW("a,b\n1,\"2\"\x1a\x1a", "{'a':'1','b':'2'}"),
+        ROW("a\n1\x1a\n2\x1a", "{'a':'1\\u001a'}{'a':'2'}"),
         ROW("a,b\n1,2,\n3,4,\n", "{'a':'1','b':'2'}{'a':'3','b':'4'}"),
         ROW("a,b,\n1,2\n", "{'a':'1','b':'2'}"),
         ROW("a,b,\n1,2,\n", "{'a':'1','b':'2','column2':null}"),
@@ -133,6 +136,9 @@ static void a_doubt_names_the_option_that_decides(void **state)
         ROW("Sales\n\na;b\n1;2,5\n",
             "!line 1: this seems to be a title. If the names are in line 3"),
         ROW("Sales;;\n;;\na;b;c\n1;2;3\n", "!names are in line 3, add --skip 2"),
+        ROW("1,2\n3,4,5,6\n7,8,9\n", "!differ in length. If they are all data, add --uneven"),
+        ROW("1\n2,3\n4,5\n", "!differ in length"),
+        ROW("tea,milk\nrice,oil,salt\njam\n", "!differ in length"),
         ROW("Sales;2024;\na;b;c\n1;2;3\n", "!names are in line 2, add --skip 1"),
         ROW("Sales, Berlin\na,b\nx,1\ny,2\n", "!line 2: this row seems to hold names or units"),
         ROW("a,b\n,EUR\nx,1\ny,2\n", "!line 2: this row seems to hold names or units"),
@@ -226,6 +232,10 @@ static void rows_of_json_keep_their_spelling(void **state)
         ROW("[1]\n[2]\n", "!line 2: more follows the array"),
         ROW("[1]\n[2]\n", "12", .options.array = "."),
         ROW("[]", ""),
+        ROW("{\"a\":{\"0\":1,\"2\":3},\"b\":{\"0\":[{}],\"2\":null}}", "!2 columns. In pandas"),
+        ROW("{\"a\":{\"0\":1}}", "{'a':{'0':1}}", .options.array = "none"),
+        ROW("{\"a\":{\"0\":1},\"b\":{\"1\":1}}", "{'a':{'0':1},'b':{'1':1}}"),
+        ROW("{\"a\":{\"0\":1}}\n{}", "{'a':{'0':1}}{}"),
         ROW("{\"a\":{\"b\":[{},[]]}}", "{}[]"),
         ROW("{\"features\":[{}],\"type\":\"FeatureCollection\"}", "{}"),
         ROW("{\"a\":[1]}", "{'a':[1]}"),
@@ -280,6 +290,8 @@ static void a_row_has_a_limit(void **state)
     long_check("[1,", ' ', size, "2]", "12");
 }
 
+#define ZEROS " crc=0/0 run=0/0 offsets=0/0 key=0 text=0 stem=0/0"
+
 /* Clusters hold these names and texts, so a change would load finished files again. */
 static void the_ledger_stays_as_released(void **state)
 {
@@ -290,16 +302,20 @@ static void the_ledger_stays_as_released(void **state)
     char text[LEDGER_TEXT_BYTES];
     (void)state;
     assert_true(source_make(&source, &example, LOAD_READ_BYTES) && load_source_next(&source));
-    const struct ledger_entry entry = {source.digest, {5, 0xabc}, UINT64_MAX};
+    const struct ledger_entry entry = {
+        source.digest, {{5, 0xabc}, 1, 2, 3, 4}, {6, {7, 16}}, UINT64_MAX};
     assert_string_equal(load_ledger_write(&entry, text),
-                        "load rows=1/5 crc=6bee4716e536a0e0/abc run=ffffffffffffffff");
-    assert_true(load_ledger_read(slice_of(text), &back) && load_ledger_equals(&back, &entry));
-    assert_true(load_ledger_read(slice_of("load rows=1/1 crc=0/0 run=0 later=1"), &back));
-    assert_false(load_ledger_read(slice_of("load rows=2/1 crc=0/0 run=0"), &back));
-    assert_false(load_ledger_read(slice_of("load rows=-1/1 crc=0/0 run=0"), &back));
+                        "load rows=1/5 crc=3c9fc27d29821092/abc run=ffffffffffffffff/6 "
+                        "offsets=7/10 key=1 text=2 stem=3/4");
+    assert_true(load_ledger_read(slice_of(text), &back));
+    assert_memory_equal(&back, &entry, sizeof entry);
+    assert_true(load_ledger_read(slice_of("load rows=1/1" ZEROS " later=1"), &back));
+    assert_false(load_ledger_read(slice_of("load rows=2/1" ZEROS), &back));
+    assert_false(load_ledger_read(slice_of("load rows=-1/1" ZEROS), &back));
     assert_false(load_ledger_read(SLICE_NULL, &back));
-    load_ledger_groups_name("orders", "/tmp/day 1.csv", entry.whole, &groups);
-    assert_string_equal(groups.of_records, "load:orders:rows:0000000000000abc");
+    load_ledger_groups_name("orders", "/tmp/day 1.csv", (struct load_digest){1, 0xd},
+                            entry.file.whole, &groups);
+    assert_string_equal(groups.of_records, "load:orders:rows:000000000000000d-0000000000000abc");
     assert_string_equal(groups.of_name, "load:orders:file:day_1.csv-2199742a");
     load_source_close(&source);
 }

@@ -32,3 +32,6 @@ says() {
     local said
     if said=$("${@:3}" 2>&1) && [[ $said == *"$2"* ]]; then pass "$1"; else fail "$1: $said"; fi
 }
+
+# purge TOPIC: deletes all records of partition 0.
+purge() { echo "delete-before 0:$(kcat -Q -b "$BOOTSTRAP" -t "$1:0:-1" | awk '{print $NF}')" > "$MOUNT/$1/.ctl"; }

@@ -24,7 +24,7 @@ check_error 'a file that has grown is refused' 'add --rest' load small.csv small
 says '--rest stores its new rows' 'stored 2 rows' load small.csv small --rest
 numbers 6 7 > small.csv
 check_error '--rest refuses another file' 'does not begin with' load small.csv small --rest
-says "the next day's file of that name is loaded" 'keeps the 5 rows' load small.csv small
+says "the next day's file of that name is loaded" 'got 5 rows from another file' load small.csv small
 check 'and no row is there twice' has_ids small 7
 says '--again stores a file once more' 'stored 2 rows' load small.csv small --again
 check_equal 'behind the others' 9 "$(count small)"
@@ -91,12 +91,26 @@ check 'a load begins before it is killed' slow_start big.csv killed
 kill -KILL "$LOAD" && wait "$LOAD"
 mkdir changed && sed '2s/note/text/' big.csv > changed/big.csv
 check_error 'a changed file is refused' 'changed since an interrupted load' load changed/big.csv killed
-check_error 'so are other options' 'changed since an interrupted load' load big.csv killed --key id
+check_error 'so is another key' 'without a key' load big.csv killed --key id
 sed '$s/note/text/' big.csv > changed/big.csv
-check_error 'so is a change behind the stored rows' 'changed since an interrupted load' load changed/big.csv killed
+check_error 'so is a change behind the stored rows' 'got from an interrupted load' load changed/big.csv killed
 says 'after kill -9 the command stores the rest' 'now has all 100000' load big.csv killed
 check 'once' has_ids killed 100000
 
+check 'a load begins on a topic that will be purged' slow_start big.csv purged
+kill -INT "$LOAD" && wait "$LOAD"
+check 'and on a file that will grow' slow_start big.csv overtaken
+kill -INT "$LOAD" && wait "$LOAD"
+lift
+purge purged
+check_error 'it does not go on behind deleted rows' 'first records have been deleted' load big.csv purged
+says '--again then begins at the first row' 'stored 100000 rows' load big.csv purged --again
+check 'and stores each once' has_ids purged 100000
+check 'the grown file continues the load' load <(numbers 1 100001) overtaken --rest
+check_error 'so its earlier state does not' 'not with all 100001' load big.csv overtaken
+check 'and each row is there once' has_ids overtaken 100001
+
+limit
 check 'a load begins before a crash' slow_start big.csv crashed
 kill_node
 start_node offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1

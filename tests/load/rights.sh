@@ -26,5 +26,7 @@ for rule in "${rules[@]}"; do
 done
 check 'with all rights it works' as_ann second.csv orders
 check_equal 'and the refused loads have stored nothing' 4 "$(wc -l < "$MOUNT/orders/.all")"
+numbers 1 3 > grown.csv
+check_error 'these rights also show earlier loads' 'add --rest' as_ann grown.csv orders
 stop_node
 finish

@@ -102,7 +102,8 @@ void load_transaction_init(struct load *load)
 {
     static const bool never = false; /* A stop cancels the call. */
     struct client_transaction *transaction = &load->transaction;
-    load_ledger_groups_name(load->topic.name, load->path, load->whole, &load->groups);
+    load_ledger_groups_name(load->topic.name, load->path, load->first, load->file.whole,
+                            &load->groups);
     transaction->broker = load->process.broker;
     transaction->is_stopping = &never;
     transaction->done = call_ended;

@@ -298,6 +298,9 @@ bool columns_next(struct columns *columns, struct load_row *row)
     columns->totals_line = is_total(reader) ? reader->line : 0;
     for (uint32_t i = 0; i < columns->count && i < reader->count; i++)
         member_add(&row->value, &columns->names[i].head, &reader->fields[i]);
+    if (reader->line_end == NULL && !row->value.failed)
+        row->stem_bytes =
+            row->value.size - strlen(row->value.bytes[row->value.size - 1] == '"' ? "\"" : "null");
     json_print_word(&row->value, "}");
     if (columns->key < columns->count && columns->key < reader->count) {
         const struct csv_field *key = &reader->fields[columns->key];

@@ -2,6 +2,7 @@
 /* Reads the options, checks the whole file, and then has it stored or printed. */
 #include "commands/load/command.h"
 
+#include "base/crc32c.h"
 #include "base/topic_name.h"
 #include "commands/client_file.h"
 #include "commands/load/load.h"
@@ -89,7 +90,16 @@ static bool file_check(struct load *load)
 {
     struct load_source *source = &load->source;
     struct text found = {0};
+    const char *key = source->options->key;
+    int64_t open_line = 0;
     while (load_source_next(source)) {
+        if (source->digest.rows == 1)
+            load->first = source->digest;
+        if (source->row.stem_bytes > 0) {
+            load->file.stem_bytes = source->row.stem_bytes;
+            load->file.stem_crc = load_source_stem(source, source->row.stem_bytes);
+            open_line = source->row.line;
+        }
         size_t bytes = lone_batch_bytes(&source->row);
         if (bytes > load->largest_bytes) {
             load->largest_bytes = bytes;
@@ -101,8 +111,13 @@ static bool file_check(struct load *load)
     }
     if (input_has_failed(&source->input) || !input_check_unchanged(&source->input))
         return false;
-    load->whole = source->digest;
+    load->file.whole = source->digest;
+    load->file.key = key == NULL ? 0 : UINT64_C(1) + crc32c(0, key, strlen(key));
+    load->file.text_crc = source->input.crc;
     load_source_describe(source, &found);
+    if (open_line > 0)
+        text_add(&found, ". Line %lld has no line end, and is taken as complete",
+                 (long long)open_line);
     if (found.failed)
         (void)input_refuse(&source->input, 0, "out of memory");
     else
@@ -133,7 +148,7 @@ static bool rows_print(struct load_source *source, int64_t count)
 
 static void result_print(const struct load *load, const char *cluster_words)
 {
-    long long added = load->added_rows, all = load->whole.rows;
+    long long added = load->added_rows, all = load->file.whole.rows;
     const char *topic = load->topic.name;
     if (added == 0 && all > 0) {
         tool_print("%s has got these %lld row%s before, so none was stored. To store them once "
@@ -141,7 +156,7 @@ static void result_print(const struct load *load, const char *cluster_words)
                    topic, all, plural(all));
         return;
     }
-    if (added < all)
+    if (added < all && !load->may_lack_rows)
         tool_print("stored %lld row%s in %s, which now has all %lld\n", added, plural(added), topic,
                    all);
     else

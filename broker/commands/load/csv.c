@@ -98,7 +98,9 @@ static enum cut row_cut(struct csv_reader *reader, struct cutting *cutting)
         cutting->at += is_quoted;
         if (*cutting->at == reader->separator)
             continue;
-        if (cutting->end - cutting->at < 2 && !reader->input->is_whole) /* CR may get its LF. */
+        /* CR may get its LF, and Ctrl-Z may end the file. */
+        if ((cutting->end - cutting->at < 2 || *cutting->at == LOAD_CTRL_Z) &&
+            !reader->input->is_whole)
             return CUT_SHORT;
         bool is_end = cutting->at == cutting->end || *cutting->at == '\n' || *cutting->at == '\r';
         return is_end ? CUT_WHOLE : CUT_BEHIND_QUOTE;
@@ -136,7 +138,7 @@ static bool is_empty(const struct csv_reader *reader, const struct cutting *cutt
 bool csv_next(struct csv_reader *reader)
 {
     struct load_input *input = reader->input;
-    while (input_peek(input) >= 0) {
+    for (input_drop_end_marks(input); input_peek(input) >= 0; input_drop_end_marks(input)) {
         struct cutting cutting = {.at = input->at, .end = input->end, .classes = reader->classes};
         enum cut cut = row_cut(reader, &cutting);
         if ((cut == CUT_SHORT || cut == CUT_IN_QUOTES) && !input->is_whole &&

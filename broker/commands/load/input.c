@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <isa-l/crc64.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -117,6 +118,7 @@ static bool bytes_read(struct load_input *input, uint8_t *out, size_t size, size
     int status, count = gzread(input->file, out, (unsigned)size), number = errno;
     (void)gzerror(input->file, &status);
     *ret_size = count < 0 ? 0 : (size_t)count;
+    input->crc = crc64_ecma_refl(input->crc, out, *ret_size);
     if (status == Z_OK)
         return true;
     return input_refuse(input, 0, "%s",
@@ -157,6 +159,12 @@ int input_peek(struct load_input *input)
     return input->at < input->end ? *input->at : -1;
 }
 
+void input_drop_end_marks(struct load_input *input)
+{
+    while (input->is_whole && input->end > input->at && input->end[-1] == LOAD_CTRL_Z)
+        input->window[--input->end - input->window] = '\0';
+}
+
 bool input_skip_lines(struct load_input *input, int64_t count)
 {
     for (int byte; count > 0 && (byte = input_peek(input)) >= 0;) {
@@ -175,6 +183,7 @@ bool input_rewind(struct load_input *input)
     input->at = input->end = input->window;
     input->window[0] = '\0';
     input->raw_size = 0;
+    input->crc = 0;
     input->line = 1;
     input->is_whole = false;
     if (gzrewind(input->file) != 0)

@@ -11,7 +11,7 @@
 
 /* The limit of a row, and of the record that is made of it. */
 enum { LOAD_ROW_MIB = 8, LOAD_ROW_BYTES_MAX = LOAD_ROW_MIB << 20 };
-enum { LOAD_READ_BYTES = 128 << 10, LOAD_PROBLEM_BYTES = 1024 };
+enum { LOAD_READ_BYTES = 128 << 10, LOAD_PROBLEM_BYTES = 1024, LOAD_CTRL_Z = 0x1a };
 
 enum load_encoding { LOAD_UTF8, LOAD_UTF16_LE, LOAD_UTF16_BE, LOAD_WINDOWS_1252, LOAD_ENCODINGS };
 
@@ -31,6 +31,7 @@ struct load_input {
     size_t mark_bytes;                /* Of the byte order mark. */
     char problem[LOAD_PROBLEM_BYTES]; /* The first one, or empty. */
     struct stat opened;
+    uint64_t crc; /* Of the unpacked bytes that were read since input_rewind. */
 
     int descriptor;
     gzFile file;
@@ -54,6 +55,9 @@ bool input_more(struct load_input *input);
 
 /* The next byte, which stays unread. -1: the end, or a problem. */
 int input_peek(struct load_input *input);
+
+/* Removes Ctrl-Z from the end of the file, once the window has it. DOS ends a text so. */
+void input_drop_end_marks(struct load_input *input);
 
 /* Passes whole lines, which may end with CR, LF or both. */
 bool input_skip_lines(struct load_input *input, int64_t count);

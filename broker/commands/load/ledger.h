@@ -6,21 +6,44 @@
 
 #include "commands/load/source.h"
 
-enum { LEDGER_TEXT_BYTES = 128, LEDGER_GROUP_BYTES = 256 };
+enum { LEDGER_TEXT_BYTES = 320, LEDGER_GROUP_BYTES = 256 };
+
+/* What the check has found out about a file. */
+struct ledger_file {
+    struct load_digest whole;
+    uint64_t key;      /* A checksum of --key, or 0. */
+    uint64_t text_crc; /* Of its bytes, which no option changes. */
+    /* Of a last row without a line end, or 0. See load_source_stem. */
+    uint64_t stem_bytes, stem_crc;
+};
+
+/* Sums over the topic's partitions. */
+struct ledger_offsets {
+    uint64_t starts, ends;
+};
+
+/* A load that goes on behind the rows of another one has the same origin. */
+struct ledger_origin {
+    uint64_t run;
+    struct ledger_offsets offsets; /* Before the first row was stored. */
+};
 
 /* A zeroed one stands for no load. */
 struct ledger_entry {
-    struct load_digest stored, whole;
+    struct load_digest stored;
+    struct ledger_file file;
+    struct ledger_origin origin;
     uint64_t run; /* Each run of the command draws a number, to know its own commits. */
 };
 
 struct ledger_groups {
     char of_records[LEDGER_GROUP_BYTES]; /* It is the transactional id too. */
+    size_t shared_bytes; /* Files with the same first row share so many bytes of that name. */
     char of_name[LEDGER_GROUP_BYTES];
 };
 
-void load_ledger_groups_name(const char *topic, const char *path, struct load_digest whole,
-                             struct ledger_groups *ret_groups);
+void load_ledger_groups_name(const char *topic, const char *path, struct load_digest first,
+                             struct load_digest whole, struct ledger_groups *ret_groups);
 
 /* Returns `out`. */
 const char *load_ledger_write(const struct ledger_entry *entry, char out[LEDGER_TEXT_BYTES]);
@@ -33,7 +56,7 @@ static inline bool load_ledger_equals(const struct ledger_entry *a, const struct
 
 static inline bool load_ledger_is_finished(const struct ledger_entry *entry)
 {
-    return entry->stored.rows == entry->whole.rows;
+    return entry->stored.rows == entry->file.whole.rows;
 }
 
 #endif

@@ -16,8 +16,9 @@ struct load {
     struct tool *tool;
     const char *path;
     struct load_source source;
-    struct load_digest whole;
-    size_t largest_bytes; /* Of a batch with the largest record alone. */
+    struct ledger_file file;
+    struct load_digest first; /* Of the first row. */
+    size_t largest_bytes;     /* Of a batch with the largest record alone. */
     int64_t largest_line;
     bool is_again, is_rest;
     int64_t patience_ms; /* It gives up after so long without progress. */
@@ -32,8 +33,10 @@ struct load {
     enum error call_error;
     struct ledger_groups groups;
     struct ledger_entry known; /* The last one seen in the group of the records. */
-    int64_t stored_rows;       /* So many of the first rows are in the topic. */
-    int64_t added_rows;        /* This run has stored so many. */
+    struct ledger_origin origin;
+    bool may_lack_rows;  /* The topic has deleted records since the origin. */
+    int64_t stored_rows; /* So many of the first rows are in the topic. */
+    int64_t added_rows;  /* This run has stored so many. */
     int64_t failing_since_ms, pause_ms;
     bool is_stopping, has_failed, is_complete;
 };
@@ -67,10 +70,30 @@ enum error load_entry_await(struct procedure *self, struct load *load, const cha
 enum error load_fence_await(struct procedure *self, struct load *load,
                             struct ledger_entry *ret_entry);
 
+/* ---- history.c ---- */
+
+/* What the cluster knows about earlier loads that this file may continue or repeat. */
+struct load_history {
+    /* The loads with the same first row, and the last one of this name. By their stored rows. */
+    struct ledger_entry *entries;
+    uint32_t count;
+    struct ledger_entry namesake;
+    struct ledger_offsets offsets; /* The present ones. */
+};
+
+/* Replaces a zeroed or earlier result. The caller frees the entries in any case. */
+enum error load_history_await(struct procedure *self, struct load *load,
+                              struct load_history *history);
+
+/* ---- resume.c ---- */
+
+/* Brings the source to the first row that the topic lacks. False: the load has ended. */
+bool load_resume_await(struct procedure *self, struct load *load,
+                       const struct load_history *history);
+
 /* ---- start.c ---- */
 
-/* Finds or creates the topic, checks it, and brings the source to the first row that it lacks.
- * False: the load has ended. */
+/* Finds or creates the topic, checks it, and resumes. False: the load has ended. */
 bool load_start_await(struct procedure *self, struct load *load);
 
 #endif

@@ -62,18 +62,17 @@ bool load_source_restart(struct load_source *source)
     return source->is_csv ? columns_start(&source->columns) : values_start(&source->values);
 }
 
-/* Loads of earlier releases are recognised by this digest, so it must not change. The NUL behind
- * each text separates it from the next. */
-static void digest_add(struct load_digest *digest, const struct text *text)
+uint64_t load_source_stem(const struct load_source *source, size_t bytes)
 {
-    if (text->size > 0)
-        digest->crc = crc64_ecma_refl(digest->crc, (const uint8_t *)text->bytes, text->size + 1);
+    const struct text *value = &source->row.value;
+    return crc64_ecma_refl(source->before.crc, (const uint8_t *)value->bytes,
+                           bytes < value->size ? bytes : value->size);
 }
 
 bool load_source_next(struct load_source *source)
 {
     struct load_row *row = &source->row;
-    row->key.size = row->value.size = 0;
+    row->key.size = row->value.size = row->stem_bytes = 0;
     if (!(source->is_csv ? columns_next(&source->columns, row) : values_next(&source->values, row)))
         return false;
     if (row->key.failed || row->value.failed)
@@ -84,8 +83,11 @@ bool load_source_next(struct load_source *source)
     if (source->options->key != NULL && row->key.size == 0)
         return input_refuse(&source->input, row->line, "the key %s is empty or missing",
                             source->options->key);
-    digest_add(&source->digest, &row->key);
-    digest_add(&source->digest, &row->value);
+    /* Loads of earlier releases are recognised by this digest, so it must not change. The NUL
+     * behind each value separates it from the next. */
+    source->before = source->digest;
+    source->digest.crc =
+        crc64_ecma_refl(source->digest.crc, (const uint8_t *)row->value.bytes, row->value.size + 1);
     source->digest.rows++;
     return true;
 }

@@ -6,7 +6,7 @@
 #include "commands/load/columns.h"
 #include "commands/load/values.h"
 
-/* It tells the first `rows` records of a file from other records. */
+/* It tells the values of the first `rows` records of a file from others. */
 struct load_digest {
     int64_t rows;
     uint64_t crc;
@@ -20,6 +20,7 @@ struct load_source {
     struct values values;
     struct load_row row;       /* The last one. */
     struct load_digest digest; /* Up to and with that row. */
+    struct load_digest before; /* Without that row. */
 };
 
 /* Takes the descriptor over, finds the format, and goes to the first row. False: see input.problem.
@@ -33,6 +34,9 @@ bool load_source_restart(struct load_source *source);
 
 /* False: the end, or a problem. */
 bool load_source_next(struct load_source *source);
+
+/* The checksum of the rows before the last one, and of so many bytes of its value. */
+uint64_t load_source_stem(const struct load_source *source, size_t bytes);
 
 /* What was found. Call it behind the last row. */
 void load_source_describe(const struct load_source *source, struct text *out);

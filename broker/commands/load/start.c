@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the topic against the file, and decides from the ledger at which row the load begins. */
+/* The steps before the first row. Most of them check the topic against the file. */
 #include "commands/load/load.h"
 
+#include "base/memory.h"
 #include "client/await.h"
 #include "client/writing.h"
 #include "handle/broker.h"
 
 #include <stdlib.h>
 
-enum { DEFAULT_MESSAGE_BYTES = 1048588, LOOKS = 25, LOOK_MS = 200, ROWS_AT_ONCE = 10000 };
-
-/* ---- the topic ---- */
+enum { DEFAULT_MESSAGE_BYTES = 1048588, LOOKS = 25, LOOK_MS = 200 };
 
 static const struct catalog_topic *topic_of(const struct load *load)
 {
@@ -32,6 +31,10 @@ static enum error size_check(struct load *load, long long limit)
 {
     if (limit <= 0 || load->largest_bytes <= (size_t)limit)
         return ERROR_NONE;
+    if (!load->source.is_csv && load->file.whole.rows == 1 && load->source.options->array == NULL)
+        load_say(load,
+                 "%s is a single row. If it holds a table, export its rows. " VALUES_PANDAS_ADVICE,
+                 load->source.input.name);
     return load_refuse(
         load,
         "%s, line %lld: the record needs %zu bytes, but the limit is %lld. %s %s a "
@@ -97,88 +100,9 @@ static enum error settings_check_await(struct procedure *self, struct load *load
     return size_check(load, limit == NULL ? 0 : strtoll(limit, NULL, 10));
 }
 
-/* ---- the first row ---- */
-
-struct passing {
-    struct load_source *source;
-    int64_t rows;
-    bool has_more;
-};
-
-static void rows_pass(void *context)
-{
-    struct passing *passing = context;
-    struct load_source *source = passing->source;
-    for (int i = 0; i < ROWS_AT_ONCE && passing->has_more; i++)
-        passing->has_more = source->digest.rows < passing->rows && load_source_next(source);
-}
-
-/* Reads as many rows as the digest has. False: they differ from it, or the load has ended. */
-static bool rows_pass_await(struct procedure *self, struct load *load, struct load_digest digest)
-{
-    struct load_input *input = &load->source.input;
-    struct passing passing = {&load->source, digest.rows, digest.rows <= load->whole.rows};
-    while (passing.has_more && work_await(self, WORK_COLD, rows_pass, &passing) == ERROR_NONE)
-        progress_show(&load->progress, "passing the stored rows", input_position(input),
-                      input->opened.st_size);
-    if (input_has_failed(input))
-        (void)load_refuse(load, "%s", input->problem);
-    return !passing.has_more && digest_equals(load->source.digest, digest);
-}
-
-static bool resume_await(struct procedure *self, struct load *load, struct load_digest stored)
-{
-    if (!rows_pass_await(self, load, stored)) {
-        if (procedure_error(self) == ERROR_NONE)
-            (void)load_refuse(load, "%s: the file has changed while it was read",
-                              load->source.input.name);
-        return false;
-    }
-    load->stored_rows = stored.rows;
-    load_say(load, "%s has the first %lld rows from an earlier load", load->topic.name,
-             (long long)stored.rows);
-    return true;
-}
-
-/* The topic has rows of another file of this name: a daily export, or an earlier state of it. */
-static bool namesake_judge_await(struct procedure *self, struct load *load,
-                                 const struct ledger_entry *other)
-{
-    const char *name = load->source.input.name, *topic = load->topic.name;
-    long long rows = other->stored.rows;
-    bool is_finished = load_ledger_is_finished(other);
-    bool begins_alike = rows_pass_await(self, load, other->stored);
-    if (load->has_failed || procedure_error(self) != ERROR_NONE)
-        return false;
-    if (begins_alike && load->is_rest)
-        return resume_await(self, load, other->stored);
-    if (begins_alike)
-        (void)load_refuse(load,
-                          "%s has changed since %s load, but still begins with the %lld row%s that "
-                          "%s got. To store only the others, add --rest. To store all, add --again",
-                          name, is_finished ? "its last" : "an interrupted", rows, plural(rows),
-                          topic);
-    else if (!is_finished)
-        (void)load_refuse(
-            load,
-            "%s or the options have changed since an interrupted load, which stored "
-            "%lld of %lld rows in %s. Finish that load first, or delete the topic. To "
-            "store all rows of this file behind those, add --again",
-            name, rows, (long long)other->whole.rows, topic);
-    else if (load->is_rest)
-        (void)load_refuse(load, "%s does not begin with the %lld row%s of its last load into %s",
-                          name, rows, plural(rows), topic);
-    else if (!load_source_restart(&load->source))
-        (void)load_refuse(load, "%s", load->source.input.problem);
-    else
-        load_say(load, "%s keeps the %lld row%s from an earlier load of a different %s", topic,
-                 rows, plural(rows), name);
-    return !load->has_failed;
-}
-
 bool load_start_await(struct procedure *self, struct load *load)
 {
-    struct ledger_entry namesake = {0};
+    struct load_history history = {0};
     enum error error;
     bool is_missing;
     do
@@ -192,22 +116,9 @@ bool load_start_await(struct procedure *self, struct load *load)
         if (error == ERROR_NONE)
             error = load_fence_await(self, load, &load->known);
         if (error == ERROR_NONE)
-            error = load_entry_await(self, load, load->groups.of_name, &namesake);
+            error = load_history_await(self, load, &history);
     } while (load_retry_await(self, load, error, "begin a load into", "READ"));
-    if (error != ERROR_NONE)
-        return false;
-    if (load->known.stored.rows > 0 && !digest_equals(load->known.whole, load->whole)) {
-        (void)load_refuse(load, "the group %s describes other rows. To store these, delete it",
-                          load->groups.of_records);
-        return false;
-    }
-    if (!load_ledger_is_finished(&load->known))
-        return resume_await(self, load, load->known.stored);
-    if (load->is_again || load->whole.rows == 0)
-        return true;
-    if (load->known.stored.rows > 0) {
-        load->stored_rows = load->whole.rows;
-        return true;
-    }
-    return namesake.stored.rows == 0 || namesake_judge_await(self, load, &namesake);
+    bool has_started = error == ERROR_NONE && load_resume_await(self, load, &history);
+    memory_free(history.entries);
+    return has_started;
 }

@@ -37,7 +37,7 @@ static bool rows_add(struct load_chunk *chunk)
     struct outbox *outbox = &chunk->outbox;
     uint32_t parcels = 0;
     for (size_t bytes = 0; bytes < chunk->wanted_bytes && parcels < TRANSACTION_PARTITIONS_MAX &&
-                           source->digest.rows < load->whole.rows;) {
+                           source->digest.rows < load->file.whole.rows;) {
         if (!load_source_next(source))
             return false;
         const struct parcel *last = outbox->last;
@@ -54,7 +54,8 @@ static bool rows_add(struct load_chunk *chunk)
         parcels += outbox->last != last;
     }
     chunk->turn = (uint32_t)outbox->source + 1;
-    return source->digest.rows < load->whole.rows || digest_equals(source->digest, load->whole);
+    return source->digest.rows < load->file.whole.rows ||
+           digest_equals(source->digest, load->file.whole);
 }
 
 static void chunk_fill(void *context)
@@ -106,7 +107,9 @@ static enum error epoch_renew_await(struct procedure *self, struct load *load,
     enum error error = load_fence_await(self, load, &present);
     if (error != ERROR_NONE || load_ledger_equals(&present, &load->known))
         return error;
-    if (!load_ledger_equals(&present, attempted) && !digest_equals(present.stored, load->whole))
+    bool is_done =
+        digest_equals(present.stored, load->file.whole) && present.file.key == load->file.key;
+    if (!load_ledger_equals(&present, attempted) && !is_done)
         return present.stored.rows == 0
                    ? load_refuse(load, "the topic %s or the group %s was deleted", load->topic.name,
                                  load->groups.of_records)
@@ -154,7 +157,8 @@ static enum error transaction_await(struct procedure *self, struct load *load,
 static bool chunk_store_await(struct procedure *self, struct load *load,
                               const struct load_chunk *chunk, uint64_t run)
 {
-    const struct ledger_entry entry = {chunk->end, load->whole, run}, before = load->known;
+    const struct ledger_entry entry = {chunk->end, load->file, load->origin, run},
+                              before = load->known;
     const char *right = "READ";
     enum error error = ERROR_NONE;
     do {
@@ -193,14 +197,14 @@ static void chunks_store_await(struct procedure *self, struct load *load)
     size_t bytes = CHUNK_BYTES_FIRST;
     load->failing_since_ms = executor_monotonic_ms(self->executor);
     chunk_read(load, chunks, bytes, (uint32_t)(run % load->topic.partition_count));
-    for (int i = 0; children_await(self) == ERROR_NONE && load->stored_rows < load->whole.rows;
+    for (int i = 0; children_await(self) == ERROR_NONE && load->stored_rows < load->file.whole.rows;
          i = !i) {
         if (input_has_failed(input)) {
             (void)load_refuse(load, "%s", input->problem);
             break;
         }
         ASSERT(chunks[i].outbox.record_count == chunks[i].end.rows - load->stored_rows);
-        if (chunks[i].end.rows < load->whole.rows)
+        if (chunks[i].end.rows < load->file.whole.rows)
             chunk_read(load, &chunks[!i], bytes, chunks[i].turn);
         int64_t began_ms = executor_monotonic_ms(self->executor);
         if (!chunk_store_await(self, load, &chunks[i], run))
@@ -220,9 +224,9 @@ static void load_run(struct procedure *self)
     load_transaction_init(load);
     bool has_started = load_start_await(self, load);
     load->progress = (struct progress){.is_on_screen = load->progress.is_on_screen};
-    if (has_started && load->stored_rows < load->whole.rows)
+    if (has_started && load->stored_rows < load->file.whole.rows)
         chunks_store_await(self, load);
-    load->is_complete = has_started && load->stored_rows == load->whole.rows;
+    load->is_complete = has_started && load->stored_rows == load->file.whole.rows;
     /* An open transaction holds the topic's readers back. If this fails, its time runs out. */
     if (load->transaction.is_open) {
         procedure_shield(self, true);
@@ -282,7 +286,7 @@ bool load_store(struct load *load)
         return true;
     if (load->stored_rows > 0 || !load->has_failed)
         load_say(load, "stopped after %lld of %lld rows.%s", (long long)load->stored_rows,
-                 (long long)load->whole.rows,
+                 (long long)load->file.whole.rows,
                  input_has_failed(&load->source.input) ? "" : " The same command stores the rest");
     return false;
 }

@@ -97,13 +97,17 @@ static bool is_better(const struct reading *one, const struct reading *other)
     return one->first_width > other->first_width;
 }
 
-static bool title_refuse(struct load_input *input, int64_t first_line, int64_t names_line)
+/* `may_be_data`: the first row is shorter than others, and has more than a title's one text. */
+static bool title_refuse(struct load_input *input, int64_t first_line, int64_t names_line,
+                         bool may_be_data)
 {
-    return input_refuse(input, first_line,
-                        "this seems to be a title. If the names are in line %lld, add --skip "
-                        "%lld. " OR_NAMES_FIRST,
-                        (long long)names_line, (long long)names_line - 1, (long long)first_line,
-                        (long long)first_line - 1);
+    return input_refuse(
+        input, first_line, "%s the names are in line %lld, add --skip %lld. " OR_NAMES_FIRST,
+        may_be_data
+            ? "the rows differ in length. If they are all data, add --uneven --names NAME,... If"
+            : "this seems to be a title. If",
+        (long long)names_line, (long long)names_line - 1, (long long)first_line,
+        (long long)first_line - 1);
 }
 
 /* No usual separator makes a table. A rare one may. */
@@ -369,7 +373,8 @@ static bool has_years_as_names(const struct top *top)
     return top->rows > ROWS_BELOW_YEAR_MIN;
 }
 
-static bool top_judge(struct load_input *input, const struct top *top, struct csv_shape *shape)
+static bool top_judge(struct load_input *input, const struct top *top, struct csv_shape *shape,
+                      bool may_be_data)
 {
     bool has_name = false, has_value = false, has_second_name = false;
     long long line = top->first_line;
@@ -381,7 +386,7 @@ static bool top_judge(struct load_input *input, const struct top *top, struct cs
     }
     bool has_index = top->columns->first == CELL_EMPTY;
     if (has_padded_title(top, has_index))
-        return title_refuse(input, line, top->fuller_line);
+        return title_refuse(input, line, top->fuller_line, may_be_data);
     if (has_second_name && !top->has_second_number)
         return input_refuse(input, top->second_line,
                             "this row seems to hold names or units. If it has the names, add "
@@ -408,14 +413,16 @@ static bool names_check(struct csv_reader *reader, struct csv_shape *shape,
     /* One more field in each row may be a trailing separator. */
     bool is_narrow = best->first_width == 1 || best->first_width + 1 < best->last_width ||
                      best->rows_before_run > 1;
-    if (!is_uneven && is_narrow && best->first_width < best->last_width && run > 1 &&
-        best->rows_before_run <= TITLE_ROWS)
-        return title_refuse(reader->input, best->first_line, best->last_run_line);
     if (!csv_start(reader, shape->separator, shape->skip))
         return false;
     while (sample_next(reader, top.rows, &is_broken))
         row_note(&top, reader);
-    return top_judge(reader->input, &top, shape);
+    bool may_be_data =
+        best->like_first < best->rows && (top.filled > 1 || top.columns->first == CELL_NUMBER);
+    if (!is_uneven && is_narrow && best->first_width < best->last_width && run > 1 &&
+        best->rows_before_run <= TITLE_ROWS)
+        return title_refuse(reader->input, best->first_line, best->last_run_line, may_be_data);
+    return top_judge(reader->input, &top, shape, may_be_data);
 }
 
 /* ---- all of it ---- */

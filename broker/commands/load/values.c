@@ -3,9 +3,11 @@
  * around the rows. json_scan checks the rest. */
 #include "commands/load/values.h"
 
+#include "base/crc32c.h"
 #include "base/escape.h"
 #include "schema/json_scan.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -166,6 +168,9 @@ struct finds {
     int64_t others; /* The values beside such arrays. */
     uint32_t count;
     bool is_geojson;
+    /* pandas writes a table as an object of columns, which all have the rows' numbers as names. */
+    int64_t members, columns;
+    uint32_t numbers_checksum;
 };
 
 static bool array_pass(struct load_input *input, struct finds *finds, bool has_path)
@@ -187,7 +192,7 @@ static bool array_pass(struct load_input *input, struct finds *finds, bool has_p
 /* Checks a value of any size. `depth` is VALUES_DEPTH_MAX or more where no path leads. */
 static bool value_pass(struct load_input *input, struct finds *finds, uint32_t depth)
 {
-    char name[VALUES_PATH_BYTES];
+    char name[VALUES_PATH_BYTES] = "";
     struct slice text;
     if (mark_take(input, '['))
         return array_pass(input, finds, depth <= VALUES_DEPTH_MAX);
@@ -200,12 +205,24 @@ static bool value_pass(struct load_input *input, struct finds *finds, uint32_t d
         return true;
     }
     size_t size = strlen(finds->path), room = sizeof finds->path - size;
-    for (bool is_first = true; member_next(input, &is_first, name);) {
+    uint32_t checksum = 0;
+    bool is_first = true, is_numbered = true;
+    int64_t members = 0;
+    for (; member_next(input, &is_first, name); members++) {
+        is_numbered &= name[0] != '\0' && name[strspn(name, "0123456789")] == '\0';
+        checksum = crc32c(checksum, name, strlen(name) + 1);
         bool fits = (size_t)snprintf(finds->path + size, room, ".%s", name) < room;
         if (!value_pass(input, finds, fits && name[0] != '\0' ? depth + 1 : VALUES_DEPTH_MAX + 1))
             return false;
     }
     finds->path[size] = '\0';
+    if (depth == 0)
+        finds->members = members;
+    if (depth == 1 && members > 0 && is_numbered &&
+        (finds->columns == 0 || checksum == finds->numbers_checksum)) {
+        finds->columns++;
+        finds->numbers_checksum = checksum;
+    }
     return !input_has_failed(input);
 }
 
@@ -342,6 +359,9 @@ bool values_next(struct values *values, struct load_row *row)
         for (at += size; at < end && is_blank(*at);)
             at++;
     }
+    /* Only a number can be cut off and still be JSON. */
+    if (end == values->input->end && isdigit(end[-1]))
+        row->stem_bytes = row->value.size;
     return values->options->key == NULL || key_take(values, text, row);
 }
 
@@ -385,8 +405,14 @@ static bool wrapper_survey(struct values *values)
     struct finds finds = {0};
     if (!value_pass(input, &finds, 0))
         return false;
-    if (finds.count == 0 || values_peek(input) >= 0)
+    bool is_table = finds.columns > 0 && finds.columns == finds.members;
+    if ((finds.count == 0 && !is_table) || values_peek(input) >= 0)
         return !input_has_failed(input);
+    if (is_table)
+        return input_refuse(input, 0,
+                            "this is one object of %lld column%s. " VALUES_PANDAS_ADVICE
+                            ". For the object as one row, add --array none",
+                            (long long)finds.columns, finds.columns == 1 ? "" : "s");
     if (finds.count == 1 &&
         (finds.others == 0 || (finds.is_geojson && strcmp(finds.longest, ".features") == 0)))
         return path_set(values, finds.longest);

@@ -10,6 +10,8 @@
 
 enum { VALUES_PATH_BYTES = 256, VALUES_DEPTH_MAX = 8 };
 
+#define VALUES_PANDAS_ADVICE "In pandas, write rows with to_json(orient='records')"
+
 struct values {
     const struct load_options *options;
     struct load_input *input;
