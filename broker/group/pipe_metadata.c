@@ -4,9 +4,9 @@
  *   pipe dead=2 ruled_out=6 state=1 partitions=3 program=5e1f03ab    0.5.0 writes no program
  *   shape=7c01d2e4 watermark=MS seen=OFFSET last=MS@OFFSET           a merged pipe
  *   day=N doubts=N leapt=1 lacks=MS                                  its trust in the times
- *   run=MS letters=7 late=5 partial=1 failed=record when=MS offset=17 status=5 signal=9
- *   at=MS in=A,B tables=C out=D,E final=F store=G dlq=H prior=D
- *   options=TEXT                                                     to the end, for messages
+ *   run=MS first=OFFSET letters=7 late=5 partial=1 failed=record when=MS offset=17 status=5
+ * signal=9 at=MS in=A,B tables=C out=D,E final=F store=G dlq=H prior=D options=TEXT to the end, for
+ * messages
  *
  * Release 0.6.0 scans the first two parts, searches for the last, and ignores the rest. So new
  * words go before the last part, and unknown ones are skipped. */
@@ -196,6 +196,8 @@ static void number_take(struct pipe_metadata *metadata, struct slice key, int64_
         metadata->lacks_before = number;
     } else if (slice_equals_text(key, "run")) {
         metadata->run = number;
+    } else if (slice_equals_text(key, "first")) {
+        metadata->run_start = number;
     } else if (slice_equals_text(key, "at")) {
         metadata->roles.time_ms = number;
     }
@@ -320,7 +322,7 @@ struct slice pipe_metadata_write(const struct pipe_metadata *metadata, enum pipe
         add(&writing, " day=%" PRId64 " doubts=%" PRId64 " leapt=%d lacks=%" PRId64, metadata->day,
             metadata->doubts, metadata->has_leapt, metadata->lacks_before);
     if (detail < PIPE_DETAIL_LEAST && metadata->run > 0)
-        add(&writing, " run=%" PRId64, metadata->run);
+        add(&writing, " run=%" PRId64 " first=%" PRId64, metadata->run, metadata->run_start);
     if (detail < PIPE_DETAIL_LEAST)
         add(&writing, " letters=%" PRId64 " late=%" PRId64 "%s", totals->dead, totals->late,
             totals->is_partial ? " partial=1" : "");

@@ -87,8 +87,8 @@ struct pipe_metadata {
     int64_t watermark, seen, last_time, last_offset;
     int64_t day, doubts, lacks_before; /* These four are of pipe/input/merge.h. */
     bool has_leapt;
-    int64_t run;          /* See pipe/worker/checkpoint.h. */
-    struct slice options; /* Only with a shape. */
+    int64_t run, run_start; /* When a pipe with a state began, and at which offset. */
+    struct slice options;   /* Only with a shape. */
     struct pipe_totals totals;
     struct pipe_failure failure;
     struct pipe_roles roles; /* Only partition 0 of the first input has them. */

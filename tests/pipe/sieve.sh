@@ -115,11 +115,22 @@ copy_back() { pipe fares.bad fares --view json -- sed 's/2,5/2.5/g'; }
 pipe fares sums --sum .payload.n --dead fares.bad && copy_back
 pipe fares sums --sum '.payload.n?' --dead fares.bad
 check_equal 'a letter counts in the pipe in which it has failed' '{"count":3,"count_n":2,"sum":3.5}' "$(total sums k)"
-"$TOPICFS" pipes reset -b "$BOOTSTRAP" fares:sums sums > /dev/null
+pipes() { "$TOPICFS" pipes "$@" -b "$BOOTSTRAP"; }
+pipes delete --keep-rest fares.bad:fares > /dev/null
+check_error 'a reset does not keep letters that would come again' 'pipes reset fares:sums sums fares.bad' pipes reset fares:sums sums
+pipes reset fares:sums sums fares.bad > /dev/null
 check 'after a reset the worker says that it leaves the copy out' grep -q 'reads their originals' <<< "$(pipe fares sums --sum '.payload.n?' --dead fares.bad 2>&1)"
 check_equal 'but a corrected one counts' '{"count":3,"count_n":2,"sum":3.5}' "$(total sums k)"
 # shellcheck disable=SC2016
 pipe fares --state lines -- jq -sc --slurpfile old /dev/fd/3 '{key: "k", payload: ($old[0].payload + length)}'
 check_equal 'so it is in a program with a state' 4 "$(total lines k)"
+echo 'delete-before 0:3' > "$MOUNT/fares/.ctl"
+check_error 'a reset does not remove results that cannot be made again' 'sums fares.bad -b' pipes reset fares:sums sums fares.bad
+check 'unless the user accepts that' pipes reset fares:sums sums fares.bad --accept partial
+pipe fares sums --sum '.payload.n?'
+check_equal 'a copy counts if its original is deleted' '{"count":2,"count_n":1,"sum":2.5}' "$(total sums k)"
+for _ in 1 2; do
+    check_error 'a changed filter without a record to read fails' 'pipes reset fares:sums' pipe fares sums --sum '.payload.n?' -- cat
+done
 check_error 'a time cannot be optional' 'needs a time' pipe trips days --count --time '.payload.at?'
 finish

@@ -168,8 +168,9 @@ const struct option_row option_rows[OPTION_COUNT] = {
 
     [OPTION_KEEP_REST] = {"keep-rest", .yields = 3,
         .help = "Leave the pipe's other topics as they are"},
-    [OPTION_PIPES_ACCEPT] = {"accept", "KIND,...", .kinds = "unknown,shared", .yields = 3,
-        .help = "Remove topics that the pipe has not named, or that have other writers' records"},
+    [OPTION_PIPES_ACCEPT] = {"accept", "KIND,...", .kinds = "unknown,shared,partial", .yields = 3,
+        .help = "Remove topics that the pipe has not named, that have other writers' records, or "
+                "whose results cannot all be made again"},
 
     [OPTION_CHECKPOINT] = {"checkpoint", "NAME|TIME",
         .help = "Take this checkpoint, or the newest whole one until a time such as "

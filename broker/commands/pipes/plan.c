@@ -88,9 +88,10 @@ static const char *whole_command(struct pipes_command *command, const struct rem
     for (uint32_t i = 0; i < line->operand_count; i++)
         words = tool_format(tool, "%s %s", words, pipes_word(command, slice_of(line->operands[i])));
     return command_text(command, verb_of(removal), tool_format(tool, "%s%s", words, unnamed),
-                        tool_format(tool, "%s%s%s", keeps_rest ? " --keep-rest" : "",
+                        tool_format(tool, "%s%s%s%s", keeps_rest ? " --keep-rest" : "",
                                     pipe_knows_topics(&removal->pipe) ? "" : " --accept unknown",
-                                    accepts(line, "shared") ? " --accept shared" : ""));
+                                    accepts(line, "shared") ? " --accept shared" : "",
+                                    accepts(line, "partial") ? " --accept partial" : ""));
 }
 
 /* ---- the topics ---- */
@@ -192,7 +193,24 @@ static void rest_refuse(struct pipes_command *command, const struct removal *rem
                   note, whole);
 }
 
-/* Dead letters are no results, and several pipes often share their topic. So it may stay. */
+/* The next run writes its dead letters again, and a user would then process each one twice. But
+ * several pipes often share their topic, which then has to stay. */
+static bool must_lose_letters(struct pipes_command *command, const struct removal *removal,
+                              struct slice name)
+{
+    const struct known_pipe *pipe = &removal->pipe;
+    if (!removal->resets || pipe->summary.totals.dead == 0)
+        return false;
+    if (pipes_strangers_text(command, pipe, name) == NULL &&
+        pipes_user_find(command, pipe, name, PIPE_ROLE_OUTPUT, PIPE_ROLE_DEAD) == NULL)
+        return true;
+    tool_warn(&command->tool,
+              "%.*s keeps the dead letters of this pipe, which its next run may write again. "
+              "Process each record only once",
+              SLICE_PRINT(name));
+    return false;
+}
+
 static void rest_check(struct pipes_command *command, struct removal *removal)
 {
     const struct command_line *line = command->line;
@@ -208,8 +226,9 @@ static void rest_check(struct pipes_command *command, struct removal *removal)
                 (keeps_rest && admin_topic(command->metadata, name) == NULL))
                 continue;
             removal->kept = tool_format(tool, "%s %.*s", removal->kept, SLICE_PRINT(name));
-            removal->keeps_results |= has_run && role != PIPE_ROLE_DEAD;
-            if (removal->resets && role != PIPE_ROLE_DEAD)
+            bool has_results = role != PIPE_ROLE_DEAD || must_lose_letters(command, removal, name);
+            removal->keeps_results |= has_run && has_results;
+            if (removal->resets && has_results)
                 sharing_check(command, removal, name);
             if (keeps_rest || pipes_role_of(pipe, name) != role)
                 continue;
@@ -322,14 +341,22 @@ static void rights_check(struct pipes_command *command, const struct removal *re
     }
 }
 
-static void inputs_warn(struct pipes_command *command, const struct known_pipe *pipe)
+/* A reset must not remove results that cannot be made again. */
+static void inputs_check(struct pipes_command *command, const struct removal *removal)
 {
+    const struct known_pipe *pipe = &removal->pipe;
     for (struct slice rest = pipe->lists[PIPE_ROLE_INPUT], name; pipe_list_next(&rest, &name);) {
         const struct metadata_response_topic *input = admin_topic(command->metadata, name);
         bool is_whole = true;
         for (int32_t i = 0; input != NULL && is_whole && i < (int32_t)input->partitions_count; i++)
             is_whole =
                 admin_offset(command->admin, command->metadata, name, i, OFFSET_EARLIEST) <= 0;
+        if (!is_whole && removal->topic_count > 0 && !accepts(command->line, "partial"))
+            tool_fail(
+                &command->tool,
+                "the first records of %s are deleted, so the new results would lack them. "
+                "Nothing was removed. If the old results may be lost, run: %s --accept partial",
+                pipes_word(command, name), whole_command(command, removal, "", false));
         if (!is_whole)
             tool_warn(&command->tool,
                       "the first records of %s are deleted, so the results after a reset lack them",
@@ -353,9 +380,9 @@ void pipes_plan(struct pipes_command *command, struct removal *removal)
     pipes_survey(command);
     for (uint32_t i = 1; i < line->operand_count; i++)
         name_check(command, removal, line->operands[i]);
-    if (removal->resets)
-        inputs_warn(command, pipe);
     rest_check(command, removal);
     topics_plan(command, removal);
     rights_check(command, removal);
+    if (removal->resets)
+        inputs_check(command, removal);
 }

@@ -78,7 +78,7 @@ static enum error source_fetch_await(struct procedure *self, struct feed *feed, 
                                  (uint32_t)(EXPANSION * bytes / ENTRY_BYTES),
                                  EXPANSION * bytes,
                                  .end = feed->is_bounded ? source->end : INT64_MAX,
-                                 .run = feed->partition->committed.run};
+                                 .partition = feed->partition};
     enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
     feed->has_fetched |= reader->next != source->next;
     source->next = reader->next;

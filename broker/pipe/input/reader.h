@@ -25,6 +25,7 @@ struct pipe_source {
     struct merge_place committed; /* The offset is -1 if the group has none. */
     struct pipe_failure failure;  /* At a record. It is kept until the source moves on from */
     struct merge_place failed_at; /* this place. */
+    int64_t run_start;            /* The offset at which the checkpoint's run began. */
     int64_t latest; /* In a merged pipe: its end at the last survey, with open transactions. */
 };
 

@@ -79,6 +79,7 @@ struct slice checkpoint_metadata(const struct pipe_source *source,
         .program = checkpoint->program,
         .shape = checkpoint->has_shape || checkpoint->has_state ? options->shape : 0,
         .run = checkpoint->run,
+        .run_start = source->run_start,
         .watermark = checkpoint->watermark,
         .seen = place->seen,
         .last_time = place->last_time,
@@ -193,6 +194,7 @@ enum error checkpoint_fetch_await(struct procedure *self, struct pipe_source *so
         ret_checkpoint->is_outdated =
             checkpoint_leads(reader) || (failure->cause != PIPE_CAUSE_NONE && !failure->has_offset);
         source->committed = source->failed_at = own.place;
+        source->run_start = own.stored.run_start;
         source->failure = failure->has_offset ? *failure : (struct pipe_failure){0};
         if (is_other_shape(reader->worker, &own.stored))
             error = shape_refuse(reader->worker, &own.stored);

@@ -19,7 +19,7 @@ struct pipe_checkpoint {
     uint32_t dead_in_row;
     uint32_t ruled_out; /* See partitioners_ruled_out. */
     uint32_t program;   /* The worker's program_hash. 0: not known. */
-    /* When a pipe with a state began at the first record of its input. 0: it did not, or is older.
+    /* When a pipe with a state began. 0: it has none, or an earlier release has run it.
      */
     int64_t run;
     int64_t watermark; /* The windows that end up to here take no more records. */

@@ -167,7 +167,8 @@ static enum error refuse(const struct search *search, bool has_run)
     return pipe_fail_as(worker, PIPE_CAUSE_NONE,
                         "a pipe from %s to %s has run before, but in another group, because the "
                         "inputs and the first output name the group. To go on where it has "
-                        "stopped, add --group %s. To write all output again, add --group %s",
+                        "stopped, add --group %s; it reads an added input from the start, or from "
+                        "--from. To write all output again, add --group %s",
                         old->input, old->result, old->group, options->group);
 }
 

@@ -41,8 +41,8 @@ static struct text advice_make(const struct pipe_worker *worker, const struct in
     remedies_add(worker, entry, &text);
     if (options->dry_run > 0)
         return text;
-    /* Without the topics, the command explains why it keeps them. */
-    if (worker->prior_list.size > 0) {
+    /* Without the topics, the command tells which of them may go. */
+    if (worker->prior_list.size > 0 || options->dead != NULL) {
         text_add(&text, " The results so far may be short. To begin again, see %s.",
                  options->reset_command);
         return text;

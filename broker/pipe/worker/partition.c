@@ -49,9 +49,8 @@ static enum error batch_fetch_await(struct procedure *self, struct pipe_partitio
     int64_t from = reader->next;
     if (batch == NULL)
         return ERROR_INTERRUPTED;
-    struct pipe_intake intake = {
-        reader,           &batch->inbox,    batch->records_max,
-        batch->bytes_max, .end = INT64_MAX, .run = partition->committed.run};
+    struct pipe_intake intake = {reader,           &batch->inbox,    batch->records_max,
+                                 batch->bytes_max, .end = INT64_MAX, .partition = partition};
     enum error error = pipe_intake_await(self, &intake, pace_fetch_bytes(&partition->worker->pace));
     if (error != ERROR_NONE || reader->next == from)
         pipe_batch_free(batch);

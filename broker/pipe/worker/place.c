@@ -41,6 +41,7 @@ static enum error start_find_await(struct procedure *self, void *context, size_t
         return error;
     if (reader->next < 0)
         reader->next = from == PIPE_FROM_START ? earliest : reader->topic->ends[reader->partition];
+    source->run_start = reader->next;
     if (reader->next > 0)
         lack_note(source, from == PIPE_FROM_TIME && reader->next > earliest
                               ? options->from_ms
@@ -89,24 +90,36 @@ static enum error checkpoints_take_await(struct procedure *self, struct pipe_par
         error = each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE,
                            checkpoint_take_await, partition);
     /* One commit stores the offsets of all sources, so a missing offset was deleted later. */
+    bool has_all_offsets = committed->has_offset;
     for (uint32_t i = 0; committed->has_offset && i < partition->source_count; i++) {
         const struct pipe_source *source = &partition->sources[i];
+        has_all_offsets &= source->committed.offset >= 0;
         committed->was_reset |=
             source->committed.offset < 0 &&
             (uint32_t)source->reader.partition < source->reader.topic->first_partitions;
     }
-    if (!committed->has_offset && worker->state.name != NULL &&
-        worker->options->from == PIPE_FROM_START)
+    if (!committed->has_offset && worker->state.name != NULL)
         committed->run = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE && worker->state.name != NULL)
         error = pipe_state_load_await(self, partition);
-    if (error == ERROR_NONE && is_first && committed->has_offset && worker->options->has_from &&
+    if (error == ERROR_NONE && is_first && has_all_offsets && worker->options->has_from &&
         !worker->has_noted_from) {
         worker->has_noted_from = true;
         pipe_say(worker, "the group %s goes on at its offsets: --from is only for a new group",
                  worker->options->group);
     }
     return error;
+}
+
+static bool is_at_ends(const struct pipe_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->source_count; i++) {
+        const struct pipe_reader *reader = &partition->sources[i].reader;
+        if ((uint32_t)reader->partition >= reader->topic->end_count ||
+            reader->next < reader->topic->ends[reader->partition])
+            return false;
+    }
+    return true;
 }
 
 /* After this commit the lag shows. A restart finds the same start and program, and no reset. */
@@ -116,13 +129,21 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
     const struct pipe_checkpoint *committed = &partition->committed;
     bool has_changed = committed->program != 0 && committed->program != worker->program_hash;
     bool needs_commit = committed->was_reset || committed->is_outdated || has_changed;
+    /* The user has corrected a filter, and would take the old totals for the new ones. */
+    if (has_changed && committed->has_advanced && worker->options->tallies &&
+        worker->options->until_end && is_at_ends(partition))
+        return pipe_fail_as(worker, PIPE_CAUSE_NONE,
+                            "the group %s has counted all records with another program, or "
+                            "without one. To count them again, first run %s",
+                            worker->options->group, worker->options->reset_command);
     if (has_changed && committed->has_advanced && !worker->has_noted_program) {
         worker->has_noted_program = true;
         pipe_say(worker,
                  "the group %s has run another program before, so this one gets only the records "
                  "that are left. To begin again with all records, run %s. For a separate pipe, "
-                 "name another --group",
-                 worker->options->group, worker->options->reset_command);
+                 "name %s",
+                 worker->options->group, worker->options->reset_command,
+                 worker->options->tallies ? "another topic for the results" : "another --group");
     }
     for (uint32_t i = 0; i < partition->source_count; i++)
         needs_commit |= partition->sources[i].committed.offset < 0;
@@ -186,16 +207,23 @@ static enum error gap_cross_await(struct procedure *self, struct pipe_reader *re
                      pipe_skip_text(reader->worker->options, topic, reader->partition, lost, skip));
 }
 
-/* A dead letter that was copied back counts in the run in which its original has failed. Any other
- * run reads the original too, and would count the record twice. */
+/* A dead letter that was copied back counts in the run in which its original has failed. Another
+ * run that reads the original would count the record twice. */
 static bool repeats_original(const struct pipe_intake *intake, const struct record *record)
 {
     const struct pipe_reader *reader = intake->reader;
+    const struct pipe_partition *partition = intake->partition;
     struct letter_origin origin;
-    return intake->run != 0 && pipe_letter_is_copy(record, reader->topic->name, &origin) &&
-           origin.run != intake->run &&
-           (reader->worker->options->is_merged || origin.partition == reader->partition) &&
-           !is_skipped(reader, origin.partition, origin.offset);
+    if (intake->run == 0 || !pipe_letter_is_copy(record, reader->topic->name, &origin) ||
+        origin.run == intake->run)
+        return false;
+    for (uint32_t i = 0; i < partition->source_count; i++) {
+        const struct pipe_source *source = &partition->sources[i];
+        if (source->reader.topic == reader->topic && source->reader.partition == origin.partition)
+            return origin.offset >= source->run_start &&
+                   !is_skipped(reader, origin.partition, origin.offset);
+    }
+    return false;
 }
 
 static enum error record_take(void *context, const struct record_place *place,
@@ -217,6 +245,7 @@ static enum error record_take(void *context, const struct record_place *place,
 
 enum error pipe_intake_await(struct procedure *self, struct pipe_intake *intake, int32_t bytes)
 {
+    intake->run = intake->partition->committed.run;
     enum error error = pipe_fetch_await(self, intake->reader, bytes, record_take, intake);
     struct pipe_worker *worker = intake->reader->worker;
     if (intake->has_passed_copy && !worker->has_noted_copies) {

@@ -19,7 +19,8 @@ struct pipe_intake {
     uint32_t records_max;
     size_t bytes_max;
     int64_t end; /* No record from this offset on is taken. */
-    int64_t run; /* Of the checkpoint. */
+    const struct pipe_partition *partition;
+    int64_t run; /* A copy from its checkpoint, for the pool's thread. */
     bool has_passed_copy, is_full, is_at_end, has_crossed_gap; /* Results. */
 };
 
