@@ -20,11 +20,12 @@
 static struct slice bar_make(struct pipes_command *command, const struct known_pipe *pipe,
                              bool leads, enum pipe_detail detail)
 {
-    struct pipe_metadata bar = {.has_state = true,
-                                .has_times = true,
-                                .shape = UINT32_MAX,
-                                .totals.is_partial = true,
-                                .failure = {PIPE_CAUSE_REMOVAL, wall_clock_ms()}};
+    struct pipe_metadata bar = {
+        .has_state = true,
+        .has_times = true,
+        .shape = UINT32_MAX,
+        .totals.is_partial = true,
+        .failure = {.cause = PIPE_CAUSE_REMOVAL, .time_ms = wall_clock_ms()}};
     char room[PIPE_METADATA_BYTES];
     if (leads)
         bar.roles = pipe->summary.roles;
