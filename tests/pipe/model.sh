@@ -49,7 +49,8 @@ job_run() {
 
 jobs_run() {
     local name pids=() pid status=0
-    most=$((5 + $(random_below 40)))
+    # A changed filter is refused if the run has neither a record nor an open window.
+    [ "${1:-}" = --close ] || most=$((5 + $(random_below 40)))
     for name in "${jobs[@]}"; do
         job_run "$name" "$@" &
         pids+=($!)

@@ -51,14 +51,15 @@ check_error 'they also find an earlier pipe' 'add --group source:target' "$TOPIC
 check 'and let another input share the output' "$TOPICFS" pipe second target --until-end "${login[@]}" -- cat
 check_error 'they delete no pipe' 'lacks DELETE on the group' "$TOPICFS" pipes delete second:target --keep-rest "${login[@]}"
 rmdir "$MOUNT/second"
+printf 'TOPIC LITERAL letters ALLOW %s * User:ann\n' DELETE CREATE DESCRIBE_CONFIGS > "$MOUNT/.acls"
 rules=('GROUP LITERAL source:target ALLOW DELETE' 'TOPIC LITERAL totals ALLOW '{DELETE,CREATE} 'TOPIC LITERAL target ALLOW '{DELETE,DESCRIBE_CONFIGS})
 printf '%s * User:ann\n' "${rules[@]}" > "$MOUNT/.acls"
 for rule in "${rules[@]}"; do
     read -r _ _ name _ right <<< "$rule"
     echo "remove $rule * User:ann" > "$MOUNT/.acls"
-    check "a reset needs $right on $name" grep -q "lacks $right on .*$name. Nothing was removed" <(reset target totals 2>&1)
+    check "a reset needs $right on $name" grep -q "lacks $right on .*$name. Nothing was removed" <(reset target totals letters 2>&1)
     echo "$rule * User:ann" > "$MOUNT/.acls"
 done
 check_equal 'the refusals have removed nothing' '1 2 1 2' "$(cat "$MOUNT"/{target,totals}/0 | xargs)"
-check 'with these rights it resets the pipe' reset target totals
+check 'with these rights it resets the pipe' reset target totals letters
 finish

@@ -132,5 +132,7 @@ check_equal 'a copy counts if its original is deleted' '{"count":2,"count_n":1,"
 for _ in 1 2; do
     check_error 'a changed filter without a record to read fails' 'pipes reset fares:sums' pipe fares sums --sum '.payload.n?' -- cat
 done
+pipe fares days --window 1d --count -- cat
+check 'but not if it has windows to close' pipe fares days --window 1d --count --close -- cat -
 check_error 'a time cannot be optional' 'needs a time' pipe trips days --count --time '.payload.at?'
 finish

@@ -129,9 +129,10 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
     const struct pipe_checkpoint *committed = &partition->committed;
     bool has_changed = committed->program != 0 && committed->program != worker->program_hash;
     bool needs_commit = committed->was_reset || committed->is_outdated || has_changed;
+    bool has_closings = worker->options->closes && partition->deadline != INT64_MAX;
     /* The user has corrected a filter, and would take the old totals for the new ones. */
     if (has_changed && committed->has_advanced && worker->options->tallies &&
-        worker->options->until_end && is_at_ends(partition))
+        worker->options->until_end && !has_closings && is_at_ends(partition))
         return pipe_fail_as(worker, PIPE_CAUSE_NONE,
                             "the group %s has counted all records with another program, or "
                             "without one. To count them again, first run %s",
