@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `topicfs pipe` keeps in the metadata of its offsets. Workers, `topicfs pipes` and a node's
+/* The metadata that `topicfs pipe` stores with its offsets. Workers, `topicfs pipes` and a node's
  * metrics all read it here. Any client may have written it. Any thread. */
 #ifndef BROKER_GROUP_PIPE_METADATA_H
 #define BROKER_GROUP_PIPE_METADATA_H

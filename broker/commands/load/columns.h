@@ -17,7 +17,7 @@ struct columns {
     uint32_t named_count; /* The columns behind so many have no name in the file. */
     uint32_t key;         /* Its index, or `count`. */
     uint32_t width;       /* The fields of each row. 0: no row was read. */
-    int64_t totals_line;  /* Of the last row, if it calls itself a total. Else 0. */
+    int64_t totals_line;  /* The line of a last row that is labelled as a total, or 0. */
 };
 
 /* Call columns_close in any case. */

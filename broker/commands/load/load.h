@@ -17,7 +17,7 @@ struct load {
     const char *path;
     struct load_source source;
     struct ledger_file file;
-    struct load_digest first; /* Of the first row. */
+    struct load_digest first; /* The digest of the first row. */
     size_t largest_bytes;     /* Of a batch with the largest record alone. */
     int64_t largest_line;
     bool is_again, is_rest;

@@ -34,7 +34,7 @@ struct feed {
     const struct pipe_options *options;
     struct merge *merge;
     struct merge_order order;
-    struct inbox_sizes last; /* Of the last batch. */
+    struct inbox_sizes last; /* The sizes of the last batch. */
     bool is_bounded;         /* It reads only up to the ends that it has. */
     uint32_t *hungry;        /* The sources of the Fetches that are under way. */
     bool has_fetched;        /* One of those has moved its reader. */

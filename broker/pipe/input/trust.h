@@ -18,7 +18,7 @@ enum {
 
 /* Zeroed at the start of a partition. It has no padding. */
 struct trust {
-    uint32_t day;       /* Of the last time, counted from before the year 0. */
+    uint32_t day;       /* The day of the last time. Day 0 is before the year 0. */
     uint16_t doubts;    /* So many more times ahead of their timestamps are doubted. */
     uint16_t has_leapt; /* The last time was a leap. */
 };

@@ -12,7 +12,7 @@
 struct key_form {
     struct text text;
     bool has_fields;
-    struct slice only_name; /* Of an object with one field. Otherwise it is null. */
+    struct slice only_name; /* The name of an object's only field, or null. */
     struct arena arena;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What transform.c and sieve.c share: a piece's records as lines, and the program's run on them. */
+/* Runs the program on a piece's lines, for transform.c and sieve.c. */
 #ifndef BROKER_PIPE_WORK_RUN_H
 #define BROKER_PIPE_WORK_RUN_H
 

@@ -17,7 +17,7 @@ enum batch_stage {
     BATCH_RUN      /* The next batch may run. */
 };
 
-/* What has come of the records of a batch's last run: see work/sieve.h. */
+/* The output lines of a batch's last run: see work/sieve.h. */
 struct sieve {
     uint32_t end;             /* Of those records. */
     struct text lines, notes; /* struct sifted, in the order of the records. */
