@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs stories, each in a process and a network of its own, and prints their faults."""
 import argparse
-import json
 import multiprocessing
 import os
 import shutil
@@ -17,9 +16,10 @@ from typing import Iterator
 from sweep.client import Failed, Wrong
 from sweep.nodes import TEST_DIR, enter_own_network
 
-from .draw import draw, meetings, next_seed, possible_meetings
+from .draw import draw
 from .events import EVENTS, back, correct, heal
 from .known import explain
+from .meetings import Meeting, Record, meetings_in
 from .stage import USERS, Stage
 from .story import Story, parse, text_of
 
@@ -45,9 +45,9 @@ def play(stage: Stage, story: Story) -> None:
     stage.finish()
 
 
-def run(name: str, story: Story) -> None:
+def run(name: str, story: Story, record: Record) -> None:
     enter_own_network()
-    began, stage = time.monotonic(), Stage(TEST_DIR / "memory" / name, story[0])
+    began, stage = time.time(), Stage(TEST_DIR / "memory" / name, story[0])
     kept = TEST_DIR / "failed" / name
     kept.mkdir(parents=True)
     (kept / "whole.story").write_text(text_of(story))
@@ -67,24 +67,24 @@ def run(name: str, story: Story) -> None:
         report += f"not ok - {name}/{number}: {fault.line}: {fault.words}\n{textwrap.indent(text_of(fault.story), '    ')}"
     if not faults:
         shutil.rmtree(kept)
-        report += f"ok - {name} ({time.monotonic() - began:.0f} s)\n"
+        report += f"ok - {name} ({time.time() - began:.0f} s)\n"
+    dropped = [fault.line for fault in stage.faults]  # A user leaves the story at a known fault.
+    record.add(name, began, len(faults), meetings_in([line for line in story if line not in dropped]))
     print(report, end="", flush=True)
     sys.exit(bool(faults))
 
 
-def stories(arguments: argparse.Namespace) -> Iterator[tuple[str, Story]]:
+def stories(arguments: argparse.Namespace, record: Record) -> Iterator[tuple[str, Story]]:
     for name in arguments.stories:
-        yield (name, draw(int(name))) if name.isdigit() else (Path(name).stem, parse(Path(name).read_text()))
-    if arguments.stories:
-        return
-    counts = Counter(json.loads(arguments.counts.read_text()) if arguments.counts.exists() else {})
+        yield (name, draw(int(name), Counter())) if name.isdigit() else (Path(name).stem, parse(Path(name).read_text()))
     random, end = Random(os.environ["TEST_SEED"]), time.monotonic() + 60 * arguments.minutes
-    while time.monotonic() < end:
-        story = draw(seed := next_seed(random, counts))
-        counts.update(meetings(story))
-        arguments.counts.write_text(json.dumps(counts, indent=0, sort_keys=True))
-        yield str(seed), story
-    print(f"# {len(counts)} of {possible_meetings()} meetings of a kind of user with an ordered pair of events were drawn")
+    drawn: dict[str, set[Meeting]] = {}
+    while not arguments.stories and time.monotonic() < end:
+        record.refresh()
+        playing = Counter(meeting for process in multiprocessing.active_children() for meeting in drawn[process.name])
+        story = draw(seed := random.randrange(1 << 32), record.counts + playing)
+        drawn[name := f"fresh-{seed:x}"] = meetings_in(story)
+        yield name, story
 
 
 def main() -> int:
@@ -92,22 +92,24 @@ def main() -> int:
     parser.add_argument("stories", nargs="*", metavar="SEED|FILE", help="without any, fresh stories are drawn")
     parser.add_argument("--minutes", type=float, default=10, help="how long to begin fresh stories")
     parser.add_argument("--jobs", type=int, default=3, help="how many stories run at a time")
-    parser.add_argument("--counts", type=Path, default=TEST_DIR / "counts", help="a file that keeps the counts between runs")
+    parser.add_argument("--record", type=Path, default=TEST_DIR / "record", help="a file that keeps the played stories' meetings between runs")
     parser.add_argument("--print", action="store_true", help="only print the named stories")
     arguments = parser.parse_args()
     if arguments.print and not arguments.stories:
         parser.error("--print needs a seed")
-    processes = []
-    for name, story in stories(arguments):
+    processes, record = [], Record(arguments.record)
+    for name, story in stories(arguments, record):
         if arguments.print:
             print(text_of(story))
             continue
-        processes.append(multiprocessing.get_context("fork").Process(target=run, args=(name, story), name=name))
+        processes.append(multiprocessing.get_context("fork").Process(target=run, args=(name, story, record), name=name))
         processes[-1].start()
         while len(running := multiprocessing.active_children()) >= arguments.jobs:
             wait([process.sentinel for process in running], 1)
     for process in processes:
         process.join()
+    if not arguments.stories:
+        print(record.summary())
     return any(process.exitcode != 0 for process in processes)
 
 

@@ -1,31 +1,73 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Draws a story from a seed, and counts which kinds of user have met which ordered pairs of events."""
+"""Draws a story. It prefers the users and the pairs of events that have met least often."""
 import itertools
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from random import Random
+from typing import NamedTuple
 
 from .events import EVENTS
-from .rights import GUEST_WRITERS
-from .settings import POLICY, agreed_keys, policy_in
+from .meetings import DRAWN_EVENTS, Meeting, can_follow, meetings_in, possible_meetings
+from .rights import GUEST_WRITERS, LIMITED
+from .settings import POLICIES, POLICY, agreed_keys, policy_in
 from .stage import ALL_READERS, USERS
 from .story import Line, Options, Story
 from .writers import WRITERS
 
-DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct", "heal")]
 MISTAKES = {"omit", "differ"}
 ENDS = {"away": "back", "network": "heal"}
+TOPICS = "abcdef"
 CANDIDATES = 10
 
 
-def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
-    names = kinds + random.choices([kind for kind in kinds if kind != "upgrade"], k=random.randint(1, 3))
-    random.shuffle(names)
-    if "upgrade" in names:
-        # Days that pass while a node is away are an absence too.
-        first = next(at for at, name in enumerate(names)
-                     if name == "upgrade" or EVENTS[name].is_new or (name == "days" and "away" in names[:at]))
-        names.insert(first, names.pop(names.index("upgrade")))
+class Plot(NamedTuple):
+    """A story has only a few kinds of reader and of event, because one kind can hide the fault of another."""
+    events: list[str]
+    writers: list[str]  # One for each topic.
+    readers: list[str]
+    wants_rules: bool
+
+
+def is_playable(events: list[str]) -> bool:
+    """Days that pass while a node is away are an absence too, which the last release does not stand."""
+    before = events[:events.index("upgrade")] if "upgrade" in events else []
+    return all(itertools.starmap(can_follow, itertools.combinations(events, 2))) and ("away", "days") not in itertools.combinations(before, 2)
+
+
+def draw_plot(random: Random, counts: Counter[Meeting]) -> Plot:
+    """Begins with one of the rarest meetings, and adds the events that bring most others."""
+    meetings = possible_meetings()
+    least = min(counts[meeting] for meeting in meetings)
+    wanted = [meeting for meeting in meetings if counts[meeting] == least]
+    waiting: dict[tuple[str, ...], list[str]] = defaultdict(list)  # The users that wait for each pair.
+    for meeting in wanted:
+        waiting[meeting[1:]].append(meeting[0])
+    hero, *events = random.choice(wanted)
+    writer_kinds, reader_kinds, reader_count = [*WRITERS, *GUEST_WRITERS], list(ALL_READERS), random.randint(3, 6)
+
+    def gains_in(names: list[str]) -> Counter[str]:
+        return Counter(itertools.chain.from_iterable(waiting[pair] for pair in set(itertools.combinations(names, 2))))
+
+    def best(kinds: list[str], gains: Counter[str], count: int) -> list[str]:
+        return sorted(kinds, key=lambda kind: (kind != hero, -gains[kind]))[:count]
+
+    def worth(names: list[str]) -> int:
+        gains = gains_in(names)
+        return sum(gains[kind] for kind in [*best(writer_kinds, gains, len(TOPICS)), *best(reader_kinds, gains, reader_count), "guest", "stranger"])
+
+    for _ in range(random.randint(2, 6)):
+        longer = [[*events[:at], name, *events[at:]] for name in DRAWN_EVENTS for at in range(len(events) + 1)]
+        random.shuffle(longer)
+        events = max(filter(is_playable, longer), key=worth)
+    for kinds in writer_kinds, reader_kinds:
+        random.shuffle(kinds)
+    gains = gains_in(events)
+    wants_rules = hero in LIMITED or "omit" in events or random.random() < 0.4
+    writers = best(writer_kinds if wants_rules else [kind for kind in writer_kinds if kind not in LIMITED], gains, len(TOPICS))
+    return Plot(events, list(itertools.islice(itertools.cycle(writers), len(TOPICS))), best(reader_kinds, gains, reader_count), wants_rules)
+
+
+def draw_events(random: Random, names: list[str], cluster: Options) -> Story:
     lines: Story = []
     is_wrong, lasting = False, None  # `lasting` is away or network.
     keys = [key for key in agreed_keys(cluster) for _ in range(3 if key in ("authorizer.class.name", POLICY) else 1)]  # These do most harm.
@@ -43,54 +85,43 @@ def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
     return lines + ([Line(ENDS[lasting], {})] if lasting else [])
 
 
-def draw_files(random: Random, events: list[str]) -> Options:
-    """About half of the stories have rules, and about half have defaults."""
-    options = {}
-    if "omit" in events or random.random() < 0.4:
-        options["rules"] = random.choice(["key", "key", "default"])
-    if "omit" in events or random.random() < 0.4:
-        options["defaults"] = "delete" if "roll" in events else random.choice(["delete", "compact"])
-    return options
-
-
-def draw(seed: int) -> Story:
-    """A story has only a few kinds of reader and of event, because one kind can hide the fault of another."""
-    random = Random(seed)
-    events, readers = random.sample(DRAWN_EVENTS, random.randint(2, 4)), random.sample(list(ALL_READERS), random.randint(2, 4))
-    cluster = {"nodes": random.choice("113")} | draw_files(random, events)
-    for needs in [EVENTS[name].needs for name in events] + [ALL_READERS[name].needs for name in readers]:
+def draw_cluster(random: Random, plot: Plot) -> Options:
+    cluster = {"nodes": random.choice("113")}
+    if plot.wants_rules:
+        cluster["rules"] = "key" if "network" in plot.events else random.choice(["key", "key", "default"])
+    if "omit" in plot.events or random.random() < 0.4:
+        cluster["defaults"] = "delete" if "roll" in plot.events else random.choice(["delete", "compact"])
+    for needs in [EVENTS[name].needs for name in plot.events] + [USERS[name].needs for name in plot.writers + plot.readers]:
         cluster |= needs
-    if cluster["nodes"] == "3" and "network" not in events and random.random() < 0.4:
-        events.append("network")
-        cluster |= EVENTS["network"].needs
-    if "wire" in cluster and "rules" in cluster:
-        cluster["rules"] = "key"
-    policies = [policy for name in events if (policy := EVENTS[name].policy)] or ["delete", "compact"]
+    return cluster
+
+
+def draw_lines(random: Random, plot: Plot) -> Story:
+    cluster = draw_cluster(random, plot)
+    opening, rest = [Line("cluster", cluster)], draw_events(random, plot.events, cluster)
+    policies = [policy for policy in POLICIES if all(policy in EVENTS[name].policies for name in plot.events)]
+    policies = random.sample(list(itertools.islice(itertools.cycle(policies), len(TOPICS))), len(TOPICS))
     inherited = policy_in(agreed_keys(cluster))
-    if inherited not in policies and not MISTAKES.isdisjoint(events):
-        policies.append(inherited)
-    has_rules = "rules" in cluster
-    extras = {"a": "stranger", "b": "stranger", "c": "guest", "d": "guest"} if has_rules else {}
-    if "tidy" in events or "rmdir" in events:
-        extras["e"] = "bookmark"
-    opening, rest = [Line("cluster", cluster)], draw_events(random, events, cluster)
+    heir = random.randrange(len(TOPICS)) if {*MISTAKES, "roll"} & set(plot.events) else None  # A node's file acts only on such a topic.
+    extras = ["stranger", "stranger", "guest", "guest"] if plot.wants_rules else []
+    extras += ["bookmark"] if "tidy" in plot.events or "rmdir" in plot.events else []
     # A partition keeps two copies, so one with only two replicas waits for a bad link unless a node is fenced.
     has_bad_link = any(re.match("link-|node-(?!cut)", line.options.get("fault", "")) for line in rest)
-    for number, name in enumerate("abcdef"):
+    readers = itertools.cycle(random.sample(plot.readers, len(plot.readers)))
+    for number, (name, writer) in enumerate(zip(TOPICS, random.sample(plot.writers, len(TOPICS)))):
         replicas = random.sample("123", 3 if has_bad_link else random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
-        topic = {"topic": name, "replicas": ",".join(replicas), "policy": policies[number % len(policies)],
+        topic = {"topic": name, "replicas": ",".join(replicas), "policy": inherited if number == heir else policies[number],
                  "partitions": random.choice("1112"), "size": random.choice(["100"] * 7 + ["1000"])}
-        if topic["policy"] == inherited and (number < len(policies) or random.random() < 0.7):
+        if topic["policy"] == inherited and (number == heir or random.random() < 0.7):
             topic["inherits"] = "yes"
-        verbs = [random.choice([*WRITERS, *(GUEST_WRITERS if has_rules else [])]), *random.sample(readers, random.choice([1, 1, 2]))]
-        writer, *lines = (Line(verb, {"topic": name} | USERS[verb].draw(random, topic)) for verb in verbs)
-        opening += [Line("create", topic), writer]
-        if verb := extras.get(name):
-            opening.append(Line(verb, {"topic": name} | USERS[verb].draw(random, topic)))
-        for first, second in itertools.permutations(lines, 2):  # Two readers meet at one file, if they can.
-            if first.options.get("file") in USERS[second.verb].files:
+        verbs = [writer, *extras[number:number + 1], *itertools.islice(readers, random.choice([1, 1, 2]))]
+        lines = [Line(verb, {"topic": name} | USERS[verb].draw(random, topic)) for verb in verbs]
+        early = 1 + len(extras[number:number + 1])
+        opening += [Line("create", topic), *lines[:early]]
+        for first, second in itertools.permutations(lines[early:], 2):  # Two readers meet at one file, if they can.
+            if first.options.get("file") in USERS[second.verb].files and "at" in first.options and "at" in second.options:
                 second.options.update(file=first.options["file"], at=first.options["at"])
-        for line in lines:
+        for line in lines[early:]:
             if random.random() < 0.75:
                 opening.append(line)
             else:
@@ -98,20 +129,9 @@ def draw(seed: int) -> Story:
     return opening + rest
 
 
-def meetings(story: Story) -> set[str]:
-    return {f"{user.verb} {first} {second}" for at, user in enumerate(story) if user.verb in USERS
-            for first, second in itertools.combinations([line.verb for line in story[at:] if line.verb in DRAWN_EVENTS], 2)}
-
-
-def possible_meetings() -> int:
-    never_before_upgrade = 1 + sum(event.is_new for event in EVENTS.values())
-    return len(USERS) * (len(DRAWN_EVENTS) ** 2 - never_before_upgrade)
-
-
-def next_seed(random: Random, counts: Counter[str]) -> int:
-    """The counts choose among seeds, so a seed alone still gives its story."""
-    def novelty(seed: int) -> float:
-        met = meetings(draw(seed))
-        return sum(1 / (1 + counts[meeting]) for meeting in sorted(met)) / len(met)
-
-    return max((random.randrange(1_000_000) for _ in range(CANDIDATES)), key=novelty)
+def draw(seed: int, counts: Counter[Meeting]) -> Story:
+    """The same seed and counts give the same story."""
+    random = Random(seed)
+    plot = draw_plot(random, counts)
+    stories = [draw_lines(random, plot) for _ in range(CANDIDATES)]
+    return max(stories, key=lambda story: sum(counts[meeting] == 0 for meeting in meetings_in(story))) if counts else stories[0]

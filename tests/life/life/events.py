@@ -16,7 +16,7 @@ from wire import FAULTS
 from .contents import directory_of
 from .damage import Damage
 from .readers import Bookmark
-from .settings import POLICY, RETENTION_KEYS, harmful_value, policy_in
+from .settings import POLICIES, POLICY, RETENTION_KEYS, harmful_value, policy_in
 from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
@@ -27,8 +27,8 @@ HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
 ROLLED_BYTES = 8000  # A segment of the smallest records.
 
 
-def topics_of(stage: Stage, is_compacted: bool) -> list[Topic]:
-    return [topic for topic in stage.topics.values() if topic.is_compacted == is_compacted]
+def topics_of(stage: Stage, event: str) -> list[Topic]:
+    return [topic for topic in stage.topics.values() if topic.policy in EVENTS[event].policies]
 
 
 def segments_of(node: Node, place: Place) -> list[int]:
@@ -38,7 +38,7 @@ def segments_of(node: Node, place: Place) -> list[int]:
 def retention(stage: Stage, by: str = "size") -> None:
     """By size it keeps about a segment. By age it may leave nothing."""
     stage.turn()  # Now each partition has more than that.
-    topics, key = topics_of(stage, False), RETENTION_KEYS[by]
+    topics, key = topics_of(stage, "retention"), RETENTION_KEYS[by]
     starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
     for topic in topics:
         for place in topic.places:
@@ -50,7 +50,7 @@ def retention(stage: Stage, by: str = "size") -> None:
 
 
 def delete_records(stage: Stage, keep: str = "30") -> None:
-    for topic in topics_of(stage, False):
+    for topic in topics_of(stage, "delete-records"):
         for index, records in enumerate(topic.ledger.partitions):
             start = records[-1 - int(keep)].offset + 1
             topic.ledger.allow_start(index, start)
@@ -60,7 +60,7 @@ def delete_records(stage: Stage, keep: str = "30") -> None:
 
 def compaction(stage: Stage) -> None:
     """The cleaner is held back between these events, so that the judge can demand every other record."""
-    topics = topics_of(stage, True)
+    topics = topics_of(stage, "compaction")
     for topic in topics:
         topic.ledger.allow_compaction(stage.day)
         stage.configure(topic, "min.compaction.lag.ms", 0)
@@ -75,7 +75,7 @@ def compaction(stage: Stage) -> None:
 
 
 def tiering(stage: Stage) -> None:
-    topics = topics_of(stage, False)
+    topics = topics_of(stage, "tiering")
     ends = {place: stage.offset_at(place, LATEST) for topic in topics for place in topic.places}
     for topic in topics:
         stage.configure(topic, "remote.storage.enable", "true")
@@ -97,7 +97,7 @@ def days(stage: Stage) -> None:
         stage.ask(user, user.undelete)
     compaction(stage)
     stage.day += 2
-    for topic in topics_of(stage, True):  # No lag holds back the removal of tombstones that are cleaned already.
+    for topic in topics_of(stage, "compaction"):  # No lag holds back the removal of tombstones that are cleaned already.
         topic.ledger.allow_compaction(stage.day)
     with (stage.home / "later").open("r+b") as file:
         file.write(struct.pack("q", stage.day * DAY_MS // 1000))
@@ -267,7 +267,7 @@ def lose(stage: Stage, node: str, segments: str = "oldest", also: str = "nothing
 
 def flip_everywhere(stage: Stage, batches: str) -> None:
     """A bit changes in every replica: in `different` batches, or in the `same` one, which only the backup can give back."""
-    damage, places = Damage(stage), [place for topic in topics_of(stage, False) for place in topic.places]
+    damage, places = Damage(stage), [place for topic in stage.topics.values() for place in topic.places]
     ends = []
     for _ in stage.nodes:
         stage.turn()
@@ -368,7 +368,7 @@ def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
         require_difference(stage, key)
     else:
         stage.turn()  # Now each partition has more than the limit.
-    topics = [topic for topic in topics_of(stage, False) if topic.inherits]
+    topics = [topic for topic in topics_of(stage, "retention") if topic.inherits]
     starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
     # From here on nobody writes, because records could go before the ledger has learnt their offsets.
     write_key(last, key, str(limit))
@@ -413,7 +413,7 @@ class Event(NamedTuple):
     happen: Callable[..., None]
     choices: dict[str, list[str]] = {}  # The values of its options.
     needs: Options = {}  # Options of the story's first line.
-    policy: str | None = None  # It acts on topics with this cleanup.policy.
+    policies: tuple[str, ...] = POLICIES  # It concerns the topics with such a cleanup.policy.
     needs_all_nodes: bool = False
     is_new: bool = False  # The last release does not stand it, so it comes after the upgrade.
 
@@ -422,12 +422,13 @@ ANY_NODE = {"node": ["1", "2", "3", "each"]}
 ONE_NODE = {"node": ["1", "2", "3"]}
 ANY_END = {"by": ["restart", "kill", "stop"]}
 THREE = {"nodes": "3"}
+DELETING = ("delete", "compact,delete")
 EVENTS = {
-    "retention": Event(retention, {"by": ["size", "size", "age"]}, policy="delete"),
-    "delete-records": Event(delete_records, {"keep": ["0", "30", "100"]}, policy="delete"),
-    "compaction": Event(compaction, policy="compact"),
-    "tiering": Event(tiering, needs={"backup": "yes"}, policy="delete"),
-    "days": Event(days, policy="compact"),
+    "retention": Event(retention, {"by": ["size", "size", "age"]}, policies=DELETING),
+    "delete-records": Event(delete_records, {"keep": ["0", "30", "100"]}, policies=DELETING),
+    "compaction": Event(compaction, policies=("compact", "compact,delete")),
+    "tiering": Event(tiering, needs={"backup": "yes"}, policies=("delete",)),
+    "days": Event(days),
     "restart": Event(restart, ANY_NODE, needs_all_nodes=True),
     "kill": Event(kill, ANY_NODE, needs_all_nodes=True),
     "stop": Event(stop, ANY_NODE, needs_all_nodes=True),
@@ -437,13 +438,13 @@ EVENTS = {
     "move": Event(move, needs=THREE, needs_all_nodes=True),
     "elect": Event(elect, needs=THREE, needs_all_nodes=True),
     "add-partition": Event(add_partition),
-    "absence": Event(absence, ONE_NODE, THREE, "compact", needs_all_nodes=True, is_new=True),
+    "absence": Event(absence, ONE_NODE, THREE, needs_all_nodes=True, is_new=True),
     "scrub": Event(scrub, needs=THREE, needs_all_nodes=True, is_new=True),
     "flip": Event(flip, ONE_NODE, THREE, needs_all_nodes=True, is_new=True),
     "lose": Event(lose, ONE_NODE | {"segments": ["oldest", "oldest", "newest"], "also": ["nothing", "list", "era"]}, THREE,
                   needs_all_nodes=True, is_new=True),
-    "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, "delete", needs_all_nodes=True, is_new=True),
-    "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, "delete", needs_all_nodes=True, is_new=True),
+    "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, needs_all_nodes=True, is_new=True),
+    "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, needs_all_nodes=True, is_new=True),
     "tidy": Event(tidy, is_new=True),
     "rmdir": Event(rmdir, is_new=True),
     "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True, is_new=True),  # Its key is drawn from the nodes' files.
@@ -452,5 +453,5 @@ EVENTS = {
                      needs_all_nodes=True, is_new=True),
     "heal": Event(heal),
     "correct": Event(correct, needs_all_nodes=True),
-    "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, policy="delete", needs_all_nodes=True, is_new=True),
+    "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, needs_all_nodes=True, is_new=True),
 }

@@ -5,6 +5,7 @@ from sweep.nodes import DAY_MS
 from .story import Options
 
 POLICY = "log.cleanup.policy"
+POLICIES = ("delete", "compact", "compact,delete")
 RETENTION_KEYS = {"size": "retention.bytes", "age": "retention.ms"}
 KEEP_ALL: dict[str, object] = {"cleanup.policy": "delete", "retention.ms": -1, "retention.bytes": -1}  # Whatever the nodes' files say.
 RULES: dict[str, dict[str, str]] = {

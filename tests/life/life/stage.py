@@ -46,8 +46,7 @@ class Stage(World):
 
     def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100",
                inherits: str = "no", values: str = "text") -> None:
-        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)), inherits == "yes",
-                                          values == "orders")
+        made = self.topics[topic] = Topic(topic, policy, int(size), Ledger(int(partitions)), inherits == "yes", values == "orders")
         assert not made.inherits or policy == policy_in(self.agreed), "a topic that inherits has the policy of the nodes"
         own = {} if made.inherits else KEEP_ALL | {"cleanup.policy": policy}
         nodes = list(map(int, replicas.split(",")))

@@ -55,12 +55,20 @@ def require(words: str, condition: Callable[[], object]) -> None:
 @dataclasses.dataclass
 class Topic:
     name: str
-    is_compacted: bool
+    policy: str
     record_bytes: int
     ledger: Ledger
     inherits: bool  # It takes its retention and its policy from the nodes.
     has_orders: bool  # Its values are JSON.
     has_transactions: bool = False
+
+    @property
+    def is_compacted(self) -> bool:
+        return "compact" in self.policy
+
+    @property
+    def deletes(self) -> bool:
+        return "delete" in self.policy
 
     @property
     def segment_bytes(self) -> int:
