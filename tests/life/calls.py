@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that make only plain calls: calls.py [UID] read FILE | write FILE | try MOUNT ACT..."""
+"""Programs that make only plain calls: calls.py [UID] read FILE | write FILE | halves FOLDER COPIES | try MOUNT ACT..."""
 import os
 import sys
 import time
@@ -29,6 +29,40 @@ def write(path: str) -> None:
         except OSError as error:
             answer = str(error)
         os.write(1, answer.encode() + b"\n")
+
+
+def halves(folder: str, copies: str) -> None:
+    """Reads half of each file and answers. At the end of its input, which names a second folder, it reads the rest into a copy.
+    Then it reads the same name whole in both folders. It prints the three hashes or errors of each name."""
+    import hashlib  # The other verbs start faster without these.
+    import json
+
+    def rest_of(file: int) -> bytes:
+        os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)  # Otherwise the kernel would answer from its pages.
+        with open(file, "rb") as stream:
+            return stream.read()
+
+    try:
+        files = {name: os.open(f"{folder}/{name}", os.O_RDONLY) for name in os.listdir(folder)}
+        heads = {name: os.read(file, os.fstat(file).st_size // 2) for name, file in files.items()}
+    except OSError as error:
+        print(error)
+        return
+    print("ok", flush=True)
+    other = sys.stdin.read()
+    results: dict[str, list[dict[str, str | None]]] = {name: [] for name in files}
+    for name, file in files.items():
+        for place in None, folder, other:
+            try:
+                data = rest_of(os.open(f"{place}/{name}", os.O_RDONLY)) if place else heads[name] + rest_of(file)
+            except OSError as error:
+                results[name].append({"error": error.strerror})
+                continue
+            results[name].append({"hash": f"{len(data)} {hashlib.sha256(data).hexdigest()[:16]}"})
+            if not place:
+                with open(f"{copies}/{name}", "wb") as copy:
+                    copy.write(data)
+    print(json.dumps(results))
 
 
 def act(verb: str, path: str, text: str = "") -> None:
@@ -65,5 +99,7 @@ if arguments[0].isdigit():  # The user changes only now, because it may have no 
     os.setuid(uid)
 if arguments[0] == "try":
     try_acts(*arguments[1:])
+elif arguments[0] == "halves":
+    halves(*arguments[1:])
 else:
     {"read": read, "write": write}[arguments[0]](arguments[1])

@@ -14,6 +14,8 @@ run_stories() {
         *) fail "the coreutils of $tools are installed" && finish ;;
         esac
     done
+    # shellcheck source=/dev/null # It puts duckdb on the PATH.
+    . "$source_root/tests/table/queries.bash"
     chmod 711 "$TEST_DIR" # Users with limited rights must reach the mounts.
     mkdir "$TEST_DIR/memory"
     check 'the nodes have a disk' mount -t tmpfs memory "$TEST_DIR/memory"

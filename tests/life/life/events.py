@@ -170,7 +170,7 @@ def stop(stage: Stage, node: str = "each") -> None:
 
 def reassign(stage: Stage, change: Callable[[list[int]], list[int]], *others: Place) -> None:
     places = [place for topic in stage.topics.values() for place in topic.places]
-    wanted = {place: change(stage.replicas_of(place)) for place in [*places, *others]}
+    wanted = {place: change(stage.replicas_of(place)) for place in [*places, *stage.internal_places, *others]}
 
     def is_done() -> bool:
         stage.client.ask_node(stage.client.informant.number, "elect_leaders", 1, {"TopicPartitions": None, "TimeoutMs": REQUEST_MS})
@@ -232,7 +232,8 @@ def scrub(stage: Stage) -> None:
 
 
 def places_on(stage: Stage, node: Node) -> list[Place]:
-    return [place for topic in stage.topics.values() for place in topic.places if node in stage.holders_of(place)]
+    places = [place for topic in stage.topics.values() for place in topic.places]
+    return [place for place in places + stage.internal_places if node in stage.holders_of(place)]
 
 
 def flip(stage: Stage, node: str) -> None:

@@ -16,7 +16,8 @@ class Known(NamedTuple):
 
     def matches(self, fault: Fault) -> bool:
         story = text_of(fault.story).replace(f"{fault.line}\n", f"{fault.line} JOINS\n")
-        return bool(re.match(self.user, str(fault.line)) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
+        user = re.sub("^schemas .*reader=", "", str(fault.line))  # It has the faults of its reader.
+        return bool(re.match(self.user, user) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
 
 
 REMOVAL = r"\n(retention|delete-records|compaction|days|absence|roll)"

@@ -15,14 +15,16 @@ from .judge import Ledger
 from .probe import Probe
 from .readers import READERS, Replicas
 from .rights import LIMITED, Stranger
+from .schemas import Schemas
 from .settings import KEEP_ALL, policy_in
 from .story import Line, Story, about
+from .tables import Table
 from .user import User
 from .windows import Windows
 from .world import NEVER_MS, Topic, World, require
 from .writers import WRITERS, ByFile, ByTx, Writer
 
-ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows}
+ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "schemas": Schemas, "table": Table}
 USERS = WRITERS | ALL_READERS | LIMITED
 
 
@@ -59,10 +61,10 @@ class Stage(World):
     def join(self, line: Line) -> None:
         options = dict(line.options)
         if topic := self.topics.get(options.pop("topic")):
-            user = USERS[line.verb](self, topic, **options)
-            self.users[user] = line
-            self.ask(user, user.write)
-            self.let_read(user)
+            for user in USERS[line.verb](self, topic, **options).parts():
+                self.users[user] = line
+                self.ask(user, user.write)
+                self.let_read(user)
 
     def note(self, line: Line, words: str, met: list[str]) -> None:
         self.faults.append(Fault(line, words, list(met), about(self.told, line.options.get("topic"))))

@@ -28,6 +28,10 @@ class User:
         """Draws those options, given the ones of the topic's line."""
         return {}
 
+    def parts(self) -> list["User"]:
+        """The users that its line brings on the stage."""
+        return [self]
+
     def start(self) -> None:
         """The user joins, or its mount is back."""
 

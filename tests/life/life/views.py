@@ -3,7 +3,7 @@
 import itertools
 import json
 import os
-from typing import Callable, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 from sweep.batches import records_of, split
 from sweep.client import Wrong
@@ -32,9 +32,23 @@ def parse_kv(line: bytes) -> Pair:
     return key, value
 
 
+def avro(schema_id: int, payload: dict[str, Any]) -> bytes:
+    """Encodes a record of `schemas`. It has a text, and a number that is also in the name of its field."""
+    def varint(number: int) -> bytes:
+        return bytes([number]) if number < 128 else bytes([number % 128 + 128]) + varint(number // 128)
+
+    numbers = [number for name, number in payload.items() if name == f"v{number}"]
+    if len(numbers) != 1 or len(payload) != 2 or "text" not in payload:
+        raise Wrong(f"gets a record of the schema {schema_id} with the fields of another: {payload!r:.300}")
+    text: bytes = payload["text"].encode()
+    return schema_id.to_bytes(5, "big") + varint(2 * len(text)) + text + varint(2 * numbers[0])
+
+
 def parse_json(line: bytes) -> Pair:
     fields = json.loads(line)
     key, value = fields["key"], fields.get("payload_text") or fields["payload"]
+    if "payload_schema_id" in fields:
+        return key and key.encode(), avro(fields["payload_schema_id"], value)
     if isinstance(value, dict):
         value = json.dumps(value, separators=(",", ":"))
     return key and key.encode(), value and value.encode()

@@ -61,6 +61,7 @@ class Topic:
     inherits: bool  # It takes its retention and its policy from the nodes.
     has_orders: bool  # Its values are JSON.
     has_transactions: bool = False
+    schema_changes: int = 0
 
     @property
     def is_compacted(self) -> bool:
@@ -92,6 +93,7 @@ class World:
         self.client = HostsClient(self.cluster)
         self.brokers = ",".join(self.cluster.address_of(node.number) for node in self.nodes)
         self.topics: dict[str, Topic] = {}
+        self.internal_places: list[Place] = []  # Moves, elections and damage on one node act on these too.
         self.harmed: set[tuple[int, str]] = set()  # A node may report damage in such a topic.
         self.has_fault = self.had_fault = False  # Of the network.
         self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
@@ -100,7 +102,7 @@ class World:
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
         (home / "later").write_bytes(bytes(8))
         for node in self.nodes:
-            node.settings["topicfs.registry.listener"] = self.cluster.registry_of(node.number)
+            node.settings["topicfs.registry.listener"] = f"PLAINTEXT://{self.cluster.registry_of(node.number)}"  # It needs no login.
             node.environment = self.clock | {"LATER_BOOT": "yes"}
             node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
         if self.has_rules:
@@ -178,7 +180,8 @@ class World:
             return max(self.running(), key=lambda node: (f" {node.mount} " in mounts, node.number in roles[at])).mount
         if self.client_mount.name not in os.listdir(self.home):
             self.client_mount.mkdir()
-            self.spawn([TOPICFS, "mount", "-f", "-o", f"write,registry=http://{self.cluster.registry_of(1)}", self.brokers, self.client_mount])
+            registries = ",".join(f"http://{self.cluster.registry_of(node.number)}" for node in self.nodes)
+            self.spawn([TOPICFS, "mount", "-f", "-o", f"write,cache_dir={self.home}/cache,registry={registries}", self.brokers, self.client_mount])
             require("topicfs mount has started", self.client_mount.is_mount)
         return self.client_mount
 
