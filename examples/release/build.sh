@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Compiles once in a Debian container, and packs the result: build.sh LABEL PROCESSOR
-# LABEL and PROCESSOR are for the names of the files. Debian 13 also gives the archive and the root of the image.
+# LABEL and PROCESSOR are for the names of the files. Debian 13 also gives the archive, the root of the image, and their sources.
 #   /out/files      the release's files
 #   /out/contents   the list of what each file contains
 #   /out/root       the context for the last stage of the Containerfile
@@ -50,6 +50,14 @@ make_archive() {
     describe "$file" /archive
 }
 
+# The files in it are compressed already.
+pack_sources() {
+    local file=topicfs-$label-sources-$processor.tar
+    examples/release/sources.sh /sources/topicfs-sources /archive /out/root/image
+    tar -C /sources --sort=name --owner=0 --group=0 -cf "/out/files/$file" topicfs-sources
+    describe "$file" /sources
+}
+
 # The base image's own libraries are bundled too, so they need their updates.
 apt-get -qq --error-on=any update
 apt-get -qq upgrade
@@ -62,3 +70,4 @@ split_symbols
 make_archive
 examples/container/root.sh "$build" /out/root/image
 describe "topicfs-$label-image-$processor.tar" /out/root/image
+pack_sources

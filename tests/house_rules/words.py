@@ -29,7 +29,7 @@ def check_words(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
         if ORIGIN.search(line):
             tidy.say(path, number, f"not about the product: {line.strip()}")
         for host in HOST.findall(GO_PACKAGE.sub("", line)):
-            # Go modules and XML name spaces are called after hosts; nothing is fetched from the name.
-            if path.name not in ("go.mod", "go.sum", "pom.xml") and path.suffix not in (".go", ".svg") and \
+            # Go modules and XML name spaces are called after hosts; nothing is fetched from the name. A licence is verbatim.
+            if path.name not in ("go.mod", "go.sum", "pom.xml", "LICENSE") and path.suffix not in (".go", ".svg") and \
                     not HOSTS_ALLOWED.search(host):
                 tidy.say(path, number, f"names a host: {host}")

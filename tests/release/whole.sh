@@ -46,7 +46,7 @@ check 'and no work behind' test ! -e "$release.unfinished"
 
 cd "$release" || exit 1
 archive=$(echo topicfs-"$version"-linux-*) image=$(echo topicfs-"$version"-image-*)
-check_equal 'nine files have their checksums, and no other is there' '9 10' \
+check_equal 'ten files have their checksums, and no other is there' '10 11' \
     "$(sha256sum --check SHA256SUMS-* | grep -c ': OK$') $(find . -type f | wc -l)"
 for system in 12:bookworm 13:trixie; do
     for file in topicfs{,-dbgsym}_"$version"_debian"${system%:*}"_*.deb; do
@@ -62,6 +62,12 @@ check_equal "$image has the listed files" "$(tar -xOf "$image" "$layer" | packed
 for file in "$archive" "$image"; do
     check "$file is listed with OpenSSL's version and licence" grep -qzP '  libssl3\S* 3\..*\n.*Apache-2\.0' <(contents_of "$file")
     check "and with libraft's" grep -qzP '  libraft-dev \d.*\n.*LGPL' <(contents_of "$file")
+done
+sources=$(echo topicfs-"$version"-sources-*)
+check_equal "$sources has the listed files" "$(packed_files < "$sources")" "$(listed_files "$sources")"
+for file in "$archive" "$image"; do
+    check_empty "and the source of each package in $file" grep -vxFf <(packed_files < "$sources") \
+        <(contents_of "$file" | sed -nE '/^  (libprotobuf|uthash)-dev /d; s|.*\(source: (\S+) ([0-9]+:)?(\S+)\)$|topicfs-sources/\1_\3.dsc|p')
 done
 check_empty 'each bundled package has a named licence' grep -B 1 'see its copyright file' CONTENTS-*
 
