@@ -5,6 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -38,10 +39,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       # Some tests install programs from conda-forge, and CI counts a skipped test as failed.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/ccache
@@ -49,7 +50,7 @@ jobs:
           key: debian-12-${{ github.sha }}
           restore-keys: debian-12-
       - run: .ci/run
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: logs

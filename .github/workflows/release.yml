@@ -9,6 +9,9 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   build:
     strategy:
       matrix:
@@ -22,12 +25,12 @@ jobs:
           persist-credentials: false
       - run: sudo apt-get update && sudo apt-get install -y binutils podman
       - run: sudo examples/release.sh --tag "$GITHUB_REF_NAME" build-releases/files
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: files-${{ matrix.runner }}
           path: build-releases/files
           if-no-files-found: error
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: log-${{ matrix.runner }}
@@ -35,13 +38,13 @@ jobs:
 
   # Only a draft, which a maintainer publishes. So nobody sees a release that lacks a file.
   draft:
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           pattern: files-*
           merge-multiple: true

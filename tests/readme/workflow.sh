@@ -14,6 +14,9 @@ prepare "$actionlint" fetch_actionlint
 check 'the workflows pass actionlint' "$actionlint/environment/bin/actionlint" "$source_root"/.github/workflows/*.yml
 check 'one runs .ci/run' grep -qx ' *- run: \.ci/run' "$source_root/.github/workflows/ci.yml"
 check 'one makes the release of a tag' grep -qF 'examples/release.sh --tag' "$source_root/.github/workflows/release.yml"
+check 'and its draft waits for the tests' grep -qzP '(?s)\n  test:\n +uses: \./\.github/workflows/ci\.yml\n.*\n  draft:\n +needs: \[test, ' \
+    "$source_root/.github/workflows/release.yml"
 check "GitHub's page for contributors points to ours" grep -qF '(../tests/README.md)' "$source_root/.github/CONTRIBUTING.md"
 check 'the README names the licence' grep -qF 'Apache License 2.0' "$source_root/README.md"
+check "and the repository has the licence's text" cmp /usr/share/common-licenses/Apache-2.0 "$source_root/.github/LICENSE"
 finish
