@@ -2,7 +2,9 @@
 """Where the nodes of a story run: all on the loopback address, or each on a host of tests/network/wire.py."""
 import os
 import socket
+from contextlib import contextmanager
 from pathlib import Path
+from typing import Iterator
 
 import protocol
 import wire
@@ -13,6 +15,17 @@ from sweep.nodes import CLONE_NEWNET, LIBC, Cluster, Node, port_of
 def enter(network: int) -> None:
     if LIBC.setns(network, CLONE_NEWNET) != 0:
         raise OSError("the network namespace cannot be entered")
+
+
+@contextmanager
+def inside(node: Node) -> Iterator[None]:
+    """Meanwhile this thread is on the node's host."""
+    with Path("/proc/thread-self/ns/net").open() as own:
+        enter(node.network if isinstance(node, WiredNode) else own.fileno())
+        try:
+            yield
+        finally:
+            enter(own.fileno())
 
 
 class WiredNode(Node):
@@ -27,12 +40,8 @@ class WiredNode(Node):
                           "topicfs.nodes": ",".join(f"{wire.name_of(number)}:{port_of(number)}" for number in range(1, count + 1))}
 
     def take_over(self) -> None:
-        with Path("/proc/thread-self/ns/net").open() as own:
-            enter(self.network)
-            try:
-                super().take_over()
-            finally:
-                enter(own.fileno())
+        with inside(self):
+            super().take_over()
 
     def listens(self) -> bool:
         with socket.socket() as probe:
@@ -54,6 +63,14 @@ class Hosts(Cluster):
 
     def login_address_of(self, number: int) -> str:
         return f"{self.host_of(number)}:{port_of(number) + 1}"
+
+    def web_port_of(self, number: int) -> int:
+        return 8180 + number
+
+    def socket_beside(self, node: Node) -> socket.socket:
+        """A socket on the node's own host. Without TLS a node serves HTTP only there."""
+        with inside(node):
+            return socket.socket()
 
     def registry_of(self, number: int) -> str:
         return f"{wire.address_of(number) if self.wire else '127.0.0.1'}:{8080 + number}"

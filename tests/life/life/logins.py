@@ -29,14 +29,15 @@ def codes_in(part: object) -> set[int]:
 class Account(HostsClient):
     """As a Kafka client it logs in on each connection."""
 
-    def __init__(self, world: World, topic: Topic, *operations: str) -> None:
+    def __init__(self, world: World, topic: Topic, *operations: str, group: str | None = None) -> None:
         super().__init__(world.cluster)
         self.world = world
         self.uid, self.name = list(ACCOUNTS.items())[next(world.accounts)]
         self.password = f"password-of-{self.name}"
         world.write_file(f".users/{self.name}/password", self.password)
         # A rule for a topic that never exists shows that each node has the password, also if the account has no other right.
-        world.grant(self.name, f"TOPIC LITERAL of-{self.name} ALLOW ALL", *(f"TOPIC LITERAL {topic.name} ALLOW {one}" for one in operations))
+        world.grant(self.name, f"TOPIC LITERAL of-{self.name} ALLOW ALL", *(f"TOPIC LITERAL {topic.name} ALLOW {one}" for one in operations),
+                    *([f"GROUP LITERAL {group} ALLOW {one}" for one in operations] if group else []))
 
     def state_of(self, place: Place) -> Fields:
         return self.world.client.state_of(place)
@@ -68,7 +69,9 @@ class Account(HostsClient):
                 raise Wrong(f"is refused in spite of its right: {error}") from error
             raise
 
-    def files_command(self, node: Node) -> Command:
+    def properties(self) -> Command:
         login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": MECHANISM, "sasl.username": self.name, "sasl.password": self.password}
-        return [TOPICFS, "files", "-b", self.hosts.login_address_of(node.number),
-                *(word for pair in login.items() for word in ("-X", "=".join(pair)))]
+        return [word for pair in login.items() for word in ("-X", "=".join(pair))]
+
+    def files_command(self, node: Node) -> Command:
+        return [TOPICFS, "files", "-b", self.hosts.login_address_of(node.number), *self.properties()]

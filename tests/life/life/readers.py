@@ -27,6 +27,23 @@ REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "ele
               "network", "heal"}
 
 
+def selection(world: World, topic: Topic, file: File, selector: str) -> Reading:
+    """What the file owes to a program that opens it now."""
+    reading = Reading(topic.ledger, file.partition, file.view.has_keys)
+    for records in topic.ledger.partitions:
+        if selector == "end":
+            reading.unselected.update(records)
+        elif selector == "-1h":
+            reading.unselected.update(record for record in records if record.day < world.day)
+        elif selector.startswith("-"):
+            reading.unselected.update(records[:int(selector)])
+            if file.partition is None and len(topic.places) > 1:
+                reading.optional.update(records)  # The ledger does not know the order among partitions.
+        elif selector != "start":
+            reading.unselected.update(record for record in records if record.offset < int(selector))
+    return reading
+
+
 class Reader(User):
     """Reads one file of a topic."""
     files = paths_in("")
@@ -45,20 +62,7 @@ class Reader(User):
                 **{key: random.choice(values) for key, values in cls.choices.items()}}
 
     def select(self, selector: str) -> Reading:
-        """What the file owes to a program that opens it now."""
-        reading = Reading(self.topic.ledger, self.file.partition, self.file.view.has_keys)
-        for records in self.topic.ledger.partitions:
-            if selector == "end":
-                reading.unselected.update(records)
-            elif selector == "-1h":
-                reading.unselected.update(record for record in records if record.day < self.world.day)
-            elif selector.startswith("-"):
-                reading.unselected.update(records[:int(selector)])
-                if self.file.partition is None and len(self.topic.places) > 1:
-                    reading.optional.update(records)  # The ledger does not know the order among partitions.
-            elif selector != "start":
-                reading.unselected.update(record for record in records if record.offset < int(selector))
-        return reading
+        return selection(self.world, self.topic, self.file, selector)
 
 
 class Cat(Reader):

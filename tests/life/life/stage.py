@@ -12,6 +12,7 @@ from sweep.nodes import Node
 
 from .contents import compare_replicas
 from .judge import Ledger
+from .own_mount import OwnMount
 from .probe import Probe
 from .readers import READERS, Replicas
 from .rights import LIMITED, Stranger
@@ -20,11 +21,15 @@ from .settings import KEEP_ALL, policy_in
 from .story import Line, Story, about
 from .tables import Table
 from .user import User
+from .web_readers import Http, Worker
+from .web_writer import Post
 from .windows import Windows
 from .world import NEVER_MS, Topic, World, require
 from .writers import WRITERS, ByFile, ByTx, Writer
 
 ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "schemas": Schemas, "table": Table}
+ALL_READERS |= {"http": Http, "http-claim": Worker, "mount": OwnMount}
+WRITERS |= {"post": Post}
 USERS = WRITERS | ALL_READERS | LIMITED
 
 

@@ -24,6 +24,7 @@ NEVER_MS = 10_000 * DAY_MS
 SETTINGS = {
     "topicfs.journal.bytes": str(8 << 20),
     "topicfs.http.listener": "none",  # The nodes share one address.
+    "topicfs.files.anonymous": "true",
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
     "share.coordinator.state.topic.num.partitions": "1",
@@ -99,10 +100,12 @@ class World:
         self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
         self.programs: list[subprocess.Popen[bytes]] = []
         self.client_mount = home / "client"
+        self.own_mounts: list[Path] = []  # Each belongs to one user.
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
         (home / "later").write_bytes(bytes(8))
         for node in self.nodes:
             node.settings["topicfs.registry.listener"] = f"PLAINTEXT://{self.cluster.registry_of(node.number)}"  # It needs no login.
+            node.settings["topicfs.files.listener"] = f"127.0.0.1:{self.cluster.web_port_of(node.number)}"
             node.environment = self.clock | {"LATER_BOOT": "yes"}
             node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
         if self.has_rules:
@@ -128,7 +131,7 @@ class World:
         for program in self.programs:
             program.kill()
         # A forced unmount also ends the keeper of a mount, and the calls that wait there.
-        for mount in [self.client_mount, *(node.mount for node in self.nodes)]:
+        for mount in [self.client_mount, *self.own_mounts, *(node.mount for node in self.nodes)]:
             LIBC.umount2(bytes(mount), MNT_FORCE | MNT_DETACH)
         self.cluster.kill()
 
@@ -172,6 +175,8 @@ class World:
 
     def mount_at(self, at: str, topic: Topic) -> Path:
         """Takes a role in the topic's first partition. If no running node has it, any other will do."""
+        if Path(at) in self.own_mounts:
+            return Path(at)
         if at != "client":
             state = self.client.state_of((topic.name, 0))
             roles = {"leader": {state["LeaderId"]}, "follower": set(state["ReplicaNodes"]) - {state["LeaderId"]},

@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A writer that posts its batches to any node. HTTP has no safe retry, so after a failure it reads what is stored."""
+import base64
+import json
+import re
+from random import Random
+
+from sweep.client import Failed, Wrong
+from sweep.nodes import Node
+from sweep.topics import EARLIEST, LATEST, fetch
+
+from .judge import Record
+from .story import Options
+from .web import Caller, Refused, Unreachable, is_outage
+from .world import Topic, World, require
+from .writers import Writer
+
+BINARY = {"Content-Type": "application/vnd.kafka.binary.v2+json"}
+READ_COMMITTED = 1
+
+
+def in_base64(data: bytes | None) -> str | None:
+    return None if data is None else base64.b64encode(data).decode()
+
+
+class Post(Writer):
+    def __init__(self, world: World, topic: Topic, to: str = "lines") -> None:
+        self.is_transactional = to == "tx"
+        super().__init__(world, topic)
+        self.caller = Caller(world, topic, "WRITE")
+        self.send = {"lines": self.send_lines, "tx": self.send_transaction, "topics": self.send_to_topics}[to]
+        if self.is_transactional:
+            self.caller.headers = {}  # The account lacks the right to a transactional id.
+        self.unsent: list[list[Record]] = []
+        self.failure: Failed | None = None  # Of the first of those batches.
+        self.promised: dict[Record, int] = {}  # The offsets that the answers have named.
+        self.steady = {node.process for node in world.running()}
+
+    @classmethod
+    def draw(cls, random: Random, topic: Options) -> Options:
+        return {"to": random.choice(["lines", "lines", "tx", "topics"])}
+
+    def send_lines(self, node: Node, batch: list[Record]) -> None:
+        view = ".kv/" if self.topic.is_compacted else ""
+        body = b"".join((record.key + b"\t" if record.key else b"") + (record.value or b"\\N") + b"\n" for record in batch)
+        self.caller.ask(node, f"/files/{self.topic.name}/{view}{batch[0].partition}", body)
+
+    def send_transaction(self, node: Node, batch: list[Record]) -> None:
+        lines = (json.dumps({"topic": self.topic.name, "partition": record.partition, "key": record.key, "payload": record.value},
+                            default=bytes.decode) for record in batch)
+        self.caller.ask(node, "/files/.tx", "\n".join([*lines, "commit"]).encode())
+
+    def send_to_topics(self, node: Node, batch: list[Record]) -> None:
+        body = json.dumps({"records": [{"key": in_base64(record.key), "value": in_base64(record.value)} for record in batch]})
+        answer = self.caller.ask(node, f"/topics/{self.topic.name}/partitions/{batch[0].partition}", body.encode(), BINARY)
+        self.promised.update(zip(batch, (place["offset"] for place in json.loads(answer)["offsets"]), strict=True))
+
+    def has_no_open_transaction(self, index: int) -> bool:
+        place = (self.topic.name, index)
+        asked = {"ReplicaId": -1, "IsolationLevel": READ_COMMITTED,
+                 "Topics": [{"Name": place[0], "Partitions": [{"PartitionIndex": index, "Timestamp": LATEST}]}]}
+        stable = self.world.client.ask(place, "list_offsets", 5, asked)["Topics"][0]["Partitions"][0]["Offset"]
+        return bool(stable == self.world.offset_at(place, LATEST))
+
+    def resolve(self) -> bool:
+        """Drops the stored records from the batch that has failed. The replicas are in sync again, so no more can appear."""
+        batch, failure = self.unsent[0], self.failure
+        place, known = (self.topic.name, batch[0].partition), self.topic.ledger.partitions[batch[0].partition]
+        if not self.has_no_open_transaction(place[1]):
+            return False
+        first = max([self.world.offset_at(place, EARLIEST), *(record.offset + 1 for record in known)])
+        stored = {(record.key, record.value) for record in fetch(self.world.client, place, first, True)}
+        count = sum((record.key, record.value) in stored for record in batch)
+        if count and (isinstance(failure, Unreachable) or (isinstance(failure, Refused) and not re.search(r"(are|be) stored", str(failure)))):
+            raise Wrong(f"{failure}, but {count} records are stored")
+        if self.is_transactional and count not in (0, len(batch)):
+            raise Wrong(f"{failure}, and only {count} records of the transaction are stored")
+        self.topic.ledger.acknowledge(batch[:count])
+        self.unsent[:1] = [batch[count:]] if batch[count:] else []
+        return True
+
+    def flush(self) -> None:
+        """It stops at a failure, and goes on at its next call."""
+        if self.failure:
+            require("a consumer tells what the failed request has stored", self.resolve)
+        self.failure = None
+        while self.unsent:
+            node = self.caller.balance()
+            try:
+                self.send(node, self.unsent[0])
+            except Failed as error:
+                if not is_outage(error):
+                    raise
+                self.failure, self.failed_at = error, node
+                return
+            self.topic.ledger.acknowledge(self.unsent.pop(0))
+
+    def write(self) -> None:
+        self.check_failure()
+        self.flush()
+        if not self.unsent:
+            self.unsent = list(self.batches())
+            self.flush()
+
+    def check_failure(self) -> None:
+        """Only a node that has ended or was badly connected since the last turn may fail."""
+        if self.failure and self.failed_at.process in self.steady and self.failed_at in self.world.running():
+            raise self.failure
+
+    def read(self) -> None:
+        if self.failure:  # No node ends during a turn.
+            raise self.failure
+        self.steady = {node.process for node in self.world.running()}
+        super().read()
+        for record, offset in self.promised.items():
+            if record.offset != offset:
+                raise Wrong(f"was told the offset {offset} for {record}")
+        self.promised = {}
