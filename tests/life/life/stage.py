@@ -18,6 +18,7 @@ from .readers import READERS, Replicas
 from .rights import LIMITED, Stranger
 from .schemas import Schemas
 from .settings import KEEP_ALL, policy_in
+from .standby import Standby
 from .story import Line, Story, about
 from .tables import Table
 from .user import User
@@ -28,7 +29,7 @@ from .world import NEVER_MS, Topic, World, require
 from .writers import WRITERS, ByFile, ByTx, Writer
 
 ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "schemas": Schemas, "table": Table}
-ALL_READERS |= {"http": Http, "http-claim": Worker, "mount": OwnMount}
+ALL_READERS |= {"http": Http, "http-claim": Worker, "mount": OwnMount, "standby": Standby}
 WRITERS |= {"post": Post}
 USERS = WRITERS | ALL_READERS | LIMITED
 

@@ -99,6 +99,7 @@ class World:
         self.has_fault = self.had_fault = False  # Of the network.
         self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
         self.programs: list[subprocess.Popen[bytes]] = []
+        self.other_nodes: list[Node] = []  # Those of a second cluster.
         self.client_mount = home / "client"
         self.own_mounts: list[Path] = []  # Each belongs to one user.
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
@@ -131,9 +132,11 @@ class World:
         for program in self.programs:
             program.kill()
         # A forced unmount also ends the keeper of a mount, and the calls that wait there.
-        for mount in [self.client_mount, *self.own_mounts, *(node.mount for node in self.nodes)]:
+        for mount in [self.client_mount, *self.own_mounts, *(node.mount for node in self.nodes + self.other_nodes)]:
             LIBC.umount2(bytes(mount), MNT_FORCE | MNT_DETACH)
         self.cluster.kill()
+        for node in self.other_nodes:
+            node.kill()
 
     def now_ms(self) -> int:
         return int(kafka.now_ms()) + self.day * DAY_MS
