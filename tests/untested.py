@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from tidy import functions_of
+from house_rules.sources import functions_of
 
 PRODUCT = ("broker", "fs", "replicate")
 
