@@ -554,12 +554,3 @@ void health_survey_done(struct health_survey *survey)
     health_lines_done(&survey->lines);
     hanging_done(&survey->hanging);
 }
-
-void health_write(struct text *text, struct broker *broker, uint32_t partitions_max)
-{
-    struct health_survey survey = {0};
-    while (!health_survey_turn(&survey, broker, partitions_max))
-        ;
-    health_lines_write(&survey.lines, text);
-    health_survey_done(&survey);
-}

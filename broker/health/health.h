@@ -14,11 +14,8 @@ struct broker;
 /* More than a person reads; the sums are in the line before them. */
 enum { HEALTH_PARTITIONS_MAX = 1000 };
 
-/* "ok\n", or a line for each thing that is wrong, with at most `partitions_max` partitions one by
- * one. Inside the monitor. */
-void health_write(struct text *text, struct broker *broker, uint32_t partitions_max);
-
-/* The same as data, and in turns. Zero-initialised is the start. */
+/* Collects a line for each thing that is wrong, with at most `partitions_max` partitions one by
+ * one. It works in turns, inside the monitor. Zero-initialised is the start. */
 struct health_survey {
     struct health_lines lines;
     uint32_t stage;

@@ -60,15 +60,8 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
     return error;
 }
 
-enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
+enum error log_cleanable(struct log *log, int64_t limit, int64_t cleaned_offset, int64_t now_ms,
                          struct log_lookup *lookup, struct log_cleanable *ret_cleanable)
-{
-    return log_cleanable_below(log, INT64_MAX, cleaned_offset, now_ms, lookup, ret_cleanable);
-}
-
-enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_offset,
-                               int64_t now_ms, struct log_lookup *lookup,
-                               struct log_cleanable *ret_cleanable)
 {
     int64_t first = log->segments[0]->place.base_offset;
     /* Kafka: LogCleanerManager.cleanableOffsets; a log that begins or ends elsewhere by now. */
@@ -247,12 +240,7 @@ static enum error write_back(struct log_cleaning *cleaning, uint64_t bytes)
     return storage_write_back_range(cleaning->output->file, cleaning->written_back - bytes, bytes);
 }
 
-void log_cleaning_run(struct log_cleaning *cleaning)
-{
-    log_cleaning_run_paced(cleaning, SEGMENT_FILES_MAX_BYTES);
-}
-
-void log_cleaning_run_paced(struct log_cleaning *cleaning, uint64_t bytes)
+void log_cleaning_run(struct log_cleaning *cleaning, uint64_t bytes)
 {
     uint64_t most = cleaning->options.piece_bytes, share = READ_PER_WRITTEN * bytes;
     uint64_t end = cleaning->bytes_read + (share < most ? share : most);

@@ -36,13 +36,10 @@ struct log_cleanable {
 
 /* `cleaned_offset`: how far the last cleaning came, as checkpointed; -1: never. Nothing that is
  * above the visible offset or not on stable storage, nothing of the active segment or of an open
- * transaction, nothing younger than min.compaction.lag.ms. */
-enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
+ * transaction, nothing younger than min.compaction.lag.ms, and no segment that ends above
+ * `limit`. Keys above it are not read either. */
+enum error log_cleanable(struct log *log, int64_t limit, int64_t cleaned_offset, int64_t now_ms,
                          struct log_lookup *lookup, struct log_cleanable *ret_cleanable);
-/* The same, and no segment that ends above `limit`. Keys above it are not read either. */
-enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_offset,
-                               int64_t now_ms, struct log_lookup *lookup,
-                               struct log_cleanable *ret_cleanable);
 
 /* Dirty enough, by min.cleanable.dirty.ratio, or overdue. */
 bool log_cleanable_due(const struct log *log, const struct log_cleanable *cleanable);
@@ -68,11 +65,9 @@ enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanab
                             const struct log_cleaning_options *options,
                             struct log_cleaning **ret_cleaning);
 
-/* Outside the monitor; uses nothing of the log but its files. */
-void log_cleaning_run(struct log_cleaning *cleaning);
-/* The same, but it gives the disk about `bytes` to write and waits for them. So the sync of a new
- * segment finds little left. */
-void log_cleaning_run_paced(struct log_cleaning *cleaning, uint64_t bytes);
+/* Outside the monitor; uses nothing of the log but its files. It gives the disk about `bytes` to
+ * write and waits for them. So the sync of a new segment finds little left. */
+void log_cleaning_run(struct log_cleaning *cleaning, uint64_t bytes);
 
 /* Whether the next step changes files: it blocks then. */
 bool log_cleaning_replaces(const struct log_cleaning *cleaning);

@@ -7,26 +7,6 @@
 #include "net/accept.h"
 #include "net/loop.h"
 
-struct net_limits net_limits_default(void)
-{
-    return (struct net_limits){
-        .io_threads = 1,
-        .backlog = 50,
-        .send_buffer_bytes = -1,
-        .receive_buffer_bytes = -1,
-        .request_bytes_max = 100 << 20,
-        .connections_max = INT32_MAX,
-        .connections_per_ip_max = INT32_MAX,
-        .connection_rate_max = 5000,
-        .connection_requests_max = 64,
-        .connection_bytes_max = 16 << 20,
-        .clients_bytes_max = 1 << 30,
-        .idle_ms = 600000,
-        .receive_timeout_ms = 30000,
-        .send_timeout_ms = 300000,
-    };
-}
-
 static void limits_check(const struct net_limits *limits)
 {
     ASSERT(limits->io_threads > 0);

@@ -110,9 +110,6 @@ enum {
     NET_UNSENT_BYTES_MAX = 128 << 10,
 };
 
-/* Finite ones for everything, as the configuration table's defaults. */
-struct net_limits net_limits_default(void);
-
 /* What answers requests: the handle_ functions of these names (handle/request.h), or a test's own.
  */
 struct net_handler {

@@ -101,8 +101,8 @@ static void choice_consider(struct cleaner_choice *choice, struct partition *par
     struct cleaner_gate *gate = table->cleaner.gate;
     int64_t limit = gate != NULL ? gate->limit(gate, partition) : INT64_MAX;
     /* What cannot be read now is looked at again after the next backoff. */
-    if (log_cleanable_below(partition->log, limit, partition_cleaned_offset(partition),
-                            choice->expiry_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE)
+    if (log_cleanable(partition->log, limit, partition_cleaned_offset(partition), choice->expiry_ms,
+                      &table->cleaner.lookup, &cleanable) != ERROR_NONE)
         return;
     if (!log_cleanable_due(partition->log, &cleanable) &&
         !log_purging_due(partition->log, &cleanable, partition_purge_limit(partition),
@@ -152,7 +152,7 @@ static void piece_run(struct work *work)
     struct cleaner *cleaner = container_of(work, struct cleaner, work);
     if (cleaner->turn_bytes == PACE_BYTES_MAX) /* An urgent cleaning passes the budget too. */
         disk_gate_join(NULL);
-    log_cleaning_run_paced(cleaner->cleaning, cleaner->turn_bytes);
+    log_cleaning_run(cleaner->cleaning, cleaner->turn_bytes);
 }
 
 static void piece_turn(struct paced_job *job, uint32_t bytes)

@@ -56,11 +56,6 @@ struct device_mark device_mark_of(struct slice request)
     return mark;
 }
 
-bool device_mark_is_first(const struct device_mark *mark)
-{
-    return mark->opcode == FUSE_INIT;
-}
-
 bool device_mark_has_answer(const struct device_mark *mark)
 {
     return mark->opcode != FUSE_FORGET && mark->opcode != FUSE_BATCH_FORGET &&

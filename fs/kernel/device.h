@@ -33,16 +33,13 @@ struct device_mark {
 
 struct device_mark device_mark_of(struct slice request);
 
-/* The first request of a connection, by which libfuse gets to know the kernel. */
-bool device_mark_is_first(const struct device_mark *mark);
-
 /* False for the notices that the kernel sends without waiting for an answer. */
 bool device_mark_has_answer(const struct device_mark *mark);
 
 /* Whether it reads or polls a file, so that asking twice changes nothing. */
 bool device_mark_only_reads(const struct device_mark *mark);
 
-/* Whether the kernel that asked this first request can ask others again. */
+/* Whether the kernel that sent this INIT request can ask others again. */
 bool device_can_ask_again(struct slice first_request);
 
 /* Has it do so. */

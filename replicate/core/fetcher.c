@@ -53,7 +53,6 @@ void fetched_announce(struct fetched *fetched)
 static void fetched_retry(struct timer *timer)
 {
     struct fetched *fetched = container_of(timer, struct fetched, timer);
-    fetched->fetcher->fetchers->view.failed--;
     /* Parts that are of no use any more end first. */
     fetched->state = fetched->parts > 0 ? FETCHED_CHECKING : FETCHED_FETCHING;
     if (fetched->parts == 0)
@@ -103,7 +102,6 @@ void fetched_fail(struct fetched *fetched, enum error error)
     fetched->awaited = false;
     fetched->ahead_offset = -1;
     fetched->life++;
-    fetchers->view.failed++;
     list_remove(&fetched->link);
     executor_timer_start(
         fetchers->options.executor, &fetched->timer,
@@ -249,7 +247,6 @@ static bool fetched_add(struct fetcher *fetcher, struct partition *partition, in
         return false;
     }
     list_push(&fetcher->all, &fetched->all_link);
-    fetcher->fetchers->view.partitions++;
     fetched->fetcher = fetcher;
     fetched->lane = fetcher->first;
     /* If it was removed while it moved, the leader may still have it in lane 0. */
@@ -283,13 +280,10 @@ static enum error follow(struct partition_feed *feed, struct partition *partitio
 static void fetched_remove(struct fetched *fetched)
 {
     struct fetcher *fetcher = fetched->fetcher;
-    struct fetchers_view *view = &fetcher->fetchers->view;
     partition_map_remove(&fetcher->by_key, &fetched->key);
     list_remove(&fetched->all_link);
     if (fetcher->by_key.count == 0)
         link_wait_end_answer(fetcher->fetchers->options.view, fetcher->node_id);
-    view->partitions--;
-    view->failed -= fetched->state == FETCHED_FAILED;
     fetch_lane_forget(fetched->lane, &fetched->key);
     fetched->gone = true;
     log_lookup_end(&fetched->lookup);
@@ -372,7 +366,7 @@ void fetchers_stop(struct fetchers *fetchers)
 bool fetchers_idle(const struct fetchers *fetchers)
 {
     ASSERT(fetchers->stopping);
-    if (fetchers->view.truncating > 0 || !list_empty(&fetchers->repair_calls))
+    if (fetchers->truncations > 0 || !list_empty(&fetchers->repair_calls))
         return false;
     list_for_each(link, &fetchers->list)
     {
@@ -390,9 +384,4 @@ void fetchers_free(struct fetchers *fetchers)
     while (!list_empty(&fetchers->list))
         fetcher_free(container_of(fetchers->list.next, struct fetcher, link));
     memory_free(fetchers);
-}
-
-struct fetchers_view fetchers_view(const struct fetchers *fetchers)
-{
-    return fetchers->view;
 }

@@ -84,14 +84,4 @@ bool fetchers_idle(const struct fetchers *fetchers);
 /* Once stopped and idle. Accepts NULL. */
 void fetchers_free(struct fetchers *fetchers);
 
-/* What the fetchers do, for tests and .info. */
-struct fetchers_view {
-    uint32_t partitions;
-    uint32_t failed; /* Waiting to be tried again. */
-    uint32_t truncating;
-    uint64_t requests; /* Sent since the start. */
-    uint64_t bytes;    /* Of records appended since the start. */
-};
-struct fetchers_view fetchers_view(const struct fetchers *fetchers);
-
 #endif

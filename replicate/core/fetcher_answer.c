@@ -20,7 +20,7 @@
 
 static void truncating_end(struct fetched *fetched, enum error error)
 {
-    fetched->fetcher->fetchers->view.truncating--;
+    fetched->fetcher->fetchers->truncations--;
     ASSERT(fetched->state == FETCHED_TRUNCATING);
     fetched->state = FETCHED_FETCHING;
     if (fetched_release(fetched))
@@ -42,7 +42,7 @@ static void truncation_prepare(struct fetched *fetched)
     fetched->state = FETCHED_TRUNCATING;
     fetched->awaited = false;
     list_remove(&fetched->link);
-    fetched->fetcher->fetchers->view.truncating++;
+    fetched->fetcher->fetchers->truncations++;
     fetched->truncation = (struct partition_truncation){.done = truncation_done};
 }
 
@@ -172,7 +172,6 @@ static enum error part_check(const struct flight_part *part)
 static void part_succeed(struct flight_part *part)
 {
     struct fetched *fetched = part->fetched;
-    fetched->fetcher->fetchers->view.bytes += part->batches.size;
     throttle_spend(fetched, part->batches.size);
     fetched_succeed(fetched);
     fetched->leader_high_watermark = part->high_watermark;

@@ -282,7 +282,6 @@ static void send(struct fetch_lane *lane, struct flight *flight)
         lane->waits_since_ms = executor_monotonic_ms(options->executor);
     answer_expect(fetcher);
     lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
-    fetchers->view.requests++;
     call_start(options->executor, &flight->call);
     if (!list_empty(&lane->news))
         fetch_lane_wake(lane);

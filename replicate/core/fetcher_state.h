@@ -191,7 +191,7 @@ struct fetchers {
     struct list repair_calls;
     struct list list;
     struct quota quotas[FETCH_THROTTLES];
-    struct fetchers_view view;
+    uint32_t truncations; /* Under way. */
     bool stopping;
 };
 

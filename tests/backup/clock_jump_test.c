@@ -4,7 +4,7 @@
 #include "backup/collector/collector.h"
 #include "backup/fixture.h"
 #include "handle/cluster/clock_state.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

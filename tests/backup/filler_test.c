@@ -4,7 +4,7 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "catalog/mirroring.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "log/repair/sieve.h"
 
 #include <cmocka.h>

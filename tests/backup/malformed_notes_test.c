@@ -7,7 +7,7 @@
 #include "catalog/note_kinds.h"
 #include "catalog/restoring.h"
 #include "handle/groups/mirror_offsets.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "mirror/missed.h"
 #include "mirror/state/ledger.h"
 

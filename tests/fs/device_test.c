@@ -32,7 +32,6 @@ static void a_request_that_is_asked_again_keeps_its_number(void **state)
     assert_true(mark.is_again);
     assert_true(mark.answer_to == (42 | AGAIN));
     assert_false(device_mark_wants_root(&mark));
-    assert_false(device_mark_is_first(&mark));
 }
 
 static void what_is_asked_is_told_apart(void **state)
@@ -64,8 +63,6 @@ static void a_kernel_says_whether_it_can_ask_again(void **state)
     struct request request = {.header = {.opcode = FUSE_INIT},
                               .body.init = {.flags = FUSE_INIT_EXT, .flags2 = 1 << 7}};
     struct slice bytes = slice_from(&request, sizeof request);
-    struct device_mark mark = mark_of(&request);
-    assert_true(device_mark_is_first(&mark));
     assert_true(device_can_ask_again(bytes));
     request.body.init.flags2 = 1;
     assert_false(device_can_ask_again(bytes));

@@ -103,13 +103,26 @@ static int teardown(void **state)
     return 0;
 }
 
+static void event_add(void *context, const struct cluster_event *event)
+{
+    (void)event;
+    ++*(int *)context;
+}
+
+static int event_count(const struct fixture *f)
+{
+    int count = 0;
+    cluster_view_event_each(f->view, event_add, &count);
+    return count;
+}
+
 /* What is there when the view is made is no news. */
 static void the_present_is_no_event(void **state)
 {
     struct fixture *f = *state;
-    assert_int_equal(cluster_view_event_count(f->view), 0);
+    assert_int_equal(event_count(f), 0);
     add_topic(f, "orders", 1, 3);
-    assert_int_equal(cluster_view_event_count(f->view), 0);
+    assert_int_equal(event_count(f), 0);
 }
 
 /* Each state of a node, its share of the partitions, how long it is up. */
@@ -331,7 +344,7 @@ static void unclean_elections_are_told(void **state)
                                     "leader 1, replicas 1,2;"));
     assert_non_null(strstr(f->text, "7 partitions have another leader, 0 have none;"));
     fence(f, 3, true);
-    assert_int_equal(cluster_view_event_count(f->view), f->happened);
+    assert_int_equal(event_count(f), f->happened);
 }
 
 /* A topic that is deleted takes its memory with it; one made again under its name is another. */

@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "base/memory.h"
 #include "handle/produce_fixture.h"
+#include "health/lines_text.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>

@@ -4,7 +4,7 @@
 
 #include "base/host_names.h"
 #include "handle/broker_fixture.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 
 #include <cmocka.h>
 #include <stdatomic.h>

@@ -277,7 +277,7 @@ enum error keyed_clean(struct log *log, int64_t now_ms, uint64_t map_bytes, int6
                                            .buffer_bytes = 700,
                                            .piece_bytes = 1000,
                                            .now_ms = now_ms};
-    enum error error = log_cleanable(log, *cleaned_offset, now_ms, NULL, &cleanable);
+    enum error error = log_cleanable(log, INT64_MAX, *cleaned_offset, now_ms, NULL, &cleanable);
     if (error == ERROR_NONE && cleanable.dirty_bytes == 0)
         return ERROR_NONE;
     if (error == ERROR_NONE)
@@ -285,7 +285,7 @@ enum error keyed_clean(struct log *log, int64_t now_ms, uint64_t map_bytes, int6
     if (error != ERROR_NONE)
         return error;
     do
-        log_cleaning_run(cleaning);
+        log_cleaning_run(cleaning, INT32_MAX);
     while (log_cleaning_step(cleaning, log));
     struct log_cleaning_result result = log_cleaning_result(cleaning);
     if (result.error == ERROR_NONE)

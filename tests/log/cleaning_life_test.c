@@ -30,7 +30,7 @@ static enum error clean_begin(struct life *life)
         .piece_bytes = 100 + random_below(&life->random, 4000),
         .now_ms = life->now_ms};
     enum error error =
-        log_cleanable(life->fixture.log, life->cleaned, life->now_ms, NULL, &cleanable);
+        log_cleanable(life->fixture.log, INT64_MAX, life->cleaned, life->now_ms, NULL, &cleanable);
     if (error != ERROR_NONE || cleanable.dirty_bytes == 0)
         return error;
     return log_cleaning_new(life->fixture.log, &cleanable, &options, &life->cleaning);
@@ -40,7 +40,7 @@ static enum error clean_on(struct life *life)
 {
     if (life->cleaning == NULL)
         return clean_begin(life);
-    log_cleaning_run(life->cleaning);
+    log_cleaning_run(life->cleaning, INT32_MAX);
     if (log_cleaning_step(life->cleaning, life->fixture.log))
         return ERROR_NONE;
     struct log_cleaning_result result = log_cleaning_result(life->cleaning);
@@ -59,7 +59,7 @@ static void clean_end(struct life *life)
         return;
     log_cleaning_cancel(life->cleaning);
     do
-        log_cleaning_run(life->cleaning);
+        log_cleaning_run(life->cleaning, INT32_MAX);
     while (log_cleaning_step(life->cleaning, NULL));
     log_cleaning_free(life->cleaning);
     life->cleaning = NULL;

@@ -48,32 +48,38 @@ static void what_is_not_settled_is_left_alone(void **state)
     int64_t end = log_end_offset(fixture.log);
     int64_t now_ms = fixture_timestamp(end);
     log_visible_advance(fixture.log, end / 2); /* Committed, and nothing of it synced. */
-    assert_int_equal(log_cleanable(fixture.log, -1, now_ms, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(fixture.log, INT64_MAX, -1, now_ms, NULL, &cleanable),
+                     ERROR_NONE);
     assert_int_equal(cleanable.dirty_bytes, 0);
     assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
-    assert_int_equal(log_cleanable(fixture.log, -1, now_ms, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(fixture.log, INT64_MAX, -1, now_ms, NULL, &cleanable),
+                     ERROR_NONE);
     assert_in_range(cleanable.end_offset, 1, end / 2);
     log_visible_advance(fixture.log, end);
-    assert_int_equal(log_cleanable(fixture.log, -1, now_ms, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(fixture.log, INT64_MAX, -1, now_ms, NULL, &cleanable),
+                     ERROR_NONE);
     assert_in_range(cleanable.end_offset, end / 2 + 1, end - 1);
     assert_true(log_cleanable_due(fixture.log, &cleanable));
     int64_t active = cleanable.end_offset;
 
     fixture.config.min_compaction_lag_ms = now_ms - fixture_timestamp(end / 2);
     log_configure(fixture.log, &fixture.config);
-    assert_int_equal(log_cleanable(fixture.log, -1, now_ms, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(fixture.log, INT64_MAX, -1, now_ms, NULL, &cleanable),
+                     ERROR_NONE);
     assert_in_range(cleanable.end_offset, 1, end / 2);
 
     fixture.config.min_compaction_lag_ms = 0;
     fixture.config.min_cleanable_ratio = 0.5;
     log_configure(fixture.log, &fixture.config);
-    assert_int_equal(log_cleanable(fixture.log, active * 3 / 4, now_ms, NULL, &cleanable),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_cleanable(fixture.log, INT64_MAX, active * 3 / 4, now_ms, NULL, &cleanable),
+        ERROR_NONE);
     assert_false(log_cleanable_due(fixture.log, &cleanable));
     fixture.config.max_compaction_lag_ms = 1;
     log_configure(fixture.log, &fixture.config);
-    assert_int_equal(log_cleanable(fixture.log, active * 3 / 4, now_ms, NULL, &cleanable),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_cleanable(fixture.log, INT64_MAX, active * 3 / 4, now_ms, NULL, &cleanable),
+        ERROR_NONE);
     assert_true(log_cleanable_due(fixture.log, &cleanable));
     fixture_done(&fixture);
 }

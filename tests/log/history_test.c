@@ -134,7 +134,8 @@ static void upkeep(struct log *log)
     log_misdated_find(log, INT64_MAX);
     assert_int_equal(log_retention(log, 0, &count), ERROR_NONE);
     log->config.compact_enabled = true;
-    assert_int_equal(log_cleanable(log, log_end_offset(log), 0, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(log, INT64_MAX, log_end_offset(log), 0, NULL, &cleanable),
+                     ERROR_NONE);
     assert_true(cleanable.clean_bytes > 0);
     log->config.compact_enabled = false;
 }

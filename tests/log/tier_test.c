@@ -310,7 +310,8 @@ static void test_a_log_with_pieces_is_not_compacted(void **state)
     twins_settle(twins);
     twins->tiered.config.compact_enabled = true;
     log_configure(twins->tiered.log, &twins->tiered.config);
-    assert_int_equal(log_cleanable(twins->tiered.log, -1, NOW_MS, NULL, &cleanable), ERROR_NONE);
+    assert_int_equal(log_cleanable(twins->tiered.log, INT64_MAX, -1, NOW_MS, NULL, &cleanable),
+                     ERROR_NONE);
     assert_int_equal(cleanable.dirty_bytes, 0);
     twins_free(twins);
 }

@@ -3,6 +3,7 @@
 #include "node.h"
 
 #include "base/memory.h"
+#include "default_limits.h"
 
 #include <arpa/inet.h>
 #include <cmocka.h>

@@ -1,11 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whole partitions replicated between nodes, by fetchers and sessions. */
 #include "base/memory.h"
+#include "replicate/core/fetcher_state.h"
 #include "replicate/replicas_fixture.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
+
+/* The partitions that the node follows, without those that wait to be tried again. */
+static uint32_t followed_count(const struct fetchers *fetchers)
+{
+    uint32_t count = 0;
+    list_for_each(leader, &fetchers->list)
+    {
+        list_for_each(link, &container_of(leader, struct fetcher, link)->all)
+        {
+            count += container_of(link, struct fetched, all_link)->state != FETCHED_FAILED;
+        }
+    }
+    return count;
+}
 
 /* acks=all is answered once every member has the record, and soon. */
 static void a_record_is_on_every_replica_before_acks_all_is_answered(void **state)
@@ -79,7 +94,7 @@ static void a_follower_asks_ahead_while_it_checks(void **state)
 
     assert_true(replicas_settle(c, 0, 5000));
     replicas_expect_equal(c, 0);
-    assert_int_equal(fetchers_view(c->nodes[2].fetchers).failed, 0);
+    assert_int_equal(followed_count(c->nodes[2].fetchers), 1);
     replicas_run_for(c, 200);
     assert_int_equal(c->agreed[0].isr_count, 3);
     replicas_append(c, 0, 0, 1, 100, -1, ERROR_NONE);
@@ -101,7 +116,7 @@ static void a_follower_far_behind_does_not_vote_for_each_answer(void **state)
     replicas_start(c, 2);
 
     assert_true(replicas_settle(c, 0, 5000));
-    assert_in_range(fetchers_view(c->nodes[2].fetchers).requests, 90, 130);
+    assert_in_range(c->nodes[2].calls_started, 90, 130);
     replicas_expect_equal(c, 0);
 }
 
@@ -171,7 +186,7 @@ static void partitions_at_rest_cost_a_request_now_and_then(void **state)
     assert_true(c->records_bytes - bytes < 42 * 40);
     /* The one write is that of the checkpoints' sums at the start. */
     assert_int_equal(simulated_storage_counters(c->nodes[1].disk).writes, 1);
-    assert_int_equal(fetchers_view(c->nodes[1].fetchers).partitions, 1000);
+    assert_int_equal(followed_count(c->nodes[1].fetchers), 1000);
 }
 
 /* KIP-101 and KIP-279 with everything between: leaders that append what nobody else gets, cut off

@@ -5,7 +5,7 @@
  * product's own health code writes. It draws no random number and changes nothing. */
 #include "sim/cluster.h"
 
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "partition/replica.h"
 #include "sim/process_memory.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/assertion.h"
 #include "base/text.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "log/set_aside.h"
 #include "record/batch.h"
 #include "sim/process_memory.h"

@@ -7,7 +7,7 @@
 #include "backup/losses.h"
 #include "backup/rounds.h"
 #include "catalog/ids.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "log/set_aside.h"
 #include "partition/replica.h"
 #include "sim/process_memory.h"

@@ -10,7 +10,7 @@
 
 #include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
-#include "health/health.h"
+#include "health/lines_text.h"
 #include "sim/process_memory.h"
 
 #include <inttypes.h>

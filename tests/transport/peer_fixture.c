@@ -3,6 +3,7 @@
 #include "peer_fixture.h"
 
 #include "handle/handlers.h"
+#include "tests/net/default_limits.h"
 
 #include <arpa/inet.h>
 #include <cmocka.h>

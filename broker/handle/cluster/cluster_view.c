@@ -52,11 +52,6 @@ void cluster_view_event_each(const struct cluster_view *view,
     cluster_events_each(&view->events, each, context);
 }
 
-uint64_t cluster_view_event_count(const struct cluster_view *view)
-{
-    return view->events.count;
-}
-
 void cluster_view_observe(struct cluster_view *view, struct cluster_observer *observer)
 {
     list_push(&view->observers, &observer->link);

@@ -130,8 +130,6 @@ int64_t cluster_view_unwell_since(const struct cluster_view *view, const struct 
 void cluster_view_event_each(const struct cluster_view *view,
                              void (*each)(void *context, const struct cluster_event *event),
                              void *context);
-/* How many there have been: to wait for more. */
-uint64_t cluster_view_event_count(const struct cluster_view *view);
 
 /* ---- for those who know ---- */
 
