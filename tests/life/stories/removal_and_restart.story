@@ -9,6 +9,9 @@ follow topic=b file=.follow/0
 create topic=c
 append topic=c
 read topic=c file=0 pace=slow
+create topic=d policy=compact
+produce topic=d
+read topic=d file=0 pace=slow
 compaction
 retention
 restart
