@@ -236,9 +236,29 @@ def places_on(stage: Stage, node: Node) -> list[Place]:
     return [place for place in places + stage.internal_places if node in stage.holders_of(place)]
 
 
-def flip(stage: Stage, node: str) -> None:
-    """A bit changes in each replica of a running node."""
+def flip_stopped(stage: Stage, node: Node) -> None:
+    """The node finds the damage without a reader or an order. It patches each log that is not compacted."""
+    damage, places = Damage(stage), places_on(stage, node)
+    away(stage, str(node.number))
+    earlier = len(node.lines())
+    for place in places:
+        damage.flip(node, place, 0)
+    start(stage, node)
+    damage.await_repair()
+    for name, index in places:
+        events = re.findall(rf"event=(log_damaged|begun_anew) .*topic={name} partition={index}\b", "\n".join(node.lines()[earlier:]))
+        if events != ["log_damaged"] and not stage.topics[name].is_compacted:
+            raise Wrong(f"node {node.number} reports {events} for one damaged batch of {name}/{index}")
+    if strays := [folder for other in stage.nodes for folder in other.data.glob("*-stray")]:
+        raise Wrong(f"the repair leaves {strays[0]} behind")
+
+
+def flip(stage: Stage, node: str, when: str = "running") -> None:
+    """A bit changes in each replica of a node that is `running` or `stopped`."""
     damage, [one] = Damage(stage), chosen(stage, node)
+    if when == "stopped":
+        flip_stopped(stage, one)
+        return
     for place in places_on(stage, one):
         damage.flip(one, place, 0)
     stage.turn()  # A reader may meet the damage first.

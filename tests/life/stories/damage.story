@@ -11,6 +11,9 @@ cat topic=d file=0@-1h at=client
 create topic=c replicas=2,1
 produce topic=c
 cat topic=c file=0 at=no-replica
+back  # No node is away, so this is only a turn.
+flip node=3 when=stopped
+flip node=1 when=stopped
 flip node=2
 compaction
 lose node=1 also=era
