@@ -160,11 +160,14 @@ class AvroWriter(Writer):
         self.fields: dict[bytes | None, dict[str, object]] = {None: {"payload": None}}
         self.values = itertools.count()
 
-    def value(self, word: bytes) -> bytes:
+    def version(self) -> int:
         living = self.subject.living()
-        number = living[next(self.values) % len(living)]
+        return living[next(self.values) % len(living)]
+
+    def value(self, word: bytes) -> bytes:
+        number = self.version()
         schema_id, payload = self.subject.versions[number].id, {"text": super().value(word).decode(), f"v{number}": number}
-        self.fields[value := avro(schema_id, payload)] = {"payload_schema_id": schema_id, "payload": payload}
+        self.fields[(value := avro(schema_id, payload))] = {"payload_schema_id": schema_id, "payload": payload}
         return value
 
 
@@ -184,7 +187,25 @@ class AvroByFile(AvroWriter, ByFile):
                   [json.dumps({"key": record.key, **self.fields[record.value]}, default=bytes.decode).encode() for record in records])
 
 
-WRITERS: dict[str, type[AvroWriter]] = {"produce": AvroByKafka, "produce-tx": AvroByKafkaTransaction, "append": AvroByFile}
+class AvroByFileWithoutId(AvroByFile):
+    """Its lines name no schema. An open file must keep the version that was the latest at its first line, even a deleted one."""
+
+    def write(self) -> None:
+        if len(self.programs) < len(self.topic.places):
+            self.stop()
+            self.first_version = len(self.subject.versions)
+        super().write()
+
+    def version(self) -> int:
+        return self.first_version
+
+    def value(self, word: bytes) -> bytes:
+        del self.fields[(value := super().value(word))]["payload_schema_id"]
+        return value
+
+
+WRITERS: dict[str, type[AvroWriter]] = {"produce": AvroByKafka, "produce-tx": AvroByKafkaTransaction, "append": AvroByFile,
+                                        "append-latest": AvroByFileWithoutId}
 DECODERS = {verb: READERS[verb] for verb in ("cat", "read", "follow", "tail-f", "tail-F")} | {"table": Table}
 
 
@@ -207,7 +228,9 @@ class Schemas(User):
         options = DECODERS[reader].draw(random, topic)
         if reader != "table":
             options["file"] = random.choice([file for file in DECODERS[reader].files if ".decoded/" in file])
-        return {"writer": random.choice(list(WRITERS)), "checks": random.choice(["no", "yes"]), "reader": reader} | options
+        writer = random.choice(list(WRITERS))
+        checks = "no" if writer == "append-latest" else random.choice(["no", "yes"])  # They would refuse its deleted version.
+        return {"writer": writer, "checks": checks, "reader": reader} | options
 
     def create_twin(self, has_checks: bool) -> Topic:
         world, places = self.world, self.topic.places

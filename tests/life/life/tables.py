@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The users of a topic's Parquet files and of its directory of keys. DuckDB reads the tables."""
+import itertools
 import json
 import re
 import select
@@ -22,6 +23,8 @@ from .writers import CALLS
 
 GUIDE = Path(__file__).parents[3] / "examples/manual/guides/export.md"
 STALE = "Stale file handle"
+# The turns in which a user looks. Several events may pass between two looks at an index or a listing that the node has kept.
+PACES = {"keen": [True], "slow": [True, False, False], "idle": [True] + [False] * 1000}
 Row = dict[str, Any]
 
 
@@ -41,8 +44,9 @@ def pair_of(row: Row) -> Pair:
 class Query(User):
     """Queries the whole table in place after each event."""
 
-    def __init__(self, world: World, topic: Topic, at: str = "leader", folder: str = ".parquet") -> None:
+    def __init__(self, world: World, topic: Topic, at: str = "leader", folder: str = ".parquet", pace: str = "keen") -> None:
         super().__init__(world, topic)
+        self.is_due = itertools.cycle(PACES[pace])
         self.mount: Path = world.mount_at(at, topic)
         self.folder = self.mount / topic.name / folder
         self.scratch = Path(tempfile.mkdtemp(dir=world.home))
@@ -69,8 +73,15 @@ class Query(User):
         reading.take(self.pairs_in(copies / "*.parquet") if names else [])
         reading.require_all()
 
-    def read(self) -> None:
+    def look(self) -> None:
         Reading(self.topic.ledger).take_whole(self.pairs_in(self.folder / "*.parquet"))
+
+    def read(self) -> None:
+        if next(self.is_due):
+            self.look()
+
+    def finish(self) -> None:
+        self.look()
 
     def read_on_bad_node(self) -> None:
         Reading(self.topic.ledger).take_whole(self.pairs_in(self.folder / "*.parquet", BAD_NODE_SECONDS))
@@ -114,7 +125,7 @@ class Halves(Query):
                 excused.update(records)
         self.check_copies(self.scratch, set(self.listed) - excused)
 
-    def read(self) -> None:
+    def look(self) -> None:
         if self.program:
             self.read_rest(self.program)
         self.open_files()
@@ -131,13 +142,13 @@ class Export(Query):
 
     def __init__(self, world: World, topic: Topic, **options: str) -> None:
         super().__init__(world, topic, **options)
-        self.reading = Reading(topic.ledger)
+        self.reading = Reading(topic.ledger, is_ordered=False)  # A later run may meet a replica that has compacted less.
         [self.text] = re.findall(rf"^\$ cat > {self.script} << 'EOF'\n(.*?)^EOF$", GUIDE.read_text(), re.M | re.S)
 
     def run_script(self) -> None:
         self.world.run("sh", "-c", 'cd "$0"; exec >&2\n' + self.text.replace("/mnt/kafka/orders/.parquet", str(self.folder)), self.scratch)
 
-    def read(self) -> None:
+    def look(self) -> None:
         self.run_script()
         self.reading.take(self.pairs_in(max((self.scratch / "export").glob("*.parquet"))))
         self.reading.require_all()
@@ -147,7 +158,7 @@ class Finished(Export):
     """Runs the guide's script that copies only finished files. It is owed each earlier day that no event has cut."""
     script = "finished.sh"
 
-    def read(self) -> None:
+    def look(self) -> None:
         try:
             self.run_script()
         except Failed as error:
@@ -155,17 +166,19 @@ class Finished(Export):
                 raise
             shutil.rmtree(self.scratch / "finished")  # The guide says that compaction ends such a copy.
             self.run_script()
-        days = [[record for record in records if record.day == day] for records in self.topic.ledger.partitions for day in range(self.world.day)]
-        self.check_copies(self.scratch / "finished", (record for records in days if not any(one.may_be_gone for one in records) for record in records))
+        days = [[record for record in records if record.day == day]
+                for records in self.topic.ledger.partitions for day in range(self.world.day)]
+        whole = [records for records in days if not any(record.may_be_gone for record in records)]
+        self.check_copies(self.scratch / "finished", itertools.chain(*whole))
 
 
 class Keys(Query):
     """Copies the directory of keys after each event, and reads the history of one key."""
 
-    def __init__(self, world: World, topic: Topic, at: str = "leader") -> None:
-        super().__init__(world, topic, at, ".keys")
+    def __init__(self, world: World, topic: Topic, **options: str) -> None:
+        super().__init__(world, topic, folder=".keys", **options)
 
-    def read(self, seconds: float = SECONDS * PATIENCE) -> None:
+    def look(self, seconds: float = SECONDS * PATIENCE) -> None:
         shutil.rmtree(self.scratch, ignore_errors=True)
         self.world.run("cp", "-r", self.folder, self.scratch, seconds=seconds)
         got = {file.name.encode(): file.read_bytes() for file in self.scratch.iterdir()}
@@ -180,7 +193,7 @@ class Keys(Query):
             reading.take_whole(VIEWS[".decoded"].parse_whole(self.world.run("cat", self.folder / ".history/changed0.0", seconds=seconds)))
 
     def read_on_bad_node(self) -> None:
-        self.read(BAD_NODE_SECONDS)
+        self.look(BAD_NODE_SECONDS)
 
 
 WAYS: dict[str, type[Query]] = {"query": Query, "halves": Halves, "export": Export, "finished": Finished, "keys": Keys}
@@ -195,7 +208,7 @@ class Table(User):
     def draw(cls, random: Random, topic: Options) -> Options:
         how = random.choice(["query", "query", "halves", "halves", "export", *(["keys"] * 3 if "compact" in topic["policy"] else ["finished"])])
         folder = {} if how == "keys" else {"folder": random.choice([".parquet", ".parquet", ".parquet-portable"])}
-        return {"how": how, "at": draw_place(random, topic), **folder}
+        return {"how": how, "at": draw_place(random, topic), "pace": random.choice(["keen", *PACES]), **folder}
 
     def parts(self) -> list[User]:
         return [self.reader]
