@@ -135,7 +135,8 @@ struct foreign_cluster {
     uint64_t views;
     uint64_t informant; /* The view that gave the last metadata. */
     uint64_t node_round;
-    uint64_t salt; /* Spreads mounts over the brokers. */
+    int64_t answered_ms; /* The last answer of any node. */
+    uint64_t salt;       /* Spreads mounts over the brokers. */
     int32_t controller_id;
     bool needs_controller; /* A broker has answered NOT_CONTROLLER, as those with ZooKeeper do. */
     bool has_identity;
@@ -215,7 +216,7 @@ void node_call_ended(struct foreign_node *node, const struct call *call);
 /* The node's connections are gone, or are of no use. */
 void node_lose(struct foreign_node *node, const char *reason);
 bool node_trouble_add(const struct foreign_node *node, struct text *reason);
-/* The same for the first few nodes that have trouble. */
+/* The same for the first few nodes that have trouble, unless it may be over. */
 bool nodes_trouble_add(struct foreign_cluster *cluster, struct text *reason);
 
 /* ---- versions.c ---- */

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-enum { SILENT_MS = 1500, TROUBLES_SHOWN = 3 };
+enum { SILENT_MS = 1500, TROUBLES_SHOWN = 3, TROUBLE_FRESH_MS = 2000 };
 
 static void node_init(struct foreign_cluster *cluster, struct foreign_node *node, int32_t id)
 {
@@ -23,6 +23,7 @@ static void node_init(struct foreign_cluster *cluster, struct foreign_node *node
 enum error nodes_init(struct foreign_cluster *cluster)
 {
     const struct foreign_options *options = &cluster->options;
+    cluster->answered_ms = FOREIGN_NEVER_MS;
     cluster->salt = executor_random(options->executor);
     cluster->bootstrap =
         memory_allocate_array(options->bootstrap_count, sizeof *cluster->bootstrap);
@@ -235,7 +236,7 @@ void node_call_ended(struct foreign_node *node, const struct call *call)
     if (error == ERROR_NONE) {
         trouble_set(node, "");
         node->answers = true;
-        node->silent_since_ms = cluster_now_ms(node->cluster);
+        node->silent_since_ms = node->cluster->answered_ms = cluster_now_ms(node->cluster);
         return;
     }
     bool is_lost = error == ERROR_NETWORK || error == ERROR_MALFORMED;
@@ -280,10 +281,16 @@ bool node_trouble_add(const struct foreign_node *node, struct text *reason)
     return true;
 }
 
+/* While another node answers, a failed one is not tried again, so it may be back for long. */
+static bool trouble_is_outdated(const struct foreign_node *node)
+{
+    return node->unanswered == 0 && node->failed_ms + TROUBLE_FRESH_MS < node->cluster->answered_ms;
+}
+
 static void trouble_list(const struct foreign_node *node, struct text *reason, uint32_t *count)
 {
     bool has_failed = node_is_troubled(node) || (node->unanswered > 0 && !node->answers);
-    if (!has_failed || *count >= TROUBLES_SHOWN)
+    if (!has_failed || trouble_is_outdated(node) || *count >= TROUBLES_SHOWN)
         return;
     if ((*count)++ > 0)
         text_add(reason, "; ");

@@ -7,6 +7,7 @@ foreach name : [
     'coordinators_test',
     'groups_test',
     'fetch_test',
+    'nodes_test',
     'watch_test',
 ]
     test('foreign_' + name, executable(name, name + '.c', link_with: foreign_fixture,
