@@ -13,10 +13,6 @@ from .world import SECONDS, Topic, World
 Headers = dict[str, str]
 
 
-class Unreachable(Failed):
-    """No request was sent."""
-
-
 class Broken(Failed):
     """The connection has ended before the response was complete."""
 
@@ -51,7 +47,7 @@ class Caller:
             connection.sock.connect((connection.host, connection.port))
         except OSError as error:
             connection.close()
-            raise Unreachable(f"node {node.number} takes no connection: {error}") from error
+            raise Failed(f"node {node.number} takes no connection: {error}") from error
         return connection
 
     def begin(self, node: Node, connection: HTTPConnection, path: str, body: bytes | None, headers: Headers) -> HTTPResponse:

@@ -29,7 +29,10 @@ from .world import SECONDS, Topic, World, require
 EVENTS = {"Accept": "text/event-stream"}
 RETRY_SECONDS = 0.2  # A browser waits longer, and so would miss most of what a starting node does.
 SILENT_SECONDS = 15
+RANGE_RECORDS = 200  # More than a turn brings, so the range spans the last event.
 DOUBT_SECONDS = 2  # A badly connected node gets so long for a download. An answer that is out of date needs less.
+ENDS_OF_CLAIMS = REBALANCES | {"back", "lose", "absence"}
+LONG_EVENTS = {"days", "absence", "roll"}  # They can end a claim that was made in one of their own turns.
 
 
 class Event(NamedTuple):
@@ -119,7 +122,7 @@ class Stream:
 
 
 class Http(User):
-    """Follows a file below .follow. In each turn it also downloads that file as it is outside .follow."""
+    """Follows a file below .follow. In each turn it also downloads that file as it is outside .follow, and a range."""
     files = paths_in(".follow")
 
     def __init__(self, world: World, topic: Topic, file: str = ".follow/.json/0@start", at: str = "leader", form: str = "events",
@@ -215,6 +218,19 @@ class Http(User):
         except Wrong as error:
             raise Wrong(f"its download from node {node.number} {error}") from error
 
+    def check_range(self, node: Node) -> None:
+        """The events of a range must be whole, and `end` must follow them."""
+        records = self.topic.ledger.partitions[0][-RANGE_RECORDS:]
+        path = f"/files/{self.topic.name}/.follow/.json/0@{records[0].offset}:{records[-1].offset + 1}"
+        *events, last = events_in(iter([self.caller.ask(node, path, headers=EVENTS)]))
+        reading = Reading(self.topic.ledger, 0, unselected=set(self.topic.ledger.partitions[0][:-RANGE_RECORDS]))
+        try:
+            reading.take_whole(parse_json(event.data) for event in events if not event.name)
+            if last.name != "end":
+                raise Wrong(f"ends with {last}")
+        except Wrong as error:
+            raise Wrong(f"{path} at node {node.number} {error}") from error
+
     def read(self) -> None:
         deadline = time.monotonic() + SECONDS * PATIENCE
         while not self.news.empty() or not self.has_begun or self.reading.missing():
@@ -224,6 +240,7 @@ class Http(User):
         self.steady = self.processes()
         for node in self.world.running():
             self.download(node)
+            self.check_range(node)
         for node in self.world.bad_nodes:
             with suppress(Failed):
                 self.download(node, DOUBT_SECONDS)
@@ -273,7 +290,7 @@ class Worker(User):
                 self.caller.ask(self.caller.balance(), f"{self.folder}/ack", ids.encode())
                 self.reading.take(pairs)
             except Refused as error:
-                if error.status not in (410, 503) or REBALANCES.union({"back", "lose", "absence"}).isdisjoint(self.met[self.held_since:]):
+                if error.status not in (410, 503) or ENDS_OF_CLAIMS.isdisjoint(self.met[self.held_since:]):
                     raise
                 if error.status == 503:  # The acknowledgement may be stored all the same.
                     self.reading.optional.update(self.topic.ledger.by_content[value or key] for key, value in pairs)
@@ -284,7 +301,7 @@ class Worker(User):
                 self.acknowledge()
                 if not self.reading.missing():
                     return True
-                self.held, self.held_since = self.claim(), len(self.met)
+                self.held, self.held_since = self.claim(), len(self.met) - len(LONG_EVENTS.intersection(self.met[-1:]))
                 claimed = {self.topic.ledger.by_content.get(value or key) for key, value in map(parse_json, self.held)}
                 if not claimed or (self.holds and claimed.issuperset(self.reading.missing())):
                     return bool(claimed)

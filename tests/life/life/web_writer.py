@@ -11,7 +11,7 @@ from sweep.topics import EARLIEST, LATEST, fetch
 
 from .judge import Record
 from .story import Options
-from .web import Caller, Refused, Unreachable, is_outage
+from .web import Broken, Caller, is_outage
 from .world import Topic, World, require
 from .writers import Writer
 
@@ -32,7 +32,8 @@ class Post(Writer):
         if self.is_transactional:
             self.caller.headers = {}  # The account lacks the right to a transactional id.
         self.unsent: list[list[Record]] = []
-        self.failure: Failed | None = None  # Of the first of those batches.
+        self.is_in_doubt = False  # The first of them may be stored.
+        self.failures: list[tuple[Node, Failed]] = []
         self.promised: dict[Record, int] = {}  # The offsets that the answers have named.
         self.steady = {node.process for node in world.running()}
 
@@ -63,54 +64,55 @@ class Post(Writer):
         return bool(stable == self.world.offset_at(place, LATEST))
 
     def resolve(self) -> bool:
-        """Drops the stored records from the batch that has failed. The replicas are in sync again, so no more can appear."""
-        batch, failure = self.unsent[0], self.failure
+        """Drops the stored records from the batch in doubt. The replicas are in sync again, so no more can appear."""
+        batch = self.unsent[0]
         place, known = (self.topic.name, batch[0].partition), self.topic.ledger.partitions[batch[0].partition]
         if not self.has_no_open_transaction(place[1]):
             return False
         first = max([self.world.offset_at(place, EARLIEST), *(record.offset + 1 for record in known)])
         stored = {(record.key, record.value) for record in fetch(self.world.client, place, first, True)}
         count = sum((record.key, record.value) in stored for record in batch)
-        if count and (isinstance(failure, Unreachable) or (isinstance(failure, Refused) and not re.search(r"(are|be) stored", str(failure)))):
-            raise Wrong(f"{failure}, but {count} records are stored")
         if self.is_transactional and count not in (0, len(batch)):
-            raise Wrong(f"{failure}, and only {count} records of the transaction are stored")
+            raise Wrong(f"{self.failures[-1][1]}, and only {count} records of the transaction are stored")
         self.topic.ledger.acknowledge(batch[:count])
         self.unsent[:1] = [batch[count:]] if batch[count:] else []
         return True
 
-    def flush(self) -> None:
-        """It stops at a failure, and goes on at its next call."""
-        if self.failure:
-            require("a consumer tells what the failed request has stored", self.resolve)
-        self.failure = None
-        while self.unsent:
-            node = self.caller.balance()
+    def post_first(self) -> bool:
+        """Goes on at the next node only if the failure says that nothing is stored."""
+        for node in (self.caller.balance() for _ in self.world.nodes):
             try:
                 self.send(node, self.unsent[0])
+                return True
             except Failed as error:
                 if not is_outage(error):
                     raise
-                self.failure, self.failed_at = error, node
-                return
+                self.failures.append((node, error))
+                self.is_in_doubt = isinstance(error, Broken) or bool(re.search("(are|be) stored", str(error)))
+                if self.is_in_doubt:
+                    break
+        return False
+
+    def flush(self) -> None:
+        """What it cannot send waits for its next call."""
+        if self.is_in_doubt:
+            require("a consumer tells what the failed request has stored", self.resolve)
+            self.is_in_doubt = False
+        while self.unsent and self.post_first():
             self.topic.ledger.acknowledge(self.unsent.pop(0))
 
     def write(self) -> None:
-        self.check_failure()
         self.flush()
         if not self.unsent:
             self.unsent = list(self.batches())
             self.flush()
 
-    def check_failure(self) -> None:
-        """Only a node that has ended or was badly connected since the last turn may fail."""
-        if self.failure and self.failed_at.process in self.steady and self.failed_at in self.world.running():
-            raise self.failure
-
     def read(self) -> None:
-        if self.failure:  # No node ends during a turn.
-            raise self.failure
-        self.steady = {node.process for node in self.world.running()}
+        """Only a node that has ended since the last turn may have failed, and none ends during a turn."""
+        for node, error in reversed(self.failures):
+            if self.unsent or node.process in self.steady:
+                raise error
+        self.failures, self.steady = [], {node.process for node in self.world.running()}
         super().read()
         for record, offset in self.promised.items():
             if record.offset != offset:
