@@ -44,9 +44,10 @@ def pair_of(row: Row) -> Pair:
 class Query(User):
     """Queries the whole table in place after each event."""
 
-    def __init__(self, world: World, topic: Topic, at: str = "leader", folder: str = ".parquet", pace: str = "keen") -> None:
+    def __init__(self, world: World, topic: Topic, at: str = "leader", folder: str = ".parquet", pace: str = "keen",
+                 cache: str = "kept") -> None:
         super().__init__(world, topic)
-        self.is_due = itertools.cycle(PACES[pace])
+        self.is_due, self.removes_cache = itertools.cycle(PACES[pace]), cache == "removed"
         self.mount: Path = world.mount_at(at, topic)
         self.folder = self.mount / topic.name / folder
         self.scratch = Path(tempfile.mkdtemp(dir=world.home))
@@ -77,8 +78,12 @@ class Query(User):
         Reading(self.topic.ledger).take_whole(self.pairs_in(self.folder / "*.parquet"))
 
     def read(self) -> None:
-        if next(self.is_due):
-            self.look()
+        if not next(self.is_due):
+            return
+        if self.removes_cache:  # The manual allows that at any time. The mount may add a file meanwhile.
+            caches = {node.mount: node.data / "files.cache" for node in self.world.nodes}
+            shutil.rmtree(caches.get(self.mount, self.world.client_cache), ignore_errors=True)
+        self.look()
 
     def finish(self) -> None:
         self.look()
@@ -208,7 +213,8 @@ class Table(User):
     def draw(cls, random: Random, topic: Options) -> Options:
         how = random.choice(["query", "query", "halves", "halves", "export", *(["keys"] * 3 if "compact" in topic["policy"] else ["finished"])])
         folder = {} if how == "keys" else {"folder": random.choice([".parquet", ".parquet", ".parquet-portable"])}
-        return {"how": how, "at": draw_place(random, topic), "pace": random.choice(["keen", *PACES]), **folder}
+        return {"how": how, "at": draw_place(random, topic), "pace": random.choice(["keen", *PACES]),
+                "cache": random.choice(["kept"] * 4 + ["removed"]), **folder}
 
     def parts(self) -> list[User]:
         return [self.reader]

@@ -100,7 +100,7 @@ class World:
         self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
         self.programs: list[subprocess.Popen[bytes]] = []
         self.other_nodes: list[Node] = []  # Those of a second cluster.
-        self.client_mount = home / "client"
+        self.client_mount, self.client_cache = home / "client", home / "cache"
         self.own_mounts: list[Path] = []  # Each belongs to one user.
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
         (home / "later").write_bytes(bytes(8))
@@ -189,7 +189,7 @@ class World:
         if self.client_mount.name not in os.listdir(self.home):
             self.client_mount.mkdir()
             registries = ",".join(f"http://{self.cluster.registry_of(node.number)}" for node in self.nodes)
-            self.spawn([TOPICFS, "mount", "-f", "-o", f"write,cache_dir={self.home}/cache,registry={registries}", self.brokers, self.client_mount])
+            self.spawn([TOPICFS, "mount", "-f", "-o", f"write,cache_dir={self.client_cache},registry={registries}", self.brokers, self.client_mount])
             require("topicfs mount has started", self.client_mount.is_mount)
         return self.client_mount
 
