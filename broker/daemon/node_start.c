@@ -300,13 +300,15 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                                const char *topic, int32_t partition, const char *detail)
 {
     (void)reporter;
+    char subject[REPORT_LINE_BYTES];
+    /* Reports are limited by subject. A group must not hide another, nor a sum the next. */
+    const char *end = strncmp(detail, "group=\"", 7) == 0 ? strstr(detail + 7, "\" ") : NULL;
     if (topic[0] == '\0') {
-        report((enum report_level)level, event, "", "%s", detail);
+        (void)snprintf(subject, sizeof subject, "%.*s", end == NULL ? 0 : (int)(end + 1 - detail),
+                       detail);
+        report((enum report_level)level, event, subject, "%s", end == NULL ? detail : end + 2);
         return;
     }
-    char subject[REPORT_LINE_BYTES];
-    /* Reports are limited by subject. A share group must not hide another, nor a sum the next. */
-    const char *end = strncmp(detail, "group=\"", 7) == 0 ? strstr(detail + 7, "\" ") : NULL;
     if (end != NULL)
         end = strncmp(end, "\" first=", 8) == 0 ? strchr(end + 2, ' ') : end + 1;
     else if (strncmp(detail, "offsets=", 8) == 0) /* Nor one damaged object the next. */

@@ -4,9 +4,26 @@
 #include "group/expiry.h"
 
 #include "base/assertion.h"
+#include "base/report.h"
+#include "base/text.h"
 #include "group/epochs/inside.h"
+#include "group/logs.h"
 #include "group/pipes.h"
 #include "group/state.h"
+
+#include <stdio.h>
+
+/* Together with the other fields they fit into one report. */
+enum { GROUP_SHOWN_BYTES = 96, OFFSETS_SHOWN_BYTES = 240 };
+
+/* What the report says about the offsets of one group that expire together. */
+struct expired {
+    uint32_t count, shown;
+    int64_t last_commit_ms;
+    const char *last_topic;
+    size_t size;
+    char list[OFFSETS_SHOWN_BYTES]; /* Such as "orders 0:42 1:17 mails 0:5". */
+};
 
 void group_coordinator_keep_offsets(struct group_coordinator *coordinator, int64_t retention_ms)
 {
@@ -31,6 +48,54 @@ static bool offset_expired(const struct group *group, const struct group_offset_
            offset_held_until_ms(group, entry) <= now_ms - retention_ms;
 }
 
+static void expired_add(struct expired *expired, const struct group_offset_entry *entry)
+{
+    char topic[OFFSETS_SHOWN_BYTES] = "";
+    if (entry->committed.commit_timestamp_ms > expired->last_commit_ms)
+        expired->last_commit_ms = entry->committed.commit_timestamp_ms;
+    if (expired->count++ > expired->shown)
+        return;
+    if (expired->last_topic == NULL || strcmp(expired->last_topic, entry->topic) != 0)
+        (void)report_escape(entry->topic, strlen(entry->topic), topic, sizeof topic);
+    char *end = expired->list + expired->size;
+    size_t room = sizeof expired->list - expired->size;
+    int size = snprintf(end, room, "%s%s %d:%lld", expired->shown > 0 && topic[0] ? " " : "", topic,
+                        entry->partition, (long long)entry->committed.offset);
+    if (size < 0 || (size_t)size >= room) {
+        *end = '\0'; /* A part of a number would be a wrong offset. */
+        return;
+    }
+    expired->size += (size_t)size;
+    expired->last_topic = entry->topic;
+    expired->shown++;
+}
+
+/* The write carries the text in its context, to report it once the offsets are gone. */
+static enum error expired_keep(struct group_write *write, const struct expired *expired)
+{
+    const struct group *group = write->group;
+    char name[GROUP_SHOWN_BYTES], time[TIME_TEXT_BYTES];
+    if (expired->count == 0 || group->leaving) /* A leaving group is only an outdated copy. */
+        return ERROR_NONE;
+    write->context = arena_allocate(&write->scratch, REPORT_LINE_BYTES);
+    if (write->context == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    (void)snprintf(write->context, REPORT_LINE_BYTES,
+                   "group=\"%s\" last_commit=%s count=%u offsets=\"%s%s\"",
+                   report_escape(group->id, group_id_of(group).size, name, sizeof name),
+                   text_time(expired->last_commit_ms, time), expired->count, expired->list,
+                   expired->shown < expired->count ? " ..." : "");
+    return ERROR_NONE;
+}
+
+static void expired_report(const struct group_write *write, enum error error)
+{
+    const struct group_logs *logs = write->coordinator->logs;
+    if (error == ERROR_NONE && write->context != NULL && logs != NULL && logs->reporter != NULL)
+        logs->reporter->report(logs->reporter, REPORT_NOTICE, "group_offsets_expired", "", -1,
+                               write->context);
+}
+
 static void offsets_removed(struct group_write *write, enum error error)
 {
     if (error != ERROR_NONE)
@@ -44,6 +109,7 @@ static void offsets_removed(struct group_write *write, enum error error)
 static void group_removed(struct group_write *write, enum error error)
 {
     struct group *group = write->group;
+    expired_report(write, error);
     if (error != ERROR_NONE)
         return;
     group_write_forget_offsets(write);
@@ -51,6 +117,12 @@ static void group_removed(struct group_write *write, enum error error)
         group->generation_id = 0;
         group->made = false;
     }
+}
+
+static void offsets_expired(struct group_write *write, enum error error)
+{
+    expired_report(write, error);
+    offsets_removed(write, error);
 }
 
 /* Without memory the offsets stay until a later round of expiry. */
@@ -103,19 +175,24 @@ static void remove_expired(struct group *group, int64_t now_ms)
     struct group_write *write = group_write_new(group);
     if (write == NULL)
         return;
+    struct expired expired = {.count = 0};
     enum error error = ERROR_NONE;
     for (const struct group_offset_entry *entry = group->offsets;
          entry != NULL && error == ERROR_NONE; entry = entry->hh.next) {
         struct group_offset offset = {.topic = slice_of(entry->topic),
                                       .partition = entry->partition};
-        if (is_expired(group, entry, now_ms))
-            error = group_write_offset(write, &offset, true);
-        else
+        if (!is_expired(group, entry, now_ms)) {
             group_too = false;
+            continue;
+        }
+        error = group_write_offset(write, &offset, true);
+        expired_add(&expired, entry);
     }
     if (error == ERROR_NONE && group_too)
         error = group_write_metadata(write, true);
-    write->done = group_too ? group_removed : offsets_removed;
+    if (error == ERROR_NONE)
+        error = expired_keep(write, &expired);
+    write->done = group_too ? group_removed : offsets_expired;
     submit_unless_empty(write, error);
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What retention and deleted topics take, and what they leave. */
+#include "base/report.h"
 #include "group/consumer_fixture.h"
+#include "group/logs.h"
 #include "group/state.h"
 #include "group/streams_fixture.h"
 
@@ -442,6 +444,58 @@ static void a_node_stops_between_two_turns(void **state)
     node_restart(node);
 }
 
+struct listener {
+    struct partition_reporter reporter;
+    uint32_t reports;
+    char detail[REPORT_LINE_BYTES];
+};
+
+static void reported(struct partition_reporter *reporter, int level, const char *event,
+                     const char *topic, int32_t partition, const char *detail)
+{
+    struct listener *listener = container_of(reporter, struct listener, reporter);
+    (void)level, (void)topic, (void)partition;
+    assert_string_equal(event, "group_offsets_expired");
+    listener->reports++;
+    (void)snprintf(listener->detail, sizeof listener->detail, "%s", detail);
+}
+
+/* Commits partitions of "orders" and then one of "mails", and lets them expire. */
+static void assert_expiry_reports(struct node *node, uint32_t partitions, const char *expected)
+{
+    struct group_offset offsets[101];
+    struct late_commit late = {.commit = {.group_id = group_name(),
+                                          .generation_id = -1,
+                                          .offsets = offsets,
+                                          .offset_count = partitions + 1,
+                                          .done = late_commit_answered}};
+    struct listener listener = {.reporter.report = reported};
+    struct group_logs logs = {.reporter = &listener.reporter};
+    for (uint32_t i = 0; i < partitions; i++)
+        offsets[i] = (struct group_offset){
+            .topic = slice_of("orders"), .partition = (int32_t)i, .offset = 1000000 + i};
+    offsets[partitions] = (struct group_offset){.topic = slice_of("mails"), .offset = 5};
+    group_commit_start(node->coordinator, &late.commit);
+    late_commit_end(node, &late);
+    group_coordinator_set_logs(node->coordinator, &logs);
+    node_run(node, (int64_t)OFFSETS_RETENTION_MS - 2 * EXPIRY_CHECK_MS);
+    assert_int_equal(listener.reports, 0);
+    node_run(node, 6 * EXPIRY_CHECK_MS);
+    group_coordinator_set_logs(node->coordinator, NULL);
+    assert_int_equal(listener.reports, 1);
+    assert_non_null(strstr(listener.detail, expected));
+}
+
+static void expiry_reports_the_offsets(void **state)
+{
+    assert_expiry_reports(*state, 2, "Z count=3 offsets=\"orders 0:1000000 1:1000001 mails 0:5\"");
+}
+
+static void a_long_report_ends_with_a_whole_offset(void **state)
+{
+    assert_expiry_reports(*state, 100, " 20:1000020 21:1000021 ...\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -465,6 +519,8 @@ int main(void)
         WITH_NODE(a_transaction_does_not_overtake_the_tombstone),
         WITH_NODE(expiry_goes_on_after_a_partition_has_moved),
         WITH_NODE(a_node_stops_between_two_turns),
+        WITH_NODE(expiry_reports_the_offsets),
+        WITH_NODE(a_long_report_ends_with_a_whole_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
