@@ -56,6 +56,10 @@ kcat -b "$BOOTSTRAP" -G hidden-group -X client.id=billing -X auto.offset.reset=e
 consumer=$!
 check 'a consumer has its topic and group' wait_for 60 listed '.client_id == "billing" and .connections > 0 and .groups == ["hidden-group"] and .reads.orders.bytes > 30000'
 kill $consumer
+kcat -b "$BOOTSTRAP" -C -t orders -o end -X client.id=spinner -X fetch.wait.max.ms=0 -q &
+consumer=$!
+check 'a consumer that gets nothing has its requests' wait_for 60 listed '.client_id == "spinner" and .reads == {} and .request_rate > 50'
+kill $consumer
 
 echo line | tee -a "$other/orders/0" > /dev/null
 check 'a writer on another mount has its program' listed '.via == "mount" and .software == "tee" and .user == "User:root" and .address == "node-2" and .pid and .writes.orders'

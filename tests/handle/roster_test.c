@@ -84,6 +84,19 @@ static void a_rate_is_that_of_ten_seconds(void **state)
     assert_int_equal(expect_list(1, false)->uses->total, 150000);
 }
 
+static void requests_without_records_have_a_rate_too(void **state)
+{
+    (void)state;
+    uint64_t id = join(0);
+    for (; clock_ms < 20000; clock_ms += 2)
+        roster_note_request(roster, id);
+    assert_int_equal(expect_list(1, false)->request_rate, 500);
+    clock_ms += 5000;
+    assert_int_equal(expect_list(1, false)->request_rate, 250);
+    clock_ms += 5000;
+    assert_int_equal(expect_list(1, false)->request_rate, 0);
+}
+
 static void a_client_stays_for_a_while_after_its_last_connection(void **state)
 {
     (void)state;
@@ -150,6 +163,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_ROSTER(a_rate_is_that_of_ten_seconds),
+        WITH_ROSTER(requests_without_records_have_a_rate_too),
         WITH_ROSTER(a_client_stays_for_a_while_after_its_last_connection),
         WITH_ROSTER(a_full_list_says_so_and_keeps_the_connected),
         WITH_ROSTER(topics_are_bounded_too),

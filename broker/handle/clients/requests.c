@@ -25,7 +25,7 @@
 
 #include <stdio.h>
 
-enum { SEEN_EVERY_NS = 1000000000, TOPIC_IDS_SINCE = 13 /* In Produce and in Fetch. */ };
+enum { TOPIC_IDS_SINCE = 13 /* In Produce and in Fetch. */ };
 
 /* ---- the sender ---- */
 
@@ -93,10 +93,8 @@ void roster_request_begin(struct roster_seat *seat, struct request *request)
     if (seat->id == 0 || crc != seat->client_id_crc) {
         seat->client_id_crc = crc;
         seat_take(seat, request);
-    } else if (request->started_ns - seat->seen_ns >= SEEN_EVERY_NS) {
-        seat->seen_ns = request->started_ns;
-        roster_note_seen(seat->roster, seat->id);
     }
+    roster_note_request(seat->roster, seat->id);
     request->requester.roster_id = seat->id;
 }
 

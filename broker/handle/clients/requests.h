@@ -12,7 +12,6 @@ struct requester;
 struct roster_seat {
     struct roster *roster;
     uint64_t id;
-    int64_t seen_ns;
     uint32_t client_id_crc; /* A proxy may send the requests of several clients. */
     char software[64], version[64];
 };

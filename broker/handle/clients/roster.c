@@ -19,15 +19,19 @@ enum {
 
 enum { NAME_USER, NAME_ADDRESS, NAME_CLIENT_ID, NAME_SOFTWARE, NAME_VERSION, NAMES };
 
+struct rate {
+    int64_t last_ms;
+    uint64_t windows[RATE_WINDOWS + 1]; /* The first one holds last_ms, and older ones follow. */
+};
+
 struct use {
     struct use *next, **bucket;
     struct list by_age, of_entry;
     struct entry *entry;
     enum roster_action action;
     struct roster_subject subject;
-    int64_t last_ms;
     uint64_t bytes;
-    uint64_t windows[RATE_WINDOWS + 1]; /* The first one holds last_ms, and older ones follow. */
+    struct rate rate;
     uint8_t name[];
 };
 
@@ -49,6 +53,7 @@ struct entry {
     int32_t pid, connections;
     uint32_t use_count;
     int64_t seen_ms, throttled_at_ms, throttle_ms;
+    struct rate requests;
     struct refusal refusal;
     struct slice names[NAMES];
     uint8_t name_bytes[];
@@ -83,6 +88,34 @@ static struct slice name_copy(struct slice name, uint8_t *to)
         return slice_from(to, size);
     memset(to + size, '.', NAME_BYTES - size);
     return slice_from(to, NAME_BYTES);
+}
+
+/* ---- rates ---- */
+
+/* Returns whether a new window has begun. */
+static bool rate_add(struct rate *rate, int64_t now_ms, uint64_t amount)
+{
+    int64_t passed = now_ms / WINDOW_MS - rate->last_ms / WINDOW_MS;
+    if (passed > 0)
+        for (int i = RATE_WINDOWS; i >= 0; i--)
+            rate->windows[i] = i >= passed ? rate->windows[i - passed] : 0;
+    rate->last_ms = now_ms;
+    rate->windows[0] += amount;
+    return passed > 0;
+}
+
+/* Returns the amount a second. The oldest window counts for the part that the newest still lacks.
+ */
+static int64_t rate_read(const struct rate *rate, int64_t now_ms)
+{
+    enum { SECONDS = RATE_WINDOWS * WINDOW_MS / 1000 };
+    int64_t oldest = RATE_WINDOWS - (now_ms / WINDOW_MS - rate->last_ms / WINDOW_MS);
+    if (oldest < 0)
+        return 0;
+    uint64_t sum = rate->windows[oldest] * (uint64_t)(WINDOW_MS - now_ms % WINDOW_MS) / WINDOW_MS;
+    for (int i = 0; i < oldest; i++)
+        sum += rate->windows[i];
+    return (int64_t)((sum + SECONDS - 1) / SECONDS);
 }
 
 /* ---- forgetting ---- */
@@ -142,9 +175,10 @@ static void uses_trim(struct roster *roster, int64_t now_ms, uint32_t room)
     list_for_each_safe(link, &roster->uses)
     {
         struct use *use = container_of(link, struct use, by_age);
-        if (now_ms - use->last_ms < ROSTER_KEEP_MS && roster->use_count + room <= ROSTER_USES_MAX)
+        if (now_ms - use->rate.last_ms < ROSTER_KEEP_MS &&
+            roster->use_count + room <= ROSTER_USES_MAX)
             break;
-        loss_note(roster, use->last_ms);
+        loss_note(roster, use->rate.last_ms);
         use_free(roster, use);
     }
 }
@@ -294,10 +328,13 @@ uint64_t roster_visit(struct roster *roster, const struct roster_client *client)
     return id;
 }
 
-void roster_note_seen(struct roster *roster, uint64_t id)
+void roster_note_request(struct roster *roster, uint64_t id)
 {
-    if (entry_lock(roster, id) != NULL)
-        roster_unlock(roster);
+    struct entry *entry = entry_lock(roster, id);
+    if (entry == NULL)
+        return;
+    (void)rate_add(&entry->requests, entry->seen_ms, 1);
+    roster_unlock(roster);
 }
 
 void roster_note_throttle(struct roster *roster, uint64_t id, int64_t wait_ms)
@@ -353,7 +390,7 @@ static struct use *use_get(struct roster *roster, struct entry *entry, enum rost
     use->entry = entry;
     use->action = action;
     use->subject = (struct roster_subject){subject.kind, name_copy(subject.name, use->name)};
-    use->last_ms = entry->seen_ms;
+    use->rate.last_ms = entry->seen_ms;
     use->bucket = bucket;
     use->next = *bucket;
     *bucket = use;
@@ -366,29 +403,11 @@ static struct use *use_get(struct roster *roster, struct entry *entry, enum rost
 
 static void use_add(struct roster *roster, struct use *use, int64_t now_ms, uint64_t bytes)
 {
-    int64_t passed = now_ms / WINDOW_MS - use->last_ms / WINDOW_MS;
-    if (passed > 0) {
-        for (int i = RATE_WINDOWS; i >= 0; i--)
-            use->windows[i] = i >= passed ? use->windows[i - passed] : 0;
+    if (rate_add(&use->rate, now_ms, bytes)) {
         list_remove(&use->by_age);
         list_push(&roster->uses, &use->by_age);
     }
-    use->last_ms = now_ms;
-    use->windows[0] += bytes;
     use->bytes += bytes;
-}
-
-/* Returns bytes a second. The oldest window counts for the part that the newest still lacks. */
-static int64_t use_rate(const struct use *use, int64_t now_ms)
-{
-    enum { SECONDS = RATE_WINDOWS * WINDOW_MS / 1000 };
-    int64_t oldest = RATE_WINDOWS - (now_ms / WINDOW_MS - use->last_ms / WINDOW_MS);
-    if (oldest < 0)
-        return 0;
-    uint64_t bytes = use->windows[oldest] * (uint64_t)(WINDOW_MS - now_ms % WINDOW_MS) / WINDOW_MS;
-    for (int i = 0; i < oldest; i++)
-        bytes += use->windows[i];
-    return (int64_t)((bytes + SECONDS - 1) / SECONDS);
 }
 
 void roster_note_use(struct roster *roster, uint64_t id, enum roster_action action,
@@ -437,6 +456,7 @@ static void entry_describe(struct description *description, const struct entry *
         .pid = entry->pid,
         .connections = entry->connections,
         .age_ms = now_ms - entry->seen_ms,
+        .request_rate = rate_read(&entry->requests, now_ms),
         .throttle_ms = entry->throttle_ms,
         .throttle_age_ms = entry->throttle_ms > 0 ? now_ms - entry->throttled_at_ms : INT64_MAX,
         .refusal_code = error_to_kafka(refusal->error),
@@ -458,8 +478,8 @@ static void entry_describe(struct description *description, const struct entry *
             .action = (int8_t)use->action,
             .kind = (int8_t)use->subject.kind,
             .name = name_tell(description, use->subject.name),
-            .age_ms = now_ms - use->last_ms,
-            .rate = use_rate(use, now_ms),
+            .age_ms = now_ms - use->rate.last_ms,
+            .rate = rate_read(&use->rate, now_ms),
             .total = (int64_t)use->bytes,
         };
     }

@@ -61,7 +61,7 @@ void roster_leave(struct roster *roster, uint64_t id);
 /* Does both, for a client that has nothing open. */
 uint64_t roster_visit(struct roster *roster, const struct roster_client *client);
 
-void roster_note_seen(struct roster *roster, uint64_t id);
+void roster_note_request(struct roster *roster, uint64_t id);
 void roster_note_use(struct roster *roster, uint64_t id, enum roster_action action,
                      struct roster_subject subject, uint64_t bytes);
 void roster_note_throttle(struct roster *roster, uint64_t id, int64_t wait_ms);

@@ -178,12 +178,13 @@ static void line_add(struct client_lines *lines, const struct client_entry *entr
 {
     struct text *text = &lines->text;
     const told_client *seen = entries->told, *throttled = seen, *refused = seen;
-    int64_t connections = 0;
+    int64_t connections = 0, request_rate = 0;
     names_add(text, entries->told);
     for (size_t i = 0; i < count; i++) {
         const told_client *told = entries[i].told;
         number_add(text, i == 0 ? ",\"nodes\":[" : ",", entries[i].node_id);
         connections += told->connections;
+        request_rate += told->request_rate;
         seen = told->age_ms < seen->age_ms ? told : seen;
         throttled = told->throttle_age_ms < throttled->throttle_age_ms ? told : throttled;
         refused = told->refusal_age_ms < refused->refusal_age_ms ? told : refused;
@@ -191,6 +192,8 @@ static void line_add(struct client_lines *lines, const struct client_entry *entr
     number_add(text, "],\"connections\":", connections);
     time_add(lines, ",\"last_seen\":", seen->age_ms);
     uses_add(lines, uses_merge(lines, entries, count));
+    if (request_rate > 0)
+        number_add(text, ",\"request_rate\":", request_rate);
     if (entries->write_limit > 0)
         text_add(text, ",\"write_limit\":%.0f", entries->write_limit);
     if (entries->read_limit > 0)
