@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The guides to logins, rules, quotas and certificates work on the node that the package starts.
 . "$(dirname "$0")/../harness.sh"
-needs jq
+needs jq git
 . "$source_root/tests/manual/machines.bash"
 
 served_certificate() {
@@ -41,4 +41,26 @@ check_error "a team cannot delete the other's topic" 'DELETE' on 2 topicfs files
 check_equal 'it lists only its own groups' ads.stats "$(groups_seen_by_ads)"
 echo 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE * User:ads' > "$one/.acls"
 check_equal 'but all with DESCRIBE on the cluster' 'ads.stats billing' "$(groups_seen_by_ads)"
+type_guide guides/mask_field.md
+
+sorted_rules() {
+    cat "$one/.acls" - | tr '\t' ' ' | sort
+}
+rules=$(sorted_rules <<< 'TOPIC LITERAL shop.returns ALLOW READ * User:ads')
+on 1 sh -c "echo 'export TOPICFS_CLIENT_CONFIG=~/admin.properties' >> .profile"
+type_guide guides/topics_in_git.md
+in_checkout() {
+    on 1 sh -c "cd cluster && $1"
+}
+check 'the script takes comments, and a last line without a newline' \
+    in_checkout "printf '# Money\\n\\nshop.refunds partitions 2\nshop.refunds retention.ms 30d\nshop.refunds retention.ms -1' >> topics && echo '# The end' >> acls && ./sync --apply"
+check_equal 'it has applied the settings' '6 2592000000 2 -1' \
+    "$(cat "$one"/shop.{returns,refunds}/.config/{partitions,retention.ms} | xargs)"
+check_equal 'and has removed only the rule that was added by hand' "$rules" "$(sorted_rules < /dev/null)"
+check_error 'a rule in another spelling stops it' 'spell this' \
+    in_checkout "sed -i '/shop.returns/s/ /  /' acls && ./sync --apply >&2"
+check_error 'and so does a missing file' acls in_checkout 'rm acls && ./sync --apply'
+check_error 'and a setting that is refused' partitions \
+    in_checkout ': > acls && echo shop.returns partitions 1 > topics && ./sync --apply'
+check_equal 'none of them removes a rule' "$rules" "$(sorted_rules < /dev/null)"
 finish

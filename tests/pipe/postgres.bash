@@ -3,6 +3,7 @@
 # shellcheck shell=bash disable=SC2154 # The harness sets the variables.
 postgres_programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 postgres_pid=
+postgres_options=()
 as_user=()
 [ "$(id -u)" -ne 0 ] || as_user=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
 
@@ -24,11 +25,12 @@ guide_files() {
 postgres_create() {
     needs psql setpriv "$postgres_programs/initdb"
     export PGDATA=$PWD/postgres PGHOST=$PWD PGPORT=5432 PGUSER=loader PGDATABASE=postgres
-    "${as_user[@]}" "$postgres_programs/initdb" -U loader -A trust -E UTF8 --no-locale --no-sync > /dev/null && postgres_start
+    "${as_user[@]}" "$postgres_programs/initdb" -U loader --auth-local=trust --auth-host=scram-sha-256 -E UTF8 --no-locale --no-sync > /dev/null && postgres_start
 }
 
 postgres_start() {
-    "${as_user[@]}" "$postgres_programs/postgres" -h '' -k "$PGHOST" -F -c dynamic_shared_memory_type=mmap >> "$TEST_DIR/postgres.out" 2>&1 &
+    "${as_user[@]}" "$postgres_programs/postgres" -h '' -k "$PGHOST" -F -c dynamic_shared_memory_type=mmap "${postgres_options[@]}" \
+        >> "$TEST_DIR/postgres.out" 2>&1 &
     postgres_pid=$!
     wait_for 60 "$postgres_programs/pg_isready" -q
 }

@@ -40,3 +40,17 @@ scene_login() {
             --override "ssl.keystore.location=$TEST_DIR/node.pem" &&
         cp "$TEST_DIR/authority.pem" ~ && echo YOUR_PASSWORD > /mnt/kafka/.users/billing/password
 }
+
+scene_rust() {
+    scene_login && cp -r "$RUST_PACKAGE/.cargo" ~
+}
+
+# PostgreSQL runs as another user, and Debezium reaches it over TCP with a password.
+scene_debezium() {
+    # shellcheck source=tests/pipe/postgres.bash
+    . "$source_root/tests/pipe/postgres.bash"
+    # shellcheck disable=SC2034 # The harness reads it.
+    before_finish=postgres_stop
+    postgres_options=(-h 127.0.0.1 -c wal_level=logical)
+    scene_java && mkdir ~/plugins && tar -xf "$DEBEZIUM"/*-plugin.tar.gz -C ~/plugins && chown nobody ~ && postgres_create
+}
