@@ -223,7 +223,7 @@ struct cluster {
     uint32_t nodes_before;                             /* Those of the other cluster, if any. */
     uint32_t predecessors;                             /* Clusters that were lost before it. */
     bool rotten[CLUSTER_NODE_IDS][CLUSTER_PARTITIONS]; /* Replicas that may hold what has rotted. */
-    uint64_t rots;
+    uint64_t rots, rotten_offsets; /* The latter have hit the base offset of a batch. */
     bool harmed[CLUSTER_NODES][CLUSTER_PARTITIONS]; /* It has ever rotted, or lost a file. */
     int64_t trash_next_ms; /* Of cluster_trash.c; 0: nobody deletes the topic. */
     int64_t trash_over_ms; /* By then every node knows that the topic is back. */

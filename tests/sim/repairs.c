@@ -14,7 +14,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ROUND_MS_MAX = 500, CHECKPOINT_MS = 4000, PATIENCE_MS = 60000, GROUP_ROUNDS = 8 };
+enum {
+    ROUND_MS_MAX = 500,
+    CHECKPOINT_MS = 4000,
+    TWO_SCRUBS_MS = 10000,
+    PATIENCE_MS = 60000,
+    GROUP_ROUNDS = 8
+};
 
 static bool one_in(struct repairs *all, uint32_t count)
 {
@@ -288,6 +294,9 @@ void cluster_repairs_run(struct cluster *cluster)
     cluster_restart_all(cluster);
     work(&all, 1 + below(&all, 10));
     repairs_transaction_end(&all, true);
+    /* The comparison waits for a batch with a wrong checksum, but no checksum covers its offset. */
+    if (cluster->rotten_offsets > 0)
+        cluster_run_for(cluster, TWO_SCRUBS_MS);
     cluster_contents_compare(cluster, all.owed, REPAIR_OFFSETS);
     /* The scrub and the cleaner now meet the repaired logs, and other replicas lead. */
     take_down(&all, some_replica(&all));

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "log/file_name.h"
+#include "record/batch.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,13 +39,25 @@ static void shorten(struct cluster_node *node, const char *path)
     storage_close(file);
 }
 
+static bool is_in_base_offset(const uint8_t *bytes, uint64_t size, uint64_t position)
+{
+    struct batch_header header;
+    uint64_t at = 0;
+    while (batch_header_read(bytes + at, size - at, &header) == ERROR_NONE &&
+           at + header.size <= position)
+        at += header.size;
+    return position < at + BATCH_LENGTH_AT;
+}
+
 static void flip(struct cluster_node *node, const char *path)
 {
     struct random *random = &node->cluster->random;
     uint64_t size = 0;
-    if (simulated_storage_contents(node->disk, path, &size) == NULL || size == 0)
+    const uint8_t *bytes = simulated_storage_contents(node->disk, path, &size);
+    if (bytes == NULL || size == 0)
         return;
     uint64_t position = random_below(random, size);
+    node->cluster->rotten_offsets += is_in_base_offset(bytes, size, position);
     cluster_say(node->cluster, "node %u: byte %u of %s rots", node->number, (unsigned)position,
                 path);
     simulated_storage_rot(node->disk, path, position, (unsigned)random_below(random, 8));
