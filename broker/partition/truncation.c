@@ -317,8 +317,14 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
         return ERROR_CORRUPT_MESSAGE;
     if (comparison_claims(truncation->partition, divergence, truncation->offset))
         return ERROR_LEADER_NOT_AVAILABLE;
-    if (may_lack_values(truncation->partition, truncation->offset))
+    if (may_lack_values(truncation->partition, truncation->offset)) {
+        /* An empty replica must not be elected. The repair gives up its place first. */
+        if (truncation->partition->repair.is_in_isr || truncation->partition->is_eligible) {
+            repair_outdated(truncation->partition);
+            return ERROR_STORAGE;
+        }
         truncation->offset = log_start_offset(log);
+    }
     *ret_end = log_truncation_floor(log, truncation->offset, &truncation->lookup);
     return ERROR_NONE;
 }

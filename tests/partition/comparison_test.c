@@ -180,6 +180,39 @@ static void a_late_follower_keeps_what_may_have_been_acknowledged(void **state)
     expect_outcome(following(false, 3), above, CUTS);
 }
 
+/* The leader has every committed record, but the follower cannot know that. */
+static struct partition *cut_sealed_tail(struct partition_fixture *f, bool is_eligible,
+                                         enum error error)
+{
+    struct partition_assignment assignment = following(false, 5);
+    assignment.is_eligible = is_eligible;
+    f->config.compacted = true;
+    f->config.log.segment_bytes = 100;
+    struct partition *partition = follower_with_tail(f, assignment);
+    assert_int_equal(pair_truncate(f, partition, 5, (struct partition_divergence){1, 3, 3}), error);
+    return partition;
+}
+
+static void a_compacted_log_is_emptied_if_a_doubted_cut_reaches_a_sealed_segment(void **state)
+{
+    assert_int_equal(fixture_end(cut_sealed_tail(*state, false, ERROR_NONE)), 0);
+}
+
+static bool yields(void *context)
+{
+    return ((struct partition_fixture *)context)->quorum.yielding;
+}
+
+static void an_eligible_replica_gives_up_its_place_before_its_log(void **state)
+{
+    struct partition_fixture *f = *state;
+    f->quorum.may_yield = true;
+    struct partition *partition = cut_sealed_tail(f, true, ERROR_STORAGE);
+    assert_true(simulated_executor_run_until(f->events, yields, f, FIXTURE_WAIT_MS));
+    assert_int_equal(fixture_end(partition), 6);
+    fixture_isr_ended(f, ERROR_INELIGIBLE_REPLICA);
+}
+
 static void records_that_cannot_be_copied_are_not_cut(void **state)
 {
     struct partition_fixture *f = *state;
@@ -229,6 +262,8 @@ int main(void)
         TEST(a_better_log_on_a_failing_disk_is_not_cut),
         cmocka_unit_test(a_follower_claims_only_with_a_better_log),
         cmocka_unit_test(a_late_follower_keeps_what_may_have_been_acknowledged),
+        TEST(a_compacted_log_is_emptied_if_a_doubted_cut_reaches_a_sealed_segment),
+        TEST(an_eligible_replica_gives_up_its_place_before_its_log),
         TEST(records_that_cannot_be_copied_are_not_cut),
         TEST(a_replica_that_moves_away_uncompared_is_set_aside),
         TEST(a_replica_that_has_compared_is_deleted),
