@@ -6,7 +6,7 @@ import re
 from random import Random
 
 from sweep.client import Failed, Wrong
-from sweep.nodes import Node
+from sweep.nodes import Node, wait_until
 from sweep.topics import EARLIEST, LATEST, fetch
 
 from .judge import Record
@@ -17,6 +17,7 @@ from .writers import Writer
 
 BINARY = {"Content-Type": "application/vnd.kafka.binary.v2+json"}
 READ_COMMITTED = 1
+OPEN_TRANSACTION_SECONDS = 80  # That of a killed node may last for 70.
 
 
 def in_base64(data: bytes | None) -> str | None:
@@ -60,15 +61,15 @@ class Post(Writer):
         place = (self.topic.name, index)
         asked = {"ReplicaId": -1, "IsolationLevel": READ_COMMITTED,
                  "Topics": [{"Name": place[0], "Partitions": [{"PartitionIndex": index, "Timestamp": LATEST}]}]}
-        stable = self.world.client.ask(place, "list_offsets", 5, asked)["Topics"][0]["Partitions"][0]["Offset"]
+        stable = self.world.client.insist(place, "list_offsets", 5, asked)["Topics"][0]["Partitions"][0]["Offset"]
         return bool(stable == self.world.offset_at(place, LATEST))
 
     def resolve(self) -> bool:
         """Drops the stored records from the batch in doubt. The replicas are in sync again, so no more can appear."""
         batch = self.unsent[0]
         place, known = (self.topic.name, batch[0].partition), self.topic.ledger.partitions[batch[0].partition]
-        if not self.has_no_open_transaction(place[1]):
-            return False
+        if not wait_until(OPEN_TRANSACTION_SECONDS, lambda: self.has_no_open_transaction(place[1])):
+            raise Wrong(f"{self.failures[-1][1]}, and its transaction stays open")
         first = max([self.world.offset_at(place, EARLIEST), *(record.offset + 1 for record in known)])
         stored = {(record.key, record.value) for record in fetch(self.world.client, place, first, True)}
         count = sum((record.key, record.value) in stored for record in batch)
@@ -88,7 +89,7 @@ class Post(Writer):
                 if not is_outage(error):
                     raise
                 self.failures.append((node, error))
-                self.is_in_doubt = isinstance(error, Broken) or bool(re.search("(are|be) stored", str(error)))
+                self.is_in_doubt = isinstance(error, Broken) or bool(re.search("(are|be) stored|may have been made", str(error)))
                 if self.is_in_doubt:
                     break
         return False
