@@ -70,8 +70,24 @@ static void event_wait(const struct control_event *event)
     (void)control_wait(event->control, event, NULL, CONTROL_FOREVER);
 }
 
+/* Only a restart that turns the access rules off can take its time. */
+static bool is_urgent(const struct node *node)
+{
+    return node->restarts && node->access.next != ENFORCEMENT_UNSET;
+}
+
+/* A client of HTTP cannot safely repeat a change that was cut off. A transaction that was cut off
+ * may also stay open, and hold back the readers of its partitions. */
+static void web_changes_wait(struct node *node)
+{
+    int64_t until_ms = now_ms(node) + (is_urgent(node) ? 0 : PORT_GRACE_MS);
+    while (!web_drain(node->web_port.web) && now_ms(node) < until_ms)
+        (void)control_wait(&node->control, NULL, NULL, CHECK_INTERVAL_MS);
+}
+
 static void files_close(struct node *node)
 {
+    web_changes_wait(node);
     web_stop(node->web_port.web);
     files_door_close(node->files);
     node->mount_is_left = node->mount_is_left || (node->restarts && node->mount != NULL);
@@ -86,9 +102,7 @@ static void files_close(struct node *node)
 static void leaderships_hand_over(struct node *node)
 {
     struct control_event handed_over = {.control = &node->control};
-    /* Only a restart that turns the access rules off can take its time. */
-    bool is_urgent = node->restarts && node->access.next != ENFORCEMENT_UNSET;
-    if (!node->has_run || atomic_load(&node->is_removed) || is_urgent ||
+    if (!node->has_run || atomic_load(&node->is_removed) || is_urgent(node) ||
         !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
         return;
     monitor_enter(node->control.monitor);

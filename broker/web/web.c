@@ -379,6 +379,23 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
     return error;
 }
 
+bool web_drain(struct web *web)
+{
+    bool has_change = false;
+    if (web == NULL)
+        return true;
+    monitor_enter(web->options.listener.monitor);
+    web->is_stopped = true;
+    list_for_each(link, &web->served)
+    {
+        /* A call that needs its client reads a queue or waits for a quota, perhaps for long. */
+        const struct web_call *call = &container_of(link, struct open_call, link)->call;
+        has_change = has_change || (call->http->method != HTTP_METHOD_GET && !call->needs_client);
+    }
+    monitor_leave(web->options.listener.monitor);
+    return !has_change;
+}
+
 void web_stop(struct web *web)
 {
     if (web == NULL)

@@ -14,8 +14,11 @@ struct web_options {
     bool admits_anonymous; /* Every host that reaches the socket must be trusted. */
 };
 
-/* All three are called outside the monitor. OUT_OF_MEMORY. */
+/* All of these are called outside the monitor. OUT_OF_MEMORY. */
 enum error web_open(const struct web_options *options, struct web **ret_web);
+
+/* New requests get 503 from now on. True: no change is under way any more. Accepts NULL. */
+bool web_drain(struct web *web);
 
 /* Cuts every call. Requests get 503 from now on, and never reach the service. Accepts NULL. */
 void web_stop(struct web *web);
