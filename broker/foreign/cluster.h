@@ -38,6 +38,8 @@ struct foreign_node {
     bool answers;                        /* It has answered since its last trouble. */
     char trouble[FOREIGN_TROUBLE_BYTES]; /* "": none. */
     int64_t failed_ms;
+    /* 0: its last metadata named a controller. Otherwise it is the larger, the later it came. */
+    uint64_t isolation;
     uint32_t unanswered; /* Requests on the shared connections, where none should wait. */
     int64_t silent_since_ms;
     struct throttle throttle; /* Of all its connections together. */
@@ -134,10 +136,11 @@ struct foreign_cluster {
     struct foreign_node *bootstrap; /* options.bootstrap_count of them. */
     uint64_t views;
     uint64_t informant; /* The view that gave the last metadata. */
-    uint64_t node_round;
+    uint64_t node_round, isolations;
     int64_t answered_ms; /* The last answer of any node. */
     uint64_t salt;       /* Spreads mounts over the brokers. */
     int32_t controller_id;
+    bool names_controller; /* Some answer has named one. Old brokers never do. */
     bool needs_controller; /* A broker has answered NOT_CONTROLLER, as those with ZooKeeper do. */
     bool has_identity;
     uint64_t identity; /* A hash of the cluster's id, which may be any text. */

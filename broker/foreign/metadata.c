@@ -150,6 +150,23 @@ static bool is_fenced(struct foreign_cluster *cluster, const struct foreign_node
     return false; /* All brokers are new, so only this answer leads to them. */
 }
 
+/* A broker without a controller may be cut off. It then lists itself and the old topics for ever,
+ * so the other brokers are preferred. True: this is its first such answer, which is not taken. */
+static bool isolation_begins(struct foreign_cluster *cluster, struct foreign_node *node,
+                             const struct metadata_response *response)
+{
+    bool was_isolated = node->isolation != 0;
+    cluster->names_controller |= response->controller_id >= 0;
+    bool is_isolated = cluster->names_controller && response->controller_id < 0;
+    node->isolation = is_isolated ? ++cluster->isolations : 0;
+    if (!is_isolated || was_isolated)
+        return false;
+    /* A broker that once failed may be back, and was not needed since. It gets another try. */
+    for (struct foreign_node *other = cluster->nodes; other != NULL; other = other->hh.next)
+        other->trouble[0] = '\0';
+    return true;
+}
+
 static enum error answer_take(struct foreign_cluster *cluster, struct foreign_node *node,
                               const struct metadata_response *response)
 {
@@ -173,6 +190,8 @@ static enum error answer_take(struct foreign_cluster *cluster, struct foreign_no
         node_lose(node, unfit);
         return ERROR_LEADER_NOT_AVAILABLE;
     }
+    if (isolation_begins(cluster, node, response))
+        return ERROR_LEADER_NOT_AVAILABLE;
     cluster_adopt(cluster, response->cluster_id);
     node->users++; /* Other brokers may need its room. */
     enum error error = nodes_take(cluster, response);

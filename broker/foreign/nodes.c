@@ -315,6 +315,7 @@ enum rank {
     RANK_ANSWERS,
     RANK_BOOTSTRAP_ANSWERS, /* Before RANK_UNTRIED: advertised addresses may lead nowhere. */
     RANK_UNTRIED,
+    RANK_ISOLATED,
     RANK_AVOIDED,
     RANK_BOOTSTRAP_UNTRIED,
     RANK_TROUBLED,
@@ -324,6 +325,8 @@ static enum rank rank_of(const struct foreign_node *node, const struct node_choi
 {
     if (node_is_troubled(node))
         return RANK_TROUBLED;
+    if (node->isolation != 0)
+        return RANK_ISOLATED;
     if (node->view == choice->required)
         return RANK_REQUIRED;
     /* A bootstrap address may be the avoided broker under another name. */
@@ -354,6 +357,8 @@ static bool is_better(const struct foreign_node *node, const struct foreign_node
         return rank < best_rank;
     if (rank == RANK_TROUBLED) /* So each gets its turn. */
         return failed_ms_of(node) < failed_ms_of(best);
+    if (rank == RANK_ISOLATED)
+        return node->isolation < best->isolation;
     if (node->view == choice->preferred || best->view == choice->preferred)
         return node->view == choice->preferred;
     return lot_of(node) < lot_of(best);

@@ -48,6 +48,7 @@ struct fake_broker {
     bool hangs;                     /* Calls are sent and time out. */
     int32_t delay_ms;               /* Calls that begin now arrive so much later. */
     bool lags;                      /* It shows `view` in place of the cluster's. */
+    bool lacks_controller;
     struct fake_view view;
     uint32_t requests;
 };

@@ -173,7 +173,7 @@ static void metadata_serve(const struct serving *s, const struct metadata_reques
     assert_false(s->call->version < 4 ? request->topics_count > 0
                                       : request->allow_auto_topic_creation);
     response->cluster_id = slice_of(s->broker->cluster_id);
-    response->controller_id = s->f->controller_id;
+    response->controller_id = s->broker->lacks_controller ? -1 : s->f->controller_id;
     ITEMS(response->brokers, FAKE_BROKERS);
     for (size_t i = 0; i < FAKE_BROKERS; i++)
         response->brokers[response->brokers_count++] =

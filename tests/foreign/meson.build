@@ -7,6 +7,7 @@ foreach name : [
     'coordinators_test',
     'groups_test',
     'fetch_test',
+    'isolation_test',
     'nodes_test',
     'watch_test',
 ]
