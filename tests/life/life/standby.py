@@ -35,7 +35,7 @@ class Mirror:
         self.users: list[Standby] = []
         self.has_begun = self.is_over = False
         self.rests_since: int | None = None  # A day.
-        self.has_missed_days = False
+        self.has_missed_days = self.has_rewound = False
         self.ends: dict[Place, int] = {}  # The copies have had all offsets below these.
         self.gaps: set[Place] = set()  # The source has deleted offsets that these copies had not got.
 
@@ -73,6 +73,10 @@ class Mirror:
         else:
             self.west.order("start")
 
+    def rewind(self, topics: str) -> None:
+        self.has_rewound = True
+        self.west.order("rewind", "--topics", topics)
+
     def excuses(self, line: str) -> bool:
         """Only a true report of deleted records may last."""
         if not (gap := DELETED.search(line)):
@@ -89,10 +93,12 @@ class Mirror:
         if advice := NEEDS_REWIND.search(status):
             if not self.has_missed_days:
                 raise Wrong(f"a false alarm: {advice[0]}")
-            self.west.rewind(advice[1])
+            self.rewind(advice[1])
             return False
-        if stopped := re.search(r".* is stopped.*", status):
+        if stopped := re.search(r"trouble: .* is stopped.*", status):
             raise Wrong(stopped[0])
+        if self.has_rewound and "\nlag:       0 records" in status and self.west.has_set_aside():
+            self.west.command("set-aside", "discard", "--all", "--accept", "records,results")
         troubles = [line for line in status.splitlines() if line.startswith(("trouble:", "doubt"))]
         health = [line for line in self.west.read(".health").splitlines() if not line.startswith("ok")]
         if unexcused := [line for line in troubles + health if not self.excuses(line)]:
@@ -125,7 +131,7 @@ class Mirror:
                 user.check_switch()
         if ends == "drill":
             self.west.order("start", "--topics", "*", "--accept", "writes")
-            self.west.rewind("*")
+            self.rewind("*")
             for user in users:
                 user.check(has_open_transactions=False)
         if alarms := self.west.node.alarms():

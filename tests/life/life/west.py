@@ -8,7 +8,7 @@ from sweep.nodes import Cluster, Node, address_of
 from sweep.topics import EARLIEST, LATEST
 
 from .settings import RULES
-from .world import SETTINGS, TOPICFS, World, require
+from .world import SETTINGS, TOPICFS, World
 
 NUMBER = 20  # It gives the node its port and the name of its log.
 MIRROR = "east"
@@ -61,9 +61,5 @@ class West(Cluster):
 
         return range(offset_at(EARLIEST), offset_at(LATEST))
 
-    def rewind(self, topics: str) -> None:
-        """Takes the manual's steps. The records that were set aside may be discarded when the status shows no lag."""
-        self.order("rewind", "--topics", topics)
-        require("the mirror has no lag after the rewind", lambda: "\nlag:       0 records" in self.read(f".mirrors/{MIRROR}/status"))
-        if list(self.node.data.glob("set-aside/*/*")):
-            self.command("set-aside", "discard", "--all", "--accept", "records,results")
+    def has_set_aside(self) -> bool:
+        return any(self.node.data.glob("set-aside/*/*"))
