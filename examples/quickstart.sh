@@ -3,7 +3,7 @@
 # From a fresh clone to a running node: installs, builds, starts topicfs at /mnt/kafka (~/kafka without root or sudo),
 # feeds it this machine's own logs and shows the same bytes in the mount and at the port. Harmless to run twice:
 # a node that runs is used as it is, and a log that is there already is fed only what it has gained.
-# It puts topicfs and topicfs-iceberg on the PATH (examples/add_to_path.sh).
+# It puts topicfs and topicfs-iceberg on the PATH (examples/add_to_path.sh), and writes build/start, which starts the node again.
 # On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
 #   MESON_OPTIONS=OPTIONS  in place of the default ones of the build
 set -euo pipefail
@@ -37,6 +37,15 @@ wait_for() {
         [ $SECONDS -le $deadline ] || return 1
         sleep 0.1
     done
+}
+
+# The node makes the same checks, but only after minutes of compiling.
+check_fuse() {
+    local error container='give a container --device /dev/fuse --cap-add SYS_ADMIN'
+    [ -c /dev/fuse ] || refuse "/dev/fuse is missing; run modprobe fuse as root, or $container"
+    [[ -r /dev/fuse && -w /dev/fuse ]] || refuse "/dev/fuse cannot be opened by this user; run chmod 666 /dev/fuse as root"
+    error=$({ true <> /dev/fuse; } 2>&1) ||
+        refuse "/dev/fuse cannot be opened (${error##*: }); run modprobe fuse as root on the host, or $container"
 }
 
 # Copies ninja's output to descriptor 3, without tee: that of Rust's coreutils 0.8.0 ends at its first short read.
@@ -129,6 +138,17 @@ start_node() {
     echo "started: $program $mount" "${options[@]}"
 }
 
+# The script has full paths, so it depends on neither the directory nor the PATH. It lies beside the program's build.
+write_start_script() {
+    start_script=$PWD/${program%%/*}/start
+    cat > "$start_script" << END
+#!/usr/bin/env bash
+# Starts the node of examples/quickstart.sh, which rewrites this file. Further arguments go to topicfs.
+exec $(printf '%q ' "$PWD/$program" "$mount" "${options[@]}")"\$@"
+END
+    chmod +x "$start_script"
+}
+
 # A web access log as a small site has it, the same at every run.
 generate_access_log() {
     awk 'BEGIN {
@@ -208,10 +228,12 @@ follow() {
 say "packages"
 if is_debian_12_or_13; then
     examples/install_packages.sh build
+    check_fuse
     say "build"
     build_release
 else
     examples/install_packages.sh engine
+    check_fuse
     say "build"
     build_archive
     if ! kcat -V > /dev/null 2>&1; then
@@ -223,6 +245,7 @@ echo "$program $("$program" --version)"
 say "start"
 [ "$(id -u)" -eq 0 ] || choose_mount_of_user
 start_node
+write_start_script
 say "the same bytes by every way (SHA-256)"
 gather_input
 for input in "$scratch"/input/*; do feed "$input"; done
@@ -235,5 +258,5 @@ echo "Look around:  ls $mount; tail -n 3 $mount/*/0; cat $mount/.help; kcat -L -
 [ ${#options[@]} -eq 0 ] || echo "In a browser: http://$page/"
 echo "Refused?      tail -n 1 $mount/.errors says why"
 echo "Stop it:      $stop $mount"
-echo "Start again:  $program $mount ${options[*]}   # after a crash too: programs that have its files open go on"
+printf 'Start again:  %q   # also after a crash\n' "$start_script"
 examples/add_to_path.sh "$program" "${tools[@]}"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
+# The line that it prints starts the node again.
 limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 
-needs unshare ip ccache
+needs unshare ip ccache curl
 [ "$(id -u)" -eq 0 ] || skip_all 'quickstart: needs root for a machine of its own'
 
 # A copy, because the quick start builds in it. After tests/run.sh has built, the objects come from the compiler's cache.
@@ -27,6 +28,15 @@ stop_and_wait() {
     local pid
     pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 60 tail --pid="$pid" -f /dev/null
 }
+kill_and_wait() {
+    local pid
+    pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 60 tail --pid="$pid" -f /dev/null
+}
+# Types the line of output $1 in another directory, without topicfs on the PATH. Prints the greetings from the page.
+start_again() (
+    cd / && PATH=/usr/bin:/bin bash -c "$(sed -n 's/^Start again://p' "$1")" >&2 &&
+        curl -fsS --noproxy '*' http://127.0.0.1:8082/files/greetings/0
+)
 CCACHE_LOGFILE=$2/quickstart.cache examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 (cd / && python3 -B "$3/tests/manual/transcript.py" "$2/README.md"); echo $? > "$2/readme.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
@@ -42,9 +52,14 @@ python3 -c 'import socket, subprocess, sys
 with socket.create_server(("127.0.0.1", 8082)):
     sys.exit(subprocess.call("examples/quickstart.sh"))' > "$2/third" 2>&1; echo $? > "$2/third.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.third"
-pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 60 tail --pid="$pid" -f /dev/null
+kill_and_wait
 examples/quickstart.sh > "$2/fourth" 2>&1; echo $? > "$2/fourth.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
+stop_and_wait && start_again "$2/fourth" > "$2/greetings.stopped"
+exec 3< /mnt/kafka/greetings/0
+kill_and_wait && start_again "$2/fourth" > "$2/greetings.killed" 3<&-
+cat <&3 > "$2/greetings.open"
+exec 3<&-
 stop_and_wait
 INSIDE
 unshare --mount --net --pid --fork --kill-child --mount-proc \
@@ -54,7 +69,7 @@ for run in first second third fourth; do
     [ "$(cat "$TEST_DIR/$run.status")" = 0 ] || tail -n 15 "$TEST_DIR/$run"
     check "the $run run says how to look around" grep -q '^Look around:  ls /mnt/kafka' "$TEST_DIR/$run"
     check "the $run run says how to stop" grep -q '^Stop it:      umount /mnt/kafka' "$TEST_DIR/$run"
-    check "the $run run says how to start again" grep -q '^Start again:  [^ ]*topicfs /mnt/kafka ' "$TEST_DIR/$run"
+    check "the $run run says how to start again" grep -q '^Start again:  /[^ ]*/checkout/build/start   #' "$TEST_DIR/$run"
     check "the $run run followed three lines" [ "$(grep -c '^hello from kcat' "$TEST_DIR/$run")" -eq 3 ]
 done
 check_equal "the README's first lines then work as typed" 0 "$(cat "$TEST_DIR/readme.status")"
@@ -68,10 +83,14 @@ check_equal 'what was there before the stop is there after it' "$(cat "$TEST_DIR
     "$(head -n 3 "$TEST_DIR/greetings.third")"
 check_equal 'and each run added its three' 9 "$(wc -l < "$TEST_DIR/greetings.third")"
 check_equal 'a run after kill -9 finds them, and adds three' 12 "$(wc -l < "$TEST_DIR/greetings.fourth")"
+check_same 'after a stop the printed line starts the node, with its records and its page' "$TEST_DIR"/greetings.{fourth,stopped}
+check_same 'and after kill -9' "$TEST_DIR"/greetings.{fourth,killed}
+check_same 'a file that was open at the kill can then be read' "$TEST_DIR"/greetings.{fourth,open}
 check 'the first run shows its progress' test "$(grep -c '^compiling: step [0-9]* of' "$TEST_DIR/first")" -ge 10
 
 cd -P "$TEST_DIR/checkout" || exit 1
 check_equal 'each file is optimised' true "$(jq 'length > 0 and all(.command | test(" -O[23] "))' build/compile_commands.json)"
+[ "${TEST_ROUNDS:-}" != short ] || finish # The rest takes each file from the cache a second time.
 compile_for_tests() (
     log_of() { echo "$TEST_DIR/build-gcc.out"; }
     timed() { "${@:2}" >> "$1" && took='for the tests'; }

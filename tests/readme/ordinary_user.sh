@@ -27,19 +27,27 @@ ln -s /usr/bin/env "$home/bin/sudo"
 cat > "$TEST_DIR/machine.sh" << 'INSIDE'
 ip link set lo up
 mount -t tmpfs home /srv && cp -r "$1" /srv/home && chown -R nobody /srv/home
-mknod -m 666 /srv/fuse c 10 229 && mount --bind /srv/fuse /dev/fuse
+eval "${MAKE_FUSE:-mknod -m 666 /srv/fuse c 10 229}" && mount --bind /srv/fuse /dev/fuse
 mount -t tmpfs -o "mode=$2" mounts /mnt
 mount -t tmpfs -o "mode=$2" commands /usr/local/bin
 # This machine may have the package.
 mkdir /srv/bin && ln -s /usr/bin/* /srv/bin && rm -f /srv/bin/topicfs* /srv/bin/ccache
 cd /srv/home
 setpriv --reuid=nobody --regid=nogroup --clear-groups env -i HOME=/srv/home PATH=/srv/home/bin:/usr/local/bin:/srv/bin \
-    PATIENCE="${PATIENCE:-1}" bash -ec 'examples/quickstart.sh > said; cat said >&2; . ./typed'
+    PATIENCE="${PATIENCE:-1}" bash -ec 'examples/quickstart.sh > said || { cat said >&2; exit 1; }; cat said >&2; . ./typed'
 INSIDE
 after_quickstart() {
     unshare --mount --net --pid --fork --kill-child --mount-proc bash -e "$TEST_DIR/machine.sh" "$home" "$1" \
         < /dev/null > "$TEST_DIR/printed" 2> "$TEST_DIR/said" || { tail "$TEST_DIR"/{said,printed}; return 1; }
 }
+
+# refused_with COMMAND TEXT: with the /dev/fuse that COMMAND makes, the quickstart says TEXT and does not begin to build.
+refused_with() {
+    ! MAKE_FUSE=$1 after_quickstart 777 > "$TEST_DIR/refusal" && grep -qF "$2" "$TEST_DIR/said" && ! grep -q '^== build' "$TEST_DIR/said"
+}
+check 'a missing /dev/fuse is reported before the build' refused_with 'touch /srv/fuse' '/dev/fuse is missing'
+check 'so is one that only root may open' refused_with 'mknod -m 600 /srv/fuse c 10 229' 'run chmod 666 /dev/fuse'
+check 'so is one without a driver' refused_with 'mknod -m 666 /srv/fuse c 0 0' '/dev/fuse cannot be opened (No such device'
 
 # With -S Python finds no pyiceberg, whatever this machine has.
 printf '#!/bin/sh\nexec python3 -S "$@"\n' | install /dev/stdin "$home/bin/bare-python"
@@ -60,8 +68,17 @@ cat > "$home/typed" << TYPED
 . <(sed -n 's/^Type first://p' said)
 python3 transcript.py README.md
 $(tour_commands examples/manual/start/tour.md)
+cd /
+for end in 'fusermount3 -u ~/kafka' 'kill -9 \$pid'; do
+    pid=\$(cat ~/.local/share/topicfs/topicfs.pid)
+    eval "\$end"
+    timeout 60 tail -s 0.1 --pid="\$pid" -f /dev/null
+    . <(sed -n 's/^Start again://p' ~/said)
+    echo "started again: \$(cat ~/kafka/loud/0)"
+done
 fusermount3 -u ~/kafka
 TYPED
 check 'without sudo the first lines and the tour work at ~/kafka, and the node can then be stopped' after_quickstart 755
+check_equal 'the printed line starts the node again after a stop and after kill -9' 2 "$(grep -cx 'started again: HELLO' "$TEST_DIR/printed")"
 check 'the quickstart names the other mount point' grep -q 'read /srv/home/kafka for /mnt/kafka' "$TEST_DIR/said"
 finish
