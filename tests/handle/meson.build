@@ -1,7 +1,9 @@
 handle_fixture = static_library('handle_fixture', 'broker_fixture.c', 'copier_fixture.c', 'produce_fixture.c', 'fetch_fixture.c',
     'memory_sweep.c', 'replica_fetch_fixture.c', include_directories: include_directories('..'),
     dependencies: [handle_dep, simulation_dep])
+# Many programs link most of the product with this fixture. The product's line numbers would be half of their size.
 handle_fixture_dep = declare_dependency(link_with: handle_fixture, include_directories: include_directories('..'),
+    link_args: get_option('debug') or get_option('b_sanitize') != 'none' ? [] : ['-Wl,--strip-debug'],
     dependencies: [handle_dep, simulation_dep])
 foreach name : [
     'access_test',

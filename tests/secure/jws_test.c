@@ -40,12 +40,18 @@ static void every_algorithm_is_checked(void **state)
     static const char *const algorithms[] = {"RS256", "RS384", "RS512", "PS256", "PS384",
                                              "PS512", "ES256", "ES384", "ES512", "EdDSA"};
     const char *why;
+    struct token_key pair[2] = {{.key = NULL}, {.key = NULL}};
     for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++) {
-        struct token_key pair[] = {token_key_make(algorithms[i], "one"),
-                                   token_key_make(algorithms[i], "two")};
+        /* An RSA key takes long to make, so RS* and PS* share a pair. */
+        for (int k = 0; k < 2; k++) {
+            if (i == 0 || algorithms[i][0] == 'E') {
+                token_key_done(&pair[k]);
+                pair[k] = token_key_make(algorithms[i], "one");
+            }
+            pair[k].algorithm = algorithms[i];
+        }
         struct jwks *keys = published(pair, 1);
         assert_int_equal(check(token_make(&pair[0], NULL, claims), keys, &why), ERROR_NONE);
-        pair[1].id = "one";
         assert_int_equal(check(token_make(&pair[1], NULL, claims), keys, &why), ERROR_NOT_FOUND);
         assert_string_equal(why, "the token's signature is wrong");
         char *changed = token_make(&pair[0], NULL, claims);
@@ -53,9 +59,9 @@ static void every_algorithm_is_checked(void **state)
         *payload = *payload == 'A' ? 'B' : 'A';
         assert_int_equal(check(changed, keys, &why), ERROR_NOT_FOUND);
         jwks_unref(keys);
-        token_key_done(&pair[0]);
-        token_key_done(&pair[1]);
     }
+    token_key_done(&pair[0]);
+    token_key_done(&pair[1]);
 }
 
 static void a_key_is_found_by_its_id_or_tried(void **state)

@@ -311,18 +311,23 @@ static void flag(struct simulated_inode *inode)
         inode->flagged = true;
 }
 
-static void unflag_all(struct simulated_tree *tree)
+/* Only the flags of these directories are read, and a tree may have far more inodes. */
+static void unflag_changed(struct simulated_tree *tree)
 {
-    list_for_each(link, &tree->inodes)
+    list_for_each(link, &tree->changes)
     {
-        container_of(link, struct simulated_inode, link)->flagged = false;
+        struct name_change *change = container_of(link, struct name_change, link);
+        if (change->from != NULL)
+            change->from->flagged = false;
+        if (change->to != NULL)
+            change->to->flagged = false;
     }
 }
 
 void simulated_tree_sync(struct simulated_tree *tree, struct simulated_inode *directory)
 {
     ASSERT(directory->is_directory);
-    unflag_all(tree);
+    unflag_changed(tree);
     directory->flagged = true;
     /* From the newest back: a move takes all that came before it in its other directory along. */
     for (struct list *link = tree->changes.previous; link != &tree->changes;
@@ -389,7 +394,7 @@ static void restore(struct simulated_tree *tree, struct simulated_inode *inode,
 void simulated_tree_crash(struct simulated_tree *tree, struct random *random)
 {
     /* Flagged: nothing later of this directory is kept. */
-    unflag_all(tree);
+    unflag_changed(tree);
     list_for_each_safe(link, &tree->changes)
     {
         struct name_change *change = container_of(link, struct name_change, link);

@@ -2,8 +2,9 @@ wire_samples = custom_target('sample_messages',
     input: wire_schemas, output: 'sample_messages.c',
     depend_files: [wire_generator, files('generate_sample.py')],
     command: [python, '-B', files('generate_sample.py'), '@OUTPUT@', '@INPUT@'])
+# Optimising this file would take seconds.
 wire_samples_library = static_library('wire_samples', wire_samples, dependencies: [wire_dep],
-    include_directories: include_directories('.'))
+    c_args: ['-O0', '-U_FORTIFY_SOURCE'], include_directories: include_directories('.'))
 wire_samples_dep = declare_dependency(link_with: wire_samples_library,
     include_directories: include_directories('.'), dependencies: [wire_dep])
 message_echo = executable('message_echo', 'message_echo.c', dependencies: [wire_samples_dep])
