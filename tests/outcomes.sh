@@ -134,6 +134,7 @@ count_output() {
 
 # Records in the file $history whether test $1 has passed on the tree $source. Its outcomes have names that match $2,
 # by default its own name. A failure deletes the earlier passes, so the next `ci` or `all --resume` repeats the test.
+# A pass with short rounds is not recorded, or `all --resume` would leave out the full ones.
 # A test that cannot run here has had its turn, or it would keep the other heavy tests waiting.
 remember() {
     [ -n "${history:-}" ] || return 0
@@ -141,7 +142,7 @@ remember() {
         flock 8
         outcomes=$(awk -F'\t' -v names="^(${2:-$1})$" '$2 ~ names { print $1 }' "$results" | sort -u)
         if [ "$outcomes" = passed ]; then
-            echo "$1 ${source:?}" >> "$history"
+            [ "${TEST_ROUNDS:-}" = short ] || echo "$1 ${source:?}" >> "$history"
         elif [ "$1" != tidy/changes ]; then # Its passes say which commits need no lint again.
             [ ! -e "$history" ] || sed -i "\|^$1 |d" "$history"
             [[ $outcomes == *failed* ]] || echo "$1 skipped" >> "$history"

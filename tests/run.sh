@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what the tests need, builds, and runs them. tests/README.md says what each depth runs.
-#   run.sh                   one build, the unit tests, a slice of the simulator, and each feature once
-#   run.sh ci                that, every light script, the sanitizers, the lint, and the heavy tests whose turn it is
+#   run.sh                   one build, the unit tests with short rounds, a slice of the simulator, and each feature once
+#   run.sh ci                that with full rounds, every light script, the sanitizers, the lint, and the heavy tests whose turn it is
 #   run.sh all               everything
 #   run.sh all 2/4           the second of four shards
 #   run.sh all --resume      the tests that have not passed on this source, or since the commit $SINCE; also with a shard
@@ -23,7 +23,8 @@ export CALLED_FROM=$PWD
 cd -P "$(dirname "$0")/.." || exit 1
 
 history=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests/history
-export TEST_HISTORY=$history TEST_DEPTH=${1:-}
+export TEST_HISTORY=$history TEST_DEPTH=${1:-} TEST_ROUNDS=full
+[ $# -gt 0 ] || TEST_ROUNDS=short
 [ "$*" != all ] || UNTESTED=yes
 case ${1:-} in
 -h | --help) exec sed -n '3,/^set /s/^# //p' tests/run.sh ;;
@@ -127,9 +128,10 @@ sanitized_targets() {
 
 # Work without deadlines. Beside scripts it gets a processor only while they wait.
 run_idle_work() {
-    local name command
+    local name command slice=(--suite sim)
     compile build-gcc "${unit_targets[@]}"
-    ! is_planned sim/slice || { PATIENCE=20 run_meson_tests sim build-gcc --suite sim; remember sim/slice 'sim(/.*)?'; }
+    [ "$TEST_ROUNDS" = full ] || slice+=(--no-suite twice)
+    ! is_planned sim/slice || { PATIENCE=20 run_meson_tests sim build-gcc "${slice[@]}"; remember sim/slice 'sim(/.*)?'; }
     if is_planned asan || is_planned fuzz; then
         # shellcheck disable=SC2046 # A word each target.
         configure build-asan && compile build-asan $(sanitized_targets)
@@ -146,13 +148,21 @@ run_idle_work() {
     wait
 }
 
+# Runs the unit tests of build-$1, all or those after $2, as test $2. In `ci` build-gcc has run their full rounds.
+run_sanitized_units() {
+    local -x TEST_ROUNDS=full
+    [ "$TEST_DEPTH" != ci ] || TEST_ROUNDS=short
+    run_meson_tests "$1" "build-$1" --suite unit "${@:3}"
+    remember "$2" "$1(/.*)?"
+}
+
 run_sanitizers() {
     local name
     if is_planned asan || is_planned fuzz; then
         # shellcheck disable=SC2046 # A word each target.
         build build-asan $(sanitized_targets)
     fi
-    ! is_planned asan/unit || { run_meson_tests asan build-asan --suite unit; remember asan/unit 'asan(/.*)?'; }
+    ! is_planned asan/unit || run_sanitized_units asan asan/unit
     # Whole nodes: their threads, mounts and peers reach code that no unit test does.
     for name in $(planned light 'asan/.*/.*'); do
         start_test 4 "$name" env TOPICFS="$PWD/build-asan/broker/daemon/topicfs" "tests/${name#asan/}.sh"
@@ -166,8 +176,7 @@ run_sanitizers() {
     [[ " ${names[*]} " == *" monitor_test "* ]] || note failed tsan "tests/thread_marker.c did not see the threads of monitor_test"
     # The thread sanitizer of these compilers needs addresses laid out as they were before Linux 6.
     ! setarch "$(uname -m)" -R true 2> /dev/null || runner=(setarch "$(uname -m)" -R)
-    run_meson_tests tsan build-tsan --suite unit "${names[@]}"
-    remember tsan 'tsan(/.*)?'
+    run_sanitized_units tsan tsan "${names[@]}"
 }
 
 # Prints the programs of build-gcc that the planned scripts run. Most need only the product.
@@ -236,7 +245,9 @@ start_scripts heavy 3 # A heavy script may begin with a download, and look idle.
 wait_for_tests
 if is_planned unit; then
     build build-gcc tests/libthread_marker.so "${unit_targets[@]}"
-    run_meson_tests unit build-gcc --suite unit --wrapper 'env LD_PRELOAD=tests/libthread_marker.so' "${unit_names[@]}"
+    # More than the processors, because the tests of timeouts wait for seconds.
+    run_meson_tests unit build-gcc --suite unit --num-processes $(($(nproc) + 2)) \
+        --wrapper 'env LD_PRELOAD=tests/libthread_marker.so' "${unit_names[@]}"
     [ -z "$(planned light unit)" ] || remember unit 'unit(/.*)?'
 fi
 run_sanitizers

@@ -5,6 +5,7 @@
 #include "backup/rounds.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -327,7 +328,7 @@ static void test_each_allocation_of_a_check_may_fail(void **state)
 {
     (void)state;
     long nth = 0;
-    for (bool has_fired = true; has_fired; nth++) {
+    for (bool has_fired = true; has_fired; nth += round_step()) {
         struct scene scene = scene_robbed();
         backup_node_configure(scene.old, NULL, "topicfs.backup.interval.ms=3600000");
         backup_node_run(scene.old, CHECK_MS / 2);

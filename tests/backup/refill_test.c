@@ -7,6 +7,7 @@
 #include "catalog/deletions.h"
 #include "catalog/setback.h"
 #include "sim/simulated_disk.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <stdlib.h>
@@ -460,7 +461,7 @@ static void test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_ope
     grown.node->bucket->is_read_only = true; /* Each attempt finds the same bucket. */
     for (enum fault fault = FAULT_POWER; fault <= FAULT_ALLOCATION; fault++) {
         int nth = 1;
-        for (bool is_met = true; is_met; nth++) {
+        for (bool is_met = true; is_met; nth += round_step()) {
             recover(grown.node, grown.copy, true);
             is_met = fault_meet(&grown, fault, nth);
             assert_refilled(&grown);
@@ -484,7 +485,7 @@ static void test_a_fault_after_a_skipped_manifest_gives_no_offset_twice(void **s
     for (int i = 0; i < 4; i++) {
         bool is_met = true;
         int nth = 1;
-        for (; is_met; nth++) {
+        for (; is_met; nth += round_step()) {
             struct grown grown = grown_begin(configs[i < 2 ? 2 : 0], NULL);
             grow(&grown, 20);
             recover_with_older_bucket(&grown);

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "catalog/survivors.h"
 #include "handle/security/access.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -526,7 +527,7 @@ static void test_each_allocation_fails_once(void **state)
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     long nth = 0;
-    for (bool has_fired = true; has_fired; nth++) {
+    for (bool has_fired = true; has_fired; nth += round_step()) {
         (void)fresh_start(&scene);
         memory_fault_arm(nth);
         restore_despite_faults(&scene, whole);
@@ -544,11 +545,10 @@ static void test_the_power_is_cut_after_each_event(void **state)
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     int nth = 0;
-    for (bool was_done = false; !was_done; nth++) {
+    for (bool was_done = false; !was_done; nth += round_step()) {
         struct backup_node *fresh = fresh_start(&scene);
-        int events = nth;
         begin(fresh, whole);
-        backup_node_until(fresh, counts_down, &events);
+        backup_node_until(fresh, counts_down, &(int){nth});
         was_done = progress_of(fresh).state == RESTORE_DONE;
         random_seed(&fresh->random, (uint64_t)nth);
         backup_node_crash(fresh, nth % 3 == 0 ? NODE_KILLED : NODE_POWER_CUT);

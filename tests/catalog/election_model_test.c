@@ -5,6 +5,7 @@
  * ELECTION_MODEL_SEED one of them. */
 #include "base/memory.h"
 #include "election_checks.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -351,7 +352,7 @@ static void the_invariants_hold(void **state)
     struct run *run = memory_allocate(sizeof *run);
     assert_non_null(run);
     uint64_t only = number_from("ELECTION_MODEL_SEED", 0);
-    uint64_t seeds = number_from("ELECTION_MODEL_SEEDS", SEEDS);
+    uint64_t seeds = number_from("ELECTION_MODEL_SEEDS", SEEDS / round_step());
     uint64_t totals[CATALOG_REPLICA_YIELD + 1] = {0};
     struct model_history events = {.unclean_elections = 0};
     for (uint64_t seed = only == 0 ? 1 : only; seed <= (only == 0 ? seeds : only); seed++) {

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/tree_removal.h"
 #include "elsewhere_fixture.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
@@ -207,7 +208,7 @@ static bool is_honest(int error)
 
 static void sweep(struct kernel *kernel, deed act, size_t number)
 {
-    for (long at = 0;; at++) {
+    for (long at = 0;; at += round_step()) {
         assert_true(at < ALLOCATIONS_MAX);
         memory_fault_arm(at);
         int error = act(kernel);

@@ -3,6 +3,8 @@
  * the pieces of its cleanings. Whoever reads it ends with what was written last, always. */
 #include "log/cleaning_fixture.h"
 
+#include "tests/rounds.h"
+
 enum { KEYS = 12, LIVES = 300, STEPS = 250, DELETE_RETENTION_MS = 300, MAP_BYTES_MOST = 4000 };
 
 struct life {
@@ -199,7 +201,8 @@ static void nothing_is_lost_and_nothing_comes_back(void **state)
     (void)state;
     const char *first = getenv("SEED");
     uint64_t seed = first == NULL ? 1 : strtoull(first, NULL, 10);
-    uint64_t count = getenv("SEEDS") == NULL ? LIVES : strtoull(getenv("SEEDS"), NULL, 10);
+    const char *lives = getenv("SEEDS");
+    uint64_t count = lives == NULL ? (uint64_t)(LIVES / round_step()) : strtoull(lives, NULL, 10);
     int cleanings = 0;
     for (uint64_t i = 0; i < count; i++) {
         if (getenv("VERBOSE") != NULL)

@@ -194,7 +194,8 @@ static void a_cleaning_survives_every_fault_and_power_cut(void **state)
                           .check = scene_check,
                           .context = &scene,
                           .seed = 7,
-                          .may_succeed = true};
+                          .may_succeed = true,
+                          .is_long = true};
     (void)sweep_faults(&sweep);
     sweep.persistent = true;
     (void)sweep_faults(&sweep);

@@ -129,8 +129,8 @@ static void test_sweeps(void **state)
     for (enum change change = OFFLOAD; change <= EXPIRE; change++) {
         struct scene scene = {twins, change};
         /* Files that are in nobody's way may stay, and a snapshot may be left out. */
-        struct sweep sweep = {prepare, scenario,       check,
-                              &scene,  .seed = change, .may_succeed = true};
+        struct sweep sweep = {
+            prepare, scenario, check, &scene, .seed = change, .may_succeed = true, .is_long = true};
         assert_true(sweep_crashes(&sweep, 2) > 20);
         assert_true(sweep_memory(&sweep) > 20);
         sweep.operations = SIMULATED_CHANGE;

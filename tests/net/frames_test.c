@@ -4,6 +4,7 @@
 
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -150,7 +151,7 @@ static void frames_in_any_pieces_are_taken(void **state)
     for (size_t p = 0; p < sizeof pieces / sizeof pieces[0]; p++) {
         size_t size = 0;
         for (size_t i = 0; i < sizeof records / sizeof records[0]; i++) {
-            if (pieces[p] < 100 && records[i] > 100000)
+            if (pieces[p] < 100 && records[i] > (rounds_are_short() ? 16384 : 100000))
                 continue;
             number++;
             size += frame_produce(number, 0, number, records[i], bytes + size, (8 << 20) - size);

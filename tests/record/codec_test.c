@@ -5,6 +5,7 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "tests/record/samples.h"
+#include "tests/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -67,7 +68,7 @@ static void every_size_and_level_comes_back(void **state)
         const int levels[] = {codec_level_default((enum codec)codec), -1000, 1, 12, 1000};
         for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
             for (size_t j = 0; j < sizeof levels / sizeof levels[0]; j++) {
-                if (j > 0 && sizes[i] > 131073)
+                if (j > 0 && sizes[i] > (rounds_are_short() ? 32769 : 131073))
                     continue; /* The highest levels are slow. */
                 struct slice in = slice_from(bytes, sizes[i]);
                 struct buffer *packed = compress(context, codec, levels[j], in);
@@ -108,7 +109,7 @@ static void the_cap_is_exact(void **state)
  * format can reach (LZ4 takes one frame, snappy's best is 1 to 21). */
 static struct buffer *make_bomb(struct codec_context *context, unsigned codec)
 {
-    size_t zeros_size = 64 << 20;
+    size_t zeros_size = rounds_are_short() ? 17 << 20 : 64 << 20; /* Above the largest cap. */
     uint8_t *zeros = calloc(1, zeros_size);
     struct buffer *one = compress(context, codec, 1, slice_from(zeros, zeros_size));
     free(zeros);

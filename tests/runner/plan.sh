@@ -98,14 +98,16 @@ source=$(git rev-parse HEAD)
     run_test mount/read echo 'skip - a program is missing'
     run_test mount/tx sh -c 'echo "ok - one"; exit 143'
     run_test mount/keys echo 'ok - one'
+    sed -i '\|^mount/door |d' "$history"
+    TEST_ROUNDS=short run_test mount/door echo 'ok - one'
 ) > /dev/null
-check_equal 'a test that failed, skipped or was interrupted is left' 'mount/append mount/read mount/tx' "$(chosen all --resume | xargs)"
+check_equal 'a test that failed, skipped, was interrupted or had short rounds is left' 'mount/append mount/door mount/read mount/tx' "$(chosen all --resume | xargs)"
 check_equal 'but a skipped test has had its turn' 'mount/read skipped' "$(grep -E '^mount/(append|read|tx) ' "$history")"
 echo >> fs/kinds/acls.c
 check_same 'an edit makes all passes stale' "$all" <(chosen all --resume)
 commit change
 check_same 'and so does a commit' "$all" <(chosen all --resume)
-check_equal 'unless SINCE accepts them' 'mount/append mount/read mount/tx' "$(SINCE=HEAD^ chosen all --resume | xargs)"
+check_equal 'unless SINCE accepts them' 'mount/append mount/door mount/read mount/tx' "$(SINCE=HEAD^ chosen all --resume | xargs)"
 SINCE=nowhere check_error 'a wrong commit is refused' 'SINCE=nowhere is no commit' tests/run.sh --list ci
 
 have_passed <<< tidy/changes

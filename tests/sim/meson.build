@@ -200,8 +200,8 @@ foreach name, slice : {
 }
     test(name + '_seeds', slice[0], args: ['--seed', slice[1], '--count', slice[2]], suite: 'sim', timeout: 300)
     if slice[3] != ''
-        test(name + '_same_seed_same_trace', slice[0], args: ['--seed', slice[1], '--count', slice[3], '--twice'], suite: 'sim',
-            timeout: 300)
+        test(name + '_same_seed_same_trace', slice[0], args: ['--seed', slice[1], '--count', slice[3], '--twice'],
+            suite: ['sim', 'twice'], timeout: 300)
     endif
 endforeach
 test('quorum_figure8', simulate_quorum, args: ['--figure8', '--seed', '1', '--count', '60'], suite: 'sim', timeout: 300)

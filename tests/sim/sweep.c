@@ -3,10 +3,16 @@
 #include "sim/sweep.h"
 
 #include "base/memory.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 
 enum { SWEEP_RUNS_MAX = 100000 };
+
+static int step_of(const struct sweep *sweep)
+{
+    return sweep->is_long ? round_step() : 1;
+}
 
 static struct simulated_storage *prepared(const struct sweep *sweep, uint64_t seed)
 {
@@ -44,7 +50,7 @@ static void check(const struct sweep *sweep, struct simulated_storage *simulated
 
 int sweep_faults(const struct sweep *sweep)
 {
-    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown++) {
+    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown += step_of(sweep)) {
         struct simulated_storage *simulated = prepared(sweep, sweep->seed + (uint64_t)countdown);
         arm(sweep, simulated, countdown);
         enum error got = sweep->scenario(simulated_storage_seam(simulated), sweep->context);
@@ -62,7 +68,7 @@ int sweep_faults(const struct sweep *sweep)
 
 int sweep_memory(const struct sweep *sweep)
 {
-    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown++) {
+    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown += step_of(sweep)) {
         struct simulated_storage *simulated = prepared(sweep, sweep->seed);
         memory_fault_arm(countdown);
         enum error got = sweep->scenario(simulated_storage_seam(simulated), sweep->context);
@@ -109,7 +115,7 @@ static bool crash_once(const struct sweep *sweep, int countdown, int cut)
 
 int sweep_crashes(const struct sweep *sweep, int cuts)
 {
-    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown++) {
+    for (int countdown = 0; countdown < SWEEP_RUNS_MAX; countdown += step_of(sweep)) {
         bool met = false;
         for (int cut = 0; cut < cuts; cut++)
             met = crash_once(sweep, countdown, cut) || met;

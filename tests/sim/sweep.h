@@ -24,6 +24,7 @@ struct sweep {
     enum error error;    /* How; NONE for ERROR_STORAGE. */
     bool persistent;     /* The disk stays broken. */
     bool may_succeed;    /* The scenario rightly survives some faults (say why at the use). */
+    bool is_long;        /* Short rounds (tests/rounds.h) may leave out some of the calls. */
 };
 
 /* Refuses storage calls; returns the number of runs. */

@@ -2,6 +2,8 @@
 /* The bytes of a connection: large and many answers, halves of them, and such as no node sends. */
 #include "peer_fixture.h"
 
+#include "tests/rounds.h"
+
 #include <cmocka.h>
 #include <malloc.h>
 
@@ -94,7 +96,7 @@ static void half_an_answer_is_none(void **state)
     three_start(&three);
     long handshake = handshake_size(&three);
     asker_stop(&three.asker);
-    for (long at = 0; at < 121; at += 3) {
+    for (long at = 0; at < 121; at += 3L * round_step()) {
         asker_init(&three.asker, three.wire.port);
         asker_start(&three.asker);
         atomic_store(&three.wire.at, handshake + at);

@@ -3,6 +3,7 @@
 #include "sample.h"
 
 #include "base/memory.h"
+#include "tests/rounds.h"
 
 #include <cmocka.h>
 #include <setjmp.h>
@@ -138,9 +139,10 @@ static void damage_everywhere(const struct sample_message *kind, int16_t version
     if (bytes.size > DAMAGED_BYTES_MAX)
         return;
     uint8_t copy[DAMAGED_BYTES_MAX];
+    int step = round_step();
     memcpy(copy, bytes.data, bytes.size);
     for (size_t at = 0; at < bytes.size; at++) {
-        for (int flip = 1; flip < 256; flip++) {
+        for (int flip = 1; flip < 256; flip += step) {
             copy[at] ^= (uint8_t)flip;
             size_t left;
             enum error error = decode_copy(kind, version, copy, bytes.size, &left);
