@@ -19,7 +19,7 @@ from .world import Topic, World, require
 COORDINATOR = "__consumer_offsets", 0
 COPIED_KEYS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms"]  # Those that events change.
 RESTARTS = {"restart": signal.SIGUSR2, "kill": signal.SIGKILL}
-RESTS = {"stop", "pause"}
+RESTS = {"stop", "pause", "drill"}
 REST_TURNS = 3  # A standby that rests catches up once in so many turns.
 DELETED = re.compile(r"(\S+)/(\d+)(?: and \d+ more)?(?: on node \d+)?: the source deleted the offsets (\d+) to (\d+) before they were copied")
 # The manual announces these for a copy that lags by more than delete.retention.ms.
@@ -43,6 +43,9 @@ class Mirror:
     def suffers(self) -> str:
         return self.users[0].suffers
 
+    def sound_users(self) -> list["Standby"]:
+        return [user for user in self.users if user.is_sound and user.topic in self.world.topics.values()]
+
     def begin(self) -> None:
         if not self.has_begun:
             self.has_begun = True
@@ -54,17 +57,22 @@ class Mirror:
         self.west.start()
 
     def rest(self) -> None:
+        self.rests_since = self.world.day
         if self.suffers == "stop":
             self.west.end(signal.SIGTERM)
-        else:
+        elif self.suffers == "pause":
             self.west.order("pause")
-        self.rests_since = self.world.day
+        else:
+            self.switch()
 
     def wake(self) -> None:
         if self.rests_since is None:
             return
         self.has_missed_days |= self.rests_since < self.world.day
         self.rests_since = None
+        if self.suffers == "drill":
+            self.end_drill()
+            return
         for place in (place for user in self.users for place in user.topic.places):
             if 0 < read_replica(directory_of(self.west.node, place), 0)[0].stop < self.world.offset_at(place, EARLIEST):
                 self.gaps.add(place)
@@ -72,6 +80,20 @@ class Mirror:
             self.west.start()
         else:
             self.west.order("start")
+
+    def switch(self) -> None:
+        """After a rewind the groups may have to begin again, which the order must say."""
+        said = self.west.order("switch", "--without-source")
+        for user in self.sound_users():
+            if self.has_rewound and re.search(f"^repeated: +{user.topic.name}: ", said, re.M):
+                user.copied = {}
+            user.check_switch()
+
+    def end_drill(self) -> None:
+        """A rewind may empty a copy, which then forgets what it has missed."""
+        self.ends, self.gaps = {}, set()
+        self.west.order("start", "--topics", "*", "--accept", "writes")
+        self.rewind("*")
 
     def rewind(self, topics: str) -> None:
         self.has_rewound = True
@@ -116,7 +138,7 @@ class Mirror:
         if self.is_over:
             return
         self.is_over, ends = True, self.users[0].ends
-        users = [user for user in self.users if user.is_sound and user.topic in self.world.topics.values()]
+        users = self.sound_users()
         self.wake()
         for user in users:
             user.check(has_open_transactions=False)
@@ -126,12 +148,9 @@ class Mirror:
             self.west.client_file.unlink()
             self.restart(signal.SIGKILL)
         if ends != "copying":
-            self.west.order("switch", "--without-source")
-            for user in users:
-                user.check_switch()
+            self.switch()
         if ends == "drill":
-            self.west.order("start", "--topics", "*", "--accept", "writes")
-            self.rewind("*")
+            self.end_drill()
             for user in users:
                 user.check(has_open_transactions=False)
         if alarms := self.west.node.alarms():
@@ -165,11 +184,11 @@ class Standby(User):
             self.mirror.restart(RESTARTS[self.suffers])
 
     def read(self) -> None:
-        rests = self.mirror.suffers in RESTS
-        if not rests or len(self.commits) % REST_TURNS == 0:
+        if self is self.mirror.sound_users()[0] and len(self.commits) % REST_TURNS == 0:
             self.mirror.wake()
+        if self.mirror.rests_since is None:
             self.check(any(topic.has_transactions for topic in self.world.topics.values()))
-            if rests:
+            if self is self.mirror.sound_users()[-1] and self.mirror.suffers in RESTS:
                 self.mirror.rest()
         self.commit()
 
@@ -192,8 +211,7 @@ class Standby(User):
         self.check_records()
         self.mirror.ends |= {place: offsets.stop for place, offsets in self.source.items()}
         require(f"the copy of {self.topic.name} has the source's settings", self.has_settings)
-        if self.commits:  # An open transaction in any topic holds back the newest offsets.
-            require(f"the standby has the offsets {self.commits[-1]} in {self.topic.name}", lambda: self.has_offsets() or has_open_transactions)
+        self.check_offsets(may_lag=has_open_transactions)  # An open transaction in any topic holds back the newest offsets.
         self.is_sound = True
 
     def rows(self) -> dict[Place, list[str]]:
@@ -237,6 +255,10 @@ class Standby(User):
             raise Failed(f"it has {ours}, and the source has {theirs}")
         return True
 
+    def check_offsets(self, may_lag: bool) -> None:
+        if self.commits:
+            require(f"the standby has the offsets {self.commits[-1]} in {self.topic.name}", lambda: self.has_offsets() or may_lag)
+
     def has_offsets(self) -> bool:
         """An offset is one that the group has committed, or else it skips no record. It never goes back."""
         self.west.client.ask(NUMBER, "find_coordinator", 6, {"CoordinatorKeys": [self.group]})
@@ -252,15 +274,18 @@ class Standby(User):
         return self.copied == self.commits[-1]
 
     def check_switch(self) -> None:
-        """Nothing was left to copy, so the topic must be whole, and go on at the source's end."""
+        """Nothing was left to copy. So the topic must be whole, and go on at the source's end or behind the marker of an open transaction."""
+        self.is_sound = False
         self.check_records()
-        require("the group has its offsets after the switch", self.has_offsets)
+        self.check_offsets(may_lag=True)
         for place, row in self.rows().items():
-            end, last = self.world.offset_at(place, LATEST), self.topic.ledger.partitions[place[1]][-1]
-            if row[:2] != ["forced", str(end)]:
-                raise Wrong(f"{place} ends at {end} on the source, and has the status {row}")
-            batch = make_batch([(last.key, last.value)], self.world.now_ms())
+            end, last = self.west.offsets_of(place).stop, self.topic.ledger.partitions[place[1]][-1]
+            is_aborted = "aborted" in row[-1]
+            if row[0] != "forced" or not self.source[place].stop <= end - is_aborted <= self.world.offset_at(place, LATEST):
+                raise Wrong(f"{place} has {self.source[place]} on the source, ends at {end} after the switch, and has the status {row}")
+            batch = make_batch([(last.key, value := (last.value or b"") + b" ")], self.world.now_ms())
             self.west.client.insist(NUMBER, "produce", 8, {
                 "Acks": -1, "TimeoutMs": REQUEST_MS, "TopicData": [{"Name": place[0], "PartitionData": [{"Index": place[1], "Records": batch}]}]})
-            if (got := [(record.offset, record.value) for record in fetch(self.west.client, place, end, True)]) != [(end, last.value)]:
-                raise Wrong(f"{place} ends at {end} on the source, and gives {got!r:.200} after a write")
+            if (got := [(record.offset, record.value) for record in fetch(self.west.client, place, end, True)]) != [(end, value)]:
+                raise Wrong(f"{place} ends at {end} after the switch, and gives {got!r:.200} after a write")
+        self.is_sound = True
