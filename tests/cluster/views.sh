@@ -115,4 +115,9 @@ check 'and which voters it does not reach' wait_for 10 eval "[ \$(grep -c unreac
 heal "$lonely"
 check 'when it is back all is well' wait_for 30 is_ok_everywhere
 check 'and the same everywhere' wait_for 20 same_everywhere orders/.info
+
+silent=$(controller)
+member_pause "$silent"
+check_equal 'the quorum lists its voters while the controller does not answer' 3 "$(grep -c '^[0-9]' "$(mount_of $((silent % 3 + 1)))/.cluster/quorum")"
+member_resume "$silent"
 finish

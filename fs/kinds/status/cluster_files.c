@@ -143,7 +143,7 @@ static void add_voters(struct node_op *op)
                  voters[i].silent ? "unreachable" : "voter");
 }
 
-/* The controller knows; when it does not answer there are only the names of the columns. */
+/* Only the controller knows how far the members are. */
 static void cluster_quorum_run(struct node_op *op)
 {
     int32_t controller = broker_controller_id(op->op.tree->broker);
@@ -167,7 +167,10 @@ static void cluster_quorum_run(struct node_op *op)
     op->request.should_retry = client_never_retry;
     if (!node_op_send_await(op, QUORUM_WAIT_MS))
         return;
+    size_t heading_size = op->text.size;
     quorum_add(op);
+    if (op->text.size == heading_size)
+        add_voters(op);
     node_op_done(op, ERROR_NONE);
 }
 
