@@ -106,7 +106,8 @@ static void unknown_refuse(struct ack_relay *relay, struct slice line)
         const struct client_request *request = container_of(link, struct client_request, link);
         const struct files_response *response = request->response;
         bool is_old = request->error == ERROR_NONE && response->error_number == EOPNOTSUPP;
-        if (!has_looked(relay, request) && acks_fail(acks, is_old ? ERROR_STALE : ERROR_PENDING))
+        bool may_hold = !has_looked(relay, request) || request->maybe_applied;
+        if (may_hold && acks_fail(acks, is_old ? ERROR_STALE : ERROR_PENDING))
             (void)snprintf(acks->reason, sizeof acks->reason,
                            "%.*s: node %" PRId32 " may hold the claim, but %s", SLICE_PRINT(line),
                            request->target.node_id,
@@ -137,6 +138,14 @@ static void all_answered(struct client_gather *gather)
     op_unref(relay->op);
 }
 
+/* An idle connection may turn out to be broken. A node that is out of reach gets no retry. */
+static bool retries_after_break(struct client_request *request, enum error error)
+{
+    const struct catalog_node *node =
+        catalog_node_find(request->broker->catalog, request->target.node_id);
+    return request->maybe_applied && error_is_retriable(error) && node != NULL && !node->fenced;
+}
+
 static void node_ask(void *context, const struct catalog_node *node)
 {
     char topic_id[UUID_TEXT_BYTES];
@@ -156,7 +165,7 @@ static void node_ask(void *context, const struct catalog_node *node)
     body->data = slice_from(relay->lines.bytes, relay->lines.size);
     request->target = client_to_node(node->id);
     request->channel = CALL_READ;
-    request->should_retry = client_never_retry;
+    request->should_retry = retries_after_break;
     if (slice_is_null(body->path) || slice_is_null(body->new_path))
         (void)acks_fail(relay->acks, request->error = ERROR_OUT_OF_MEMORY);
     else
