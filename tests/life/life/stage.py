@@ -25,7 +25,7 @@ from .user import User
 from .web_readers import Http, Worker
 from .web_writer import Post
 from .windows import Windows
-from .world import NEVER_MS, Topic, World, require
+from .world import NEVER_MS, SECONDS, Topic, World, require
 from .writers import WRITERS, ByFile, ByTx, Writer
 
 ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "schemas": Schemas, "table": Table}
@@ -131,13 +131,18 @@ class Stage(World):
             if isinstance(user, ByFile):
                 self.ask(user, user.stop)
 
+    def longest_rest(self) -> int:
+        """A node that steps back rests twice as long after each relapse. In seconds."""
+        rests = (re.search(r"event=node_steps_back .*rest_ms=(\d+)", alarm) for node in self.nodes for alarm in node.alarms())
+        return max((2 * int(rest[1]) // 1000 for rest in rests if rest), default=0)  # It may relapse just after the fault.
+
     def count_on_all(self) -> None:
         """The fault of the network is over."""
         users, probes = self.users_on_bad_node(), self.probes
         self.has_fault, self.bad_nodes, self.probes = False, [], []
         for probe in probes:
             probe.stop()
-        self.settle()
+        self.settle(SECONDS + self.longest_rest())
         for probe in probes:
             probe.judge()
         if len(probes) > 1 and all(probe.has_failed for probe in probes):

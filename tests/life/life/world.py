@@ -38,7 +38,7 @@ EVERYTHING = ["TOPIC LITERAL *", "GROUP LITERAL *", "TRANSACTIONAL_ID LITERAL *"
 Command = list[str | Path]
 
 
-def require(words: str, condition: Callable[[], object]) -> None:
+def require(words: str, condition: Callable[[], object], seconds: float = SECONDS) -> None:
     """Waits for the condition. An error counts as not yet, as it does for a Kafka client."""
     errors = [""]
 
@@ -49,7 +49,7 @@ def require(words: str, condition: Callable[[], object]) -> None:
             errors.append(f" ({error})")
             return False
 
-    if not wait_until(SECONDS, holds):
+    if not wait_until(seconds, holds):
         raise Failed(f"waits in vain until {words}{errors[-1]}")
 
 
@@ -230,7 +230,7 @@ class World:
     def holders_of(self, place: Place) -> list[Node]:
         return [node for node in self.running() if node.number in self.replicas_of(place)]
 
-    def settle(self) -> None:
+    def settle(self, seconds: float = SECONDS) -> None:
         """Waits as an operator does between two steps. During a fault of the network no user waits for the cluster."""
         numbers = {node.number for node in self.running()}
 
@@ -242,5 +242,5 @@ class World:
                 state["LeaderId"] in numbers and set(state["IsrNodes"]) == numbers & set(state["ReplicaNodes"]) for state in states.values())
             return all(place in states for topic in self.topics.values() for place in topic.places) and (is_in_sync or self.has_fault)
 
-        require("the running replicas are in sync", lambda: all(map(is_settled, self.running())))
+        require("the running replicas are in sync", lambda: all(map(is_settled, self.running())), seconds)
         self.client.informant, self.client.refreshed = self.running()[-1], 0
