@@ -211,49 +211,13 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
         else if ((!aborted || decoder->write_line != NULL) && !batch_is_control(&header))
             error = batch_decode(decoder, &header);
         if (error == ERROR_NONE && !is_full(decoder) &&
-            consumer->decoded_to <= batch_last_offset(&header))
+            consumer->decoded_to <= batch_last_offset(&header)) {
             consumer->decoded_to = batch_last_offset(&header) + 1;
+            consumer->marker_count +=
+                batch_is_control(&header) && consumer->decoded_to <= consumer->end;
+        }
         bytes = slice_from(bytes.data + header.size, bytes.size - header.size);
     }
-    return error;
-}
-
-bool client_records_are_cached(const struct records *records)
-{
-    for (uint32_t i = 0; i < records->parts_count; i++) {
-        const struct records_part *part = &records->parts[i];
-        if (!storage_is_cached(part->file, part->position, part->size))
-            return false;
-    }
-    return true;
-}
-
-enum error client_records_gather(const struct records *records, struct buffer **ret_buffer,
-                                 struct slice *ret_bytes)
-{
-    size_t size = records->data.size;
-    *ret_buffer = NULL;
-    *ret_bytes = records->data;
-    if (records->parts_count == 0)
-        return ERROR_NONE;
-    for (uint32_t i = 0; i < records->parts_count; i++)
-        size += records->parts[i].size;
-    struct buffer *buffer = *ret_buffer = buffer_new(size);
-    if (buffer == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    size = records->data.size;
-    if (size > 0)
-        memcpy(buffer->data, records->data.data, size);
-    enum error error = ERROR_NONE;
-    for (uint32_t i = 0; i < records->parts_count && error == ERROR_NONE; i++) {
-        const struct records_part *part = &records->parts[i];
-        size_t got = 0;
-        error = storage_read(part->file, part->position, buffer->data + size, part->size, &got);
-        size += got;
-        if (got < part->size)
-            break;
-    }
-    *ret_bytes = slice_from(buffer->data, size);
     return error;
 }
 

@@ -104,6 +104,7 @@ struct client_consumer {
     int64_t stable_end;     /* Where the committed records ended at the last Fetch. */
     uint64_t fetched_bytes; /* From other brokers. The owner may use it unless it is busy. */
     uint64_t removed_count; /* Offsets that retention took before their fetch. Likewise. */
+    uint64_t marker_count;  /* Markers of transactions that it has passed. Likewise. */
     bool is_overtaken;      /* The error comes from fails_below_start. */
     bool is_held;           /* It fetches nothing until the owner clears this. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */

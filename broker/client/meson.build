@@ -5,6 +5,7 @@ client_library = build_target('client', files(
     'await.c',
     'consumer.c',
     'fetch.c',
+    'fetched_bytes.c',
     'gather.c',
     'group_list.c',
     'group_logs.c',

@@ -2,7 +2,7 @@
 /* The registry's life, and reading `_schemas` up to its end.
  *
  *   registry_refresh --> ListOffsets at the leader --> Fetch, parse (pool), apply --> done
- *         '-- a round has asked already --> the next round */
+ *         '-- a round has asked already --> the next round  '-- a gap --> read from the start */
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/report.h"
@@ -114,9 +114,21 @@ static void round_finish(struct registry *registry)
         executor_post(registry->broker->executor, &reader->task);
 }
 
+static void round_read(struct registry *registry);
+
+/* A node reads only when it is asked. Compaction may have removed a tombstone before that, and
+ * the state would then keep a deleted schema or setting. Only a gap in the offsets shows this. */
 static void consumer_ended(struct client_consumer *consumer)
 {
-    round_finish(consumer->owner);
+    struct registry *registry = consumer->owner;
+    const struct registry_reader *reader = &registry->reader;
+    bool has_gap = reader->was_resumed && reader->unseen_count > (int64_t)consumer->marker_count;
+    if (has_gap)
+        state_empty(registry);
+    if (has_gap && reader->error == ERROR_NONE)
+        round_read(registry);
+    else
+        round_finish(registry);
 }
 
 static void records_arrived(struct client_consumer *consumer)
@@ -131,8 +143,11 @@ static void records_arrived(struct client_consumer *consumer)
             has_memory = state_apply(registry, &record);
         }
         memory_free(line);
+        reader->unseen_count--;
     }
-    registry->next = consumer->next < consumer->end ? consumer->next : consumer->end;
+    int64_t next = consumer->next < consumer->end ? consumer->next : consumer->end;
+    reader->unseen_count += next - registry->next;
+    registry->next = next;
     if (!has_memory)
         state_empty(registry);
     reader->error = has_memory ? consumer->error : ERROR_OUT_OF_MEMORY;
@@ -186,6 +201,8 @@ static void end_known(struct client_request *request)
         registry->topic_id = consumer->topic_id;
     }
     consumer->next = registry->next;
+    reader->was_resumed = registry->next >= 0;
+    reader->unseen_count = 0;
     if (has_end && !client_consumer_is_over(consumer))
         client_consumer_fetch(consumer);
     else

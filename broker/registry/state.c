@@ -364,6 +364,17 @@ int32_t state_id_after_gap(const struct registry *registry, int32_t gap)
     return registry->highest_id + (gap < most ? gap : most);
 }
 
+/* The state still has the id's former schema if compaction has removed its tombstone. */
+static bool reuses_id(const struct registry *registry, const struct schema_record *record)
+{
+    if (record->kind != SCHEMA_RECORD_VERSION || record->is_tombstone ||
+        record->id > registry->highest_id)
+        return false;
+    const struct registry_schema *former =
+        schema_find_id(registry, context_of(record->subject), record->id);
+    return former == NULL || !schema_is_of_record(former, record);
+}
+
 bool state_apply(struct registry *registry, const struct schema_record *record)
 {
     if (record->kind == SCHEMA_RECORD_CLAIM) {
@@ -378,10 +389,7 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
             registry->gap_epoch = record->version;
         return true;
     }
-    registry->id_reuses +=
-        registry->is_whole && record->kind == SCHEMA_RECORD_VERSION && !record->is_tombstone &&
-        record->id <= registry->highest_id &&
-        schema_find_id(registry, context_of(record->subject), record->id) == NULL;
+    registry->id_reuses += registry->is_whole && reuses_id(registry, record);
     if (record->id > registry->highest_id)
         registry->highest_id = record->id;
     if (record->kind >= SCHEMA_RECORD_NOOP)

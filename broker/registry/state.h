@@ -84,6 +84,8 @@ struct registry_reader {
     struct timer deadline;
     struct client_request request;
     struct client_consumer consumer;
+    bool was_resumed;     /* The consumer did not begin at the log's start. */
+    int64_t unseen_count; /* The offsets that it has passed without a record. */
     enum error error;
 };
 

@@ -243,16 +243,15 @@ static bool is_sent(void *transaction)
     return !((struct client_transaction *)transaction)->is_busy;
 }
 
-static void a_transaction_that_was_left_open_is_ended(void **state)
+/* Leaves a transaction open, and registers `subject`. That aborts the transaction. */
+static int32_t add_behind_open_transaction(struct broker_fixture *f, const char *subject)
 {
-    struct broker_fixture *f = *state;
     struct client_transaction old = {.broker = &f->broker,
                                      .id = "topicfs.schemas",
                                      .is_stopping = &f->broker.stopping,
                                      .done = transaction_done};
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
-    assert_int_equal(add(f, "a", "\"int\""), 1);
     struct transaction_batch batch = {.topic_id = f->broker.registry->topic_id};
     options.is_transactional = true;
     batch_builder_init(&builder, &options);
@@ -264,11 +263,36 @@ static void a_transaction_that_was_left_open_is_ended(void **state)
     assert_int_equal(batch_builder_finish(&builder, NULL, &batch.batch), ERROR_NONE);
     client_transaction_send(&old, &batch, 10000);
     assert_true(simulated_executor_run_until(f->executor, is_sent, &old, 10000));
-    assert_int_equal(add(f, "c", "\"long\""), 3);
-    assert_null(registry_subject_find(f->broker.registry, slice_of("b")));
+    int32_t id = add(f, subject, "\"long\"");
     client_transaction_done(&old);
     batch_builder_done(&builder);
     buffer_unref(batch.batch);
+    return id;
+}
+
+static void a_transaction_that_was_left_open_is_ended(void **state)
+{
+    struct broker_fixture *f = *state;
+    assert_int_equal(add(f, "a", "\"int\""), 1);
+    assert_int_equal(add_behind_open_transaction(f, "c"), 3);
+    assert_null(registry_subject_find(f->broker.registry, slice_of("b")));
+}
+
+/* The subject "gone" is only in the state, so it stays until the topic is read from its start.
+ * tests/life/stories/idle_registry.story has a gap that compaction leaves. */
+static void new_records_and_markers_keep_the_state(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct registry *registry = f->broker.registry;
+    const struct schema_record gone = {
+        .subject = slice_of("gone"), .version = 1, .id = 7, .text = slice_of("\"bytes\"")};
+    assert_int_equal(add(f, "a", "\"int\""), 1);
+    assert_true(state_apply(registry, &gone));
+    foreign_put(f, "imported", 1, 7, "\"float\"", "");
+    assert_int_equal(registry_read(f), ERROR_NONE);
+    assert_int_equal(registry_id_reuses(registry), 1);
+    assert_int_equal(add_behind_open_transaction(f, "c"), 8);
+    assert_non_null(registry_subject_find(registry, gone.subject));
 }
 
 static bool is_step_over(void *steps)
@@ -373,6 +397,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(beside_older_nodes_writers_take_the_transactional_id,
                                         registry_setup_mixed, registry_teardown),
         WITH_REGISTRY(a_transaction_that_was_left_open_is_ended),
+        WITH_REGISTRY(new_records_and_markers_keep_the_state),
         WITH_REGISTRY(a_stop_at_any_moment_answers_every_request),
         cmocka_unit_test_setup_teardown(a_stop_at_any_moment_answers_every_request,
                                         registry_setup_mixed, registry_teardown),

@@ -31,6 +31,7 @@ TODAY = [
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
+    Known("an idle registry misses a tombstone that compaction has removed", "", ".* deleted for good", r"asks=one.*JOINS.*\ndays"),
     Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", BEFORE_UPGRADE),
     Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
     Known("the name of an open file has a smaller size after a removal", "tail.*tools=rust", ".*file truncated", f"JOINS.*{REMOVAL}"),

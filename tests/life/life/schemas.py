@@ -21,9 +21,10 @@ from .world import SECONDS, SET_FOR_TOPIC, Topic, World, require
 from .writers import CALLS, ByFile, ByKafka, ByKafkaTransaction, Writer
 
 REGISTRY = "_schemas", 0
-REGISTRY_SEGMENT_BYTES = 2000  # A few versions, so that the cleaner and damage find closed segments.
+# A segment has a few versions, so that the cleaner and damage find closed ones.
+REGISTRY_SETTINGS = {"internal.segment.bytes": "1024", "min.cleanable.dirty.ratio": "0.01"}
 TRY_AGAIN = {50001, 50002, 503}
-INCOMPATIBLE, ALREADY_DELETED = 40901, 40406
+NO_SUBJECT, SUBJECT_DELETED, VERSION_DELETED, INCOMPATIBLE = 40401, 40404, 40406, 40901
 
 
 class Version(NamedTuple):
@@ -36,14 +37,17 @@ class Subject(User):
     """Each version has a field of its own, so a record that is decoded with another version shows."""
     ids: set[int] = set()  # Of all subjects. Each story has its own process.
 
-    def __init__(self, world: World, topic: Topic, at: str) -> None:
+    def __init__(self, world: World, topic: Topic, at: str, asks: str) -> None:
         super().__init__(world, topic)
-        self.name, self.has_client = f"{topic.name}-value", at == "client"
+        self.name, self.has_client, self.asks_all = f"{topic.name}-value", at == "client", asks == "all"
         self.versions: dict[int, Version] = {}
         self.register()
+        # Each node sees this subject once. Then it is deleted for good, which leaves only a tombstone in the topic.
+        self.draft, self.has_draft = f"{topic.name}-draft", True
+        self.ids.add(self.ask("POST", "/versions", self.text_of(0), self.draft)["id"])
         if REGISTRY not in world.internal_places:
-            change = {"Name": "internal.segment.bytes", "Value": str(REGISTRY_SEGMENT_BYTES)}
-            world.administer("incremental_alter_configs", 0, Resources=[{"ResourceType": 2, "ResourceName": REGISTRY[0], "Configs": [change]}])
+            changes = [{"Name": key, "Value": value} for key, value in REGISTRY_SETTINGS.items()]
+            world.administer("incremental_alter_configs", 0, Resources=[{"ResourceType": 2, "ResourceName": REGISTRY[0], "Configs": changes}])
             world.internal_places.append(REGISTRY)
 
     def living(self) -> list[int]:
@@ -69,16 +73,17 @@ class Subject(User):
         return answer
 
     def nodes(self) -> list[Node]:
-        """Another node comes first for each version."""
+        """Another node comes first for each version, unless the user keeps to one."""
         nodes = self.world.running()
-        return nodes[len(self.versions) % len(nodes):] + nodes[:len(self.versions) % len(nodes)]
+        first = len(self.versions) % len(nodes) if self.asks_all else 0
+        return nodes[first:] + nodes[:first]
 
-    def ask(self, method: str, route: str, text: str | None = None) -> Any:
+    def ask(self, method: str, route: str, text: str | None = None, subject: str | None = None) -> Any:
         """A change may meet a restart. It then goes to the next node, as it does with a client that has all URLs."""
         answers, nodes = [], itertools.cycle(self.nodes())
 
         def is_answered() -> bool:
-            answers.append(self.ask_node(next(nodes), method, f"/subjects/{self.name}/{route}", text))
+            answers.append(self.ask_node(next(nodes), method, f"/subjects/{subject or self.name}{route}", text))
             return True
 
         require("the registry answers", is_answered)
@@ -103,11 +108,11 @@ class Subject(User):
         if number % 2 == 0 and (mount := self.some_mount()):
             if (results := [self.write_new(mount, incompatible), self.write_new(mount, text)]) != ["Invalid argument", "ok"]:
                 raise Failed(f"gets {results} for an incompatible and a compatible version on {mount.name}")
-            answer = self.ask("GET", "versions/latest")
+            answer = self.ask("GET", "/versions/latest")
         else:
-            if number > 1 and (refusal := self.ask("POST", "versions", incompatible)).get("error_code") != INCOMPATIBLE:
+            if number > 1 and (refusal := self.ask("POST", "/versions", incompatible)).get("error_code") != INCOMPATIBLE:
                 raise Wrong(f"gets {refusal} for an incompatible version")
-            answer = self.ask("POST", "versions", text)
+            answer = self.ask("POST", "/versions", text)
         if (answer.get("version"), answer.get("schema")) != (number, text) or answer["id"] in self.ids:
             raise Wrong(f"gets {answer} for version {number}; the ids so far are {sorted(self.ids)}")
         self.ids.add(answer["id"])
@@ -116,11 +121,19 @@ class Subject(User):
     def delete(self, number: int) -> None:
         if number % 2 == 0 and (mount := self.some_mount()):
             self.world.run("rm", mount / ".schemas" / self.name / str(number))
-        elif (answer := self.ask("DELETE", f"versions/{number}")) != number and answer.get("error_code") != ALREADY_DELETED:
+        elif (answer := self.ask("DELETE", f"/versions/{number}")) != number and answer.get("error_code") != VERSION_DELETED:
             raise Wrong(f"gets {answer} for the deletion of version {number}")
         self.versions[number] = self.versions[number]._replace(is_deleted=True)
 
+    def delete_draft(self) -> None:
+        for route, repeated in ("", SUBJECT_DELETED), ("?permanent=true", NO_SUBJECT):
+            if (answer := self.ask("DELETE", route, subject=self.draft)) != [1] and answer.get("error_code") != repeated:
+                raise Wrong(f"gets {answer} for the deletion of a subject")
+        self.has_draft = False
+
     def write(self) -> None:
+        if self.has_draft and self.met:
+            self.delete_draft()
         self.register()
         if len(self.versions) % 3 == 0:
             self.delete(self.living()[0])
@@ -135,6 +148,9 @@ class Subject(User):
         shown = {one["version"]: Version(one["id"], one["schema"], one["version"] not in living) for one in listed}
         if wrong := sorted(number for number in {*shown, *self.versions} if shown.get(number) != self.versions.get(number)):
             raise Wrong(f"node {node.number} has {shown.get(wrong[0])} as version {wrong[0]}, and not {self.versions.get(wrong[0])}")
+        draft = self.ask_node(node, "GET", f"/subjects/{self.draft}/versions?deleted=true")
+        if (draft if isinstance(draft, list) else draft.get("error_code")) != ([1] if self.has_draft else NO_SUBJECT):
+            raise Wrong(f"node {node.number} answers {draft} for a subject that {'exists' if self.has_draft else 'was deleted for good'}")
 
     def compare_files(self, mount: Path) -> None:
         folder, living = mount / ".schemas" / self.name, self.living()
@@ -145,10 +161,14 @@ class Subject(User):
             raise Wrong(f"gets other versions than {living} in {folder}: {lines!r:.600}")
 
     def read(self) -> None:
-        for node in self.world.running():
+        for node in self.nodes()[:None if self.asks_all or not self.met else 1]:
             self.compare(node)
         if mount := self.some_mount():
             self.compare_files(mount)
+
+    def finish(self) -> None:
+        self.asks_all = True
+        self.read()
 
 
 class AvroWriter(Writer):
@@ -212,10 +232,11 @@ DECODERS = {verb: READERS[verb] for verb in ("cat", "read", "follow", "tail-f", 
 class Schemas(User):
     """The other readers of a topic expect text. So the Avro records go to a twin of the topic, on which all events act too."""
 
-    def __init__(self, world: World, topic: Topic, writer: str = "produce", reader: str = "cat", checks: str = "no", **options: str) -> None:
+    def __init__(self, world: World, topic: Topic, writer: str = "produce", reader: str = "cat", checks: str = "no", asks: str = "all",
+                 **options: str) -> None:
         super().__init__(world, topic)
         twin, at = self.create_twin(checks == "yes"), options.get("at", "leader")
-        self.subject, self.writer = Subject(world, twin, at), WRITERS[writer](world, twin)
+        self.subject, self.writer = Subject(world, twin, at, asks), WRITERS[writer](world, twin)
         self.writer.subject = self.subject
         if isinstance(self.writer, ByFile):
             self.writer.at = at
@@ -230,7 +251,7 @@ class Schemas(User):
             options["file"] = random.choice([file for file in DECODERS[reader].files if ".decoded/" in file])
         writer = random.choice(list(WRITERS))
         checks = "no" if writer == "append-latest" else random.choice(["no", "yes"])  # They would refuse its deleted version.
-        return {"writer": writer, "checks": checks, "reader": reader} | options
+        return {"writer": writer, "checks": checks, "asks": random.choice(["all", "all", "one"]), "reader": reader} | options
 
     def create_twin(self, has_checks: bool) -> Topic:
         world, places = self.world, self.topic.places
