@@ -88,6 +88,8 @@ class Mirror:
             if self.has_rewound and re.search(f"^repeated: +{user.topic.name}: ", said, re.M):
                 user.copied = {}
             user.check_switch()
+        for user in self.sound_users():  # Two of them may have the same topic.
+            user.check_write()
 
     def end_drill(self) -> None:
         """A rewind may empty a copy, which then forgets what it has missed."""
@@ -96,7 +98,10 @@ class Mirror:
         self.rewind("*")
 
     def rewind(self, topics: str) -> None:
+        """It lowers the offsets of the groups to the point where it cuts the log."""
         self.has_rewound = True
+        for user in self.users:
+            user.copied = {}
         self.west.order("rewind", "--topics", topics)
 
     def excuses(self, line: str) -> bool:
@@ -279,13 +284,16 @@ class Standby(User):
         self.check_records()
         self.check_offsets(may_lag=True)
         for place, row in self.rows().items():
-            end, last = self.west.offsets_of(place).stop, self.topic.ledger.partitions[place[1]][-1]
-            is_aborted = "aborted" in row[-1]
+            end, is_aborted = self.west.offsets_of(place).stop, "aborted" in row[-1]
             if row[0] != "forced" or not self.source[place].stop <= end - is_aborted <= self.world.offset_at(place, LATEST):
                 raise Wrong(f"{place} has {self.source[place]} on the source, ends at {end} after the switch, and has the status {row}")
+        self.is_sound = True
+
+    def check_write(self) -> None:
+        for place in self.topic.places:
+            end, last = self.west.offsets_of(place).stop, self.topic.ledger.partitions[place[1]][-1]
             batch = make_batch([(last.key, value := (last.value or b"") + b" ")], self.world.now_ms())
             self.west.client.insist(NUMBER, "produce", 8, {
                 "Acks": -1, "TimeoutMs": REQUEST_MS, "TopicData": [{"Name": place[0], "PartitionData": [{"Index": place[1], "Records": batch}]}]})
             if (got := [(record.offset, record.value) for record in fetch(self.west.client, place, end, True)]) != [(end, value)]:
                 raise Wrong(f"{place} ends at {end} after the switch, and gives {got!r:.200} after a write")
-        self.is_sound = True
