@@ -17,11 +17,17 @@ from sweep.client import Failed, Wrong
 from sweep.nodes import TEST_DIR, enter_own_network
 
 from .draw import draw
-from .events import EVENTS, back, correct, heal
+from .events import EVENTS, missing_ends
 from .known import explain
 from .meetings import Meeting, Record, meetings_in
 from .stage import USERS, Stage
-from .story import Story, parse, text_of
+from .story import Line, Story, parse, text_of
+
+
+def let_happen(stage: Stage, event: Line) -> None:
+    for user in stage.users:
+        user.met.append(event.verb)
+    EVENTS[event.verb].happen(stage, **event.options)
 
 
 def play(stage: Stage, story: Story) -> None:
@@ -35,13 +41,10 @@ def play(stage: Stage, story: Story) -> None:
         elif line.verb in USERS:
             stage.join(line)
         else:
-            for user in stage.users:
-                user.met.append(line.verb)
-            EVENTS[line.verb].happen(stage, **line.options)
+            let_happen(stage, line)
             stage.turn()
-    heal(stage)  # A shortened story may end during a fault, or while a node is away.
-    back(stage)
-    correct(stage)
+    for verb in missing_ends(stage):
+        let_happen(stage, Line(verb, {}))
     stage.finish()
 
 

@@ -430,6 +430,13 @@ def heal(stage: Stage) -> None:
         stage.count_on_all()
 
 
+def missing_ends(stage: Stage) -> list[str]:
+    """A story may end during a fault, while a node is away, or with a wrong file."""
+    lasts = {"heal": stage.has_fault, "back": any(node.process is None for node in stage.nodes),
+             "correct": any(wrong_keys(stage, node) for node in stage.nodes)}
+    return [verb for verb, is_missing in lasts.items() if is_missing]
+
+
 class Event(NamedTuple):
     happen: Callable[..., None]
     choices: dict[str, list[str]] = {}  # The values of its options.

@@ -22,6 +22,7 @@ RESTARTS = {"restart": signal.SIGUSR2, "kill": signal.SIGKILL}
 RESTS = {"stop", "pause", "drill"}
 REST_TURNS = 3  # A standby that rests catches up once in so many turns.
 DELETED = re.compile(r"(\S+)/(\d+)(?: and \d+ more)?(?: on node \d+)?: the source deleted the offsets (\d+) to (\d+) before they were copied")
+OTHERS = re.compile(rf"{MIRROR}: and \d+ more$")  # .health names only the first few troubles of the status.
 # The manual announces these for a copy that lags by more than delete.retention.ms.
 NEEDS_REWIND = re.compile(r"(\S+)/\d+.*(?:may keep keys that the source has deleted|has lost or deleted some of their keys"
                           r"|is stopped: the source has compacted the transaction).*topicfs mirror rewind")
@@ -127,7 +128,7 @@ class Mirror:
         if self.has_rewound and "\nlag:       0 records" in status and self.west.has_set_aside():
             self.west.command("set-aside", "discard", "--all", "--accept", "records,results")
         troubles = [line for line in status.splitlines() if line.startswith(("trouble:", "doubt"))]
-        health = [line for line in self.west.read(".health").splitlines() if not line.startswith("ok")]
+        health = [line for line in self.west.read(".health").splitlines() if not line.startswith("ok") and not OTHERS.search(line)]
         if unexcused := [line for line in troubles + health if not self.excuses(line)]:
             raise Failed(unexcused[0])
         if bool(troubles) != bool(health):
