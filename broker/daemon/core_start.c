@@ -450,7 +450,7 @@ void core_init(struct core *core, struct executor *executor, struct catalog *cat
     *core = (struct core){.node_epoch = -1};
     core->broker.executor = executor;
     core->broker.catalog = catalog;
-    core->broker.config = config;
+    core->broker.config = core->broker.static_config = config;
     core->broker.node_id = -1;
     core_leftovers_watch(core, catalog);
 }

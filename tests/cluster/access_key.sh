@@ -11,6 +11,10 @@ for number in 1 2 3; do member_launch $number "$cluster_list" "$rules_on"; done
 for number in 1 2 3; do member_await $number || finish; done
 populate 1
 
+restart 3 "$rules_on"
+check_equal 'a node that keeps the key does not report that it opens' 0 \
+    "$(timeout 1 cat "$(mount_of 3)/.cluster/events" | grep -c 'no longer enforces')"
+
 member_kill 3
 member_start 3
 check_equal 'a node that lost the key denies' closed "$(doors 3)"
