@@ -21,7 +21,7 @@ from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
 from .world import NEVER_MS, TOPICFS, Topic, require
-from .writers import BATCH_RECORDS, BATCHES
+from .writers import BATCH_RECORDS, BATCHES, FIRST_CHANGED
 
 HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
 ROLLED_BYTES = 8000  # A segment of the smallest records.
@@ -66,8 +66,8 @@ def compaction(stage: Stage) -> None:
         stage.configure(topic, "min.compaction.lag.ms", 0)
     for topic in topics:
         for place in topic.places:
-            # The first batch of the last turn is in a closed segment, and so is the batch that replaces its last record.
-            replaced = topic.ledger.partitions[place[1]][-1 - (BATCHES - 1) * BATCH_RECORDS]
+            # The last turn's second batch replaces this record. More than a segment of records follows, however they are batched.
+            replaced = topic.ledger.partitions[place[1]][FIRST_CHANGED - BATCHES * BATCH_RECORDS]
             for node in stage.holders_of(place):
                 require(f"node {node.number} compacts {place}", lambda: all(
                     record.offset != replaced.offset for record in stored_records(node.data / ("%s-%d" % place))))

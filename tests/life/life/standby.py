@@ -262,8 +262,13 @@ class Standby(User):
         return True
 
     def check_offsets(self, may_lag: bool) -> None:
+        def is_current() -> bool:
+            if not self.has_offsets() and not may_lag:
+                raise Failed(f"it has {self.copied}, and says {self.west.read(f'.mirrors/{MIRROR}/status')!r}")
+            return True
+
         if self.commits:
-            require(f"the standby has the offsets {self.commits[-1]} in {self.topic.name}", lambda: self.has_offsets() or may_lag)
+            require(f"the standby has the offsets {self.commits[-1]} in {self.topic.name}", is_current)
 
     def has_offsets(self) -> bool:
         """An offset is one that the group has committed, or else it skips no record. It never goes back."""

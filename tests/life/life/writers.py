@@ -23,6 +23,7 @@ from .world import SECONDS, Command, Topic, World, require
 
 CALLS: Command = [sys.executable, "-IS", Path(__file__).parents[1] / "calls.py"]
 BATCHES, BATCH_RECORDS = 5, 24  # For each partition in each turn. That fills about two segments.
+FIRST_CHANGED = 3  # From this record on, each batch of a compacted topic has the same keys.
 ORDER_STEP_MS = 1_800_000
 ORDER_GRACE_MS = 4 * ORDER_STEP_MS
 FIRST_ORDER_MS = 1_584_921_600_000  # Berlin's clocks change about 300 orders later.
