@@ -86,6 +86,9 @@ static int64_t pass_rest_ms(const struct mirror_job_pass *run)
     /* The age of the offsets decides how much is read twice after a disaster. */
     if (run->pass.kind == MIRROR_PASS_GROUPS && rest_ms > GROUPS_REST_MS)
         rest_ms = took_ms > GROUPS_REST_MS ? took_ms : GROUPS_REST_MS;
+    /* One pass that met an outage, or a sleep of this machine, says little about the next. */
+    if (rest_ms > 2 * run->rest_ms)
+        rest_ms = 2 * run->rest_ms;
     if (rest_ms < least_ms || run->pass.kind == MIRROR_PASS_SCHEMAS) /* It paces itself. */
         return least_ms;
     return rest_ms < PASS_REST_MAX_MS ? rest_ms : PASS_REST_MAX_MS;
@@ -109,7 +112,8 @@ static void pass_ended(struct procedure *procedure)
     run->whole_ms = pass->error == ERROR_NONE ? run->began_ms : run->whole_ms;
     run->has_collisions =
         pass->has_collisions || (run->has_collisions && pass->error != ERROR_NONE);
-    run->due_ms = mirror_now_ms(job->control) + pass_rest_ms(run) - pass->waited_ms;
+    run->rest_ms = pass_rest_ms(run);
+    run->due_ms = mirror_now_ms(job->control) + run->rest_ms - pass->waited_ms;
     if (pass->error == ERROR_NONE || pass->count > run->count)
         run->count = pass->count;
     text_replace(&run->troubles, &pass->troubles);

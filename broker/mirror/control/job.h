@@ -47,7 +47,7 @@ struct mirror_job_pass {
     struct mirror_pass pass;
     struct mirror_job *job;
     bool has_run;
-    int64_t started_ms, due_ms;
+    int64_t started_ms, due_ms, rest_ms;
     int64_t began_ms; /* The start on the wall clock. */
     uint32_t count;
     struct text troubles, remarks;
