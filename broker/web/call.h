@@ -13,6 +13,8 @@
 
 enum { WEB_BODY_BYTES_MAX = 16 << 20 };
 
+#define WEB_TYPE_EVENTS "text/event-stream"
+
 #define WEB_INPUT_ENDED_REASON                                                                     \
     "this request may wait, so keep both sides of the connection open until it is answered"
 

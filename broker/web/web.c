@@ -61,9 +61,25 @@ static struct executor *executor_of(const struct web *web)
 
 /* ---- answers ---- */
 
+/* A browser's EventSource gives up after an error status, but comes back after a broken stream. */
+static void events_break(struct open_call *open)
+{
+    struct http_response *response = open->call.response;
+    if (open->is_streaming || open->call.http->method != HTTP_METHOD_GET ||
+        !slice_equals(http_request_header(open->call.http, "Accept"), slice_of(WEB_TYPE_EVENTS)))
+        return;
+    text_done(&response->body);
+    response->status = 200;
+    response->type = WEB_TYPE_EVENTS;
+    open->is_streaming = true;
+    http_stream_begin(response, HTTP_LENGTH_UNKNOWN);
+}
+
 static void call_end(struct open_call *open, bool is_whole)
 {
     struct http_response *response = open->call.response;
+    if (open->web->is_stopped && (!is_whole || open->cut_reason != NULL))
+        events_break(open);
     bool aborts = open->is_streaming && (!is_whole || open->cut_reason != NULL);
     if (!open->is_streaming && open->cut_reason != NULL) {
         bool is_by_client = open->call.needs_client && open->call.has_input_ended;

@@ -14,7 +14,6 @@
 #include "web/call.h"
 
 #define WEB_TYPE_JSON "application/json"
-#define WEB_TYPE_EVENTS "text/event-stream"
 #define BATCH_FILES_REASON "max, wait and hold are for a POST without a body to claim, take or next"
 
 struct transfer;

@@ -21,6 +21,8 @@ plain=$!
 check 'a write waits for the follower' wait_for 30 is_appended
 kill -TERM "$(pid_of 1)"
 check 'the stopping node refuses new requests' wait_for 30 is_refusing
+check_equal 'a browser gets a broken stream, after which it comes back' '200 text/event-stream 18' \
+    "$(at 1 events plain/.follow/.json/0 -w '%{http_code} %{content_type} %{exitcode}' 2> /dev/null)"
 member_resume $paused
 check 'the write succeeds' wait $plain
 check_not 'a stream does not end as complete' wait $follower
