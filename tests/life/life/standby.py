@@ -17,6 +17,7 @@ from .west import MIRROR, NUMBER, West
 from .world import Topic, World, require
 
 COORDINATOR = "__consumer_offsets", 0
+STATUS = f".mirrors/{MIRROR}/status"
 COPIED_KEYS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms"]  # Those that events change.
 RESTARTS = {"restart": signal.SIGUSR2, "kill": signal.SIGKILL}
 RESTS = {"stop", "pause", "drill"}
@@ -117,7 +118,7 @@ class Mirror:
 
     def is_sound(self) -> bool:
         """Follows the advice of the status, where the manual announces it."""
-        status = self.west.read(f".mirrors/{MIRROR}/status")
+        status = self.west.read(STATUS)
         if advice := NEEDS_REWIND.search(status):
             if not self.has_missed_days:
                 raise Wrong(f"a false alarm: {advice[0]}")
@@ -237,7 +238,7 @@ class Standby(User):
             if copy.stop < int(row[1]):
                 raise Wrong(f"{place} has {copy}, and the status {row}")
             if place in self.mirror.gaps and "the source deleted" not in row[-1] and \
-                    "%s/%d: the source deleted" % place not in self.west.read(f".mirrors/{MIRROR}/status"):
+                    "%s/%d: the source deleted" % place not in self.west.read(STATUS):
                 raise Failed(f"the status does not say that {place} has missed records")
         return True
 
@@ -264,7 +265,7 @@ class Standby(User):
     def check_offsets(self, may_lag: bool) -> None:
         def is_current() -> bool:
             if not self.has_offsets() and not may_lag:
-                raise Failed(f"it has {self.copied}, and says {self.west.read(f'.mirrors/{MIRROR}/status')!r}")
+                raise Failed(f"it has {self.copied}, and says {self.west.read(STATUS)!r}")
             return True
 
         if self.commits:
