@@ -31,6 +31,8 @@ TODAY = [
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
+    Known("a mirror copies no offsets for five minutes after its machine has slept",
+          "standby", "waits in vain until the standby has the offsets", BEFORE_UPGRADE + r".*\ndays"),
     Known("an idle registry misses a tombstone that compaction has removed", "", ".* deleted for good", r"asks=one.*JOINS.*\ndays"),
     Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", BEFORE_UPGRADE),
     Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),

@@ -14,7 +14,7 @@ from .judge import Reading
 from .story import Options
 from .user import User
 from .west import MIRROR, NUMBER, West
-from .world import Topic, World, require
+from .world import TOPICFS, Topic, World, require
 
 COORDINATOR = "__consumer_offsets", 0
 STATUS = f".mirrors/{MIRROR}/status"
@@ -191,6 +191,8 @@ class Standby(User):
             self.mirror.restart(RESTARTS[self.suffers])
 
     def read(self) -> None:
+        if self.west.node.program != TOPICFS and not self.world.has_old_nodes and self.west.node.runs():
+            self.mirror.restart(signal.SIGUSR2)
         if self is self.mirror.sound_users()[0] and len(self.commits) % REST_TURNS == 0:
             self.mirror.wake()
         if self.mirror.rests_since is None:
