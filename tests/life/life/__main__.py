@@ -71,7 +71,7 @@ def run(name: str, story: Story, record: Record) -> None:
     if not faults:
         shutil.rmtree(kept)
         report += f"ok - {name} ({time.time() - began:.0f} s)\n"
-    dropped = [fault.line for fault in stage.faults]  # A user leaves the story at a known fault.
+    dropped = [fault.line for fault in stage.faults if fault.line.verb in USERS]  # A user leaves the story at a known fault.
     record.add(name, began, len(faults), meetings_in([line for line in story if line not in dropped]))
     print(report, end="", flush=True)
     sys.exit(bool(faults))
