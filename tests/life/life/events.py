@@ -61,6 +61,7 @@ def delete_records(stage: Stage, keep: str = "30") -> None:
 def compaction(stage: Stage) -> None:
     """The cleaner is held back between these events, so that the judge can demand every other record."""
     topics = topics_of(stage, "compaction")
+    stage.has_loose_cleaner |= bool(stage.bad_nodes)
     for topic in topics:
         topic.ledger.allow_compaction(stage.day)
         stage.configure(topic, "min.compaction.lag.ms", 0)

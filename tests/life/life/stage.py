@@ -51,6 +51,7 @@ class Stage(World):
         self.background = ThreadPoolExecutor(1)  # It stays, because a program dies with the thread that started it.
         self.strangers_try = False
         self.probes: list[Probe] = []
+        self.has_loose_cleaner = False  # A bad node may not have learnt that the cleaner is held back again.
 
     def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100",
                inherits: str = "no", values: str = "text") -> None:
@@ -103,9 +104,15 @@ class Stage(World):
     def turn(self) -> None:
         self.settle()
         self.let_write(list(self.users))
+        self.allow_loose_cleaner()
         for user in self.writers_first():
             self.let_read(user)
         self.let_read_on_bad_node()
+
+    def allow_loose_cleaner(self) -> None:
+        for topic in self.topics.values():
+            if self.has_loose_cleaner and topic.is_compacted:
+                topic.ledger.allow_compaction(self.day)
 
     def users_on_bad_node(self) -> list[User]:
         return [user for user in self.users if user in self.started and any(user.mount == node.mount for node in self.bad_nodes)]
@@ -143,6 +150,8 @@ class Stage(World):
         for probe in probes:
             probe.stop()
         self.settle(SECONDS + self.longest_rest())
+        self.allow_loose_cleaner()
+        self.has_loose_cleaner = False
         for probe in probes:
             probe.judge()
         if len(probes) > 1 and all(probe.has_failed for probe in probes):
