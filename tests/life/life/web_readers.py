@@ -258,6 +258,7 @@ class Worker(User):
         self.node = world.running()[0]
         self.held: list[bytes] = []  # It works on them during the next event.
         self.held_since = 0
+        self.doubtful: list[bytes] = []  # Their acknowledgement got 503, so their claims may last for the whole hold.
         world.run("mkdir", self.node.mount / ".groups" / group)
         if self.is_queue:
             world.write_file(f".groups/{group}/.type", "share")
@@ -294,6 +295,18 @@ class Worker(User):
                     raise
                 if error.status == 503:  # The acknowledgement may be stored all the same.
                     self.reading.optional.update(self.topic.ledger.by_content[value or key] for key, value in pairs)
+                    self.doubtful.append(ids.encode())
+        if not self.world.bad_nodes:
+            self.doubtful = [ids for ids in self.doubtful if not self.is_settled(ids)]
+
+    def is_settled(self, ids: bytes) -> bool:
+        try:
+            self.caller.ask(self.caller.balance(), f"{self.folder}/ack", ids)
+        except Refused as error:
+            if error.status not in (410, 503):
+                raise
+            return error.status == 410
+        return True
 
     def has_all(self) -> bool:
         try:
