@@ -309,12 +309,6 @@ int32_t catalog_node_id_next(const struct catalog *catalog)
     return catalog->image->node_id_next;
 }
 
-uint32_t catalog_min_insync_replicas(const struct catalog *catalog,
-                                     const struct catalog_topic *topic, uint32_t replica_count)
-{
-    return election_min_insync(topic->config, catalog_node_config(catalog, -1), replica_count);
-}
-
 uint32_t catalog_partition_arriving(const struct catalog_partition *partition)
 {
     return partition->elr_count > 0 ? 0 : partition->adding_count;

@@ -128,11 +128,6 @@ void catalog_topic_each(const struct catalog *catalog,
 /* The first topic whose name is > `name` in byte order (null slice: the first), NULL at the end:
  * for resumable listings. */
 const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, struct slice name);
-/* What the election rules go by: the topic's own min.insync.replicas, else the cluster-wide dynamic
- * default, else 1; never more than `replica_count`. A leader that lets its high watermark move
- * with fewer breaks the eligible leader replicas (KIP-966). */
-uint32_t catalog_min_insync_replicas(const struct catalog *catalog,
-                                     const struct catalog_topic *topic, uint32_t replica_count);
 uint32_t catalog_topic_count(const struct catalog *catalog);
 /* Rises when a topic is made, grown, deleted or restored, at a setback, and at some other changes
  * of topics. Each node counts for itself, from 1. */

@@ -41,7 +41,8 @@ struct election {
 struct election election_in(const struct image *image);
 
 /* From the topic's own configuration and the cluster-wide dynamic one (either may be NULL); at
- * least 1, at most `replica_count`. */
+ * least 1, at most `replica_count`. A leader that lets its high watermark move with fewer in-sync
+ * replicas breaks the eligible leader replicas (KIP-966). */
 uint32_t election_min_insync(const struct config_set *topic, const struct config_set *cluster,
                              uint32_t replica_count);
 bool election_unclean_enabled(const struct config_set *topic, const struct config_set *cluster);

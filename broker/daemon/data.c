@@ -215,10 +215,9 @@ static enum error directory_open(const struct settings *settings, struct executo
     if (error != ERROR_NONE)
         return failure_at(failure, error, "take over %s from Apache Kafka",
                           settings->data_directory);
-    error =
-        log_directory_open_with(data->storage, data->journal_disk,
-                                config_node_value(settings->config, "topicfs.journal.lost", NULL),
-                                executor, &data->directory, failure);
+    error = log_directory_open(data->storage, data->journal_disk,
+                               config_node_value(settings->config, "topicfs.journal.lost", NULL),
+                               executor, &data->directory, failure);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "open %s", settings->data_directory);
     error = data_check_identity(settings, log_directory_identity(data->directory), failure);

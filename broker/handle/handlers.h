@@ -90,7 +90,7 @@ void handle_transaction_fates(struct request *request);
 void handle_group_takeover(struct request *request);
 void handle_restore_topic(struct request *request);
 
-/* Produce's two early steps: see handle_admit and handle_prepare. */
+/* Produce's two early steps: see handle_admit. */
 bool produce_admit(struct request *request);
 void produce_prepare(struct request *request, struct codec_context *context);
 

@@ -207,12 +207,6 @@ bool handle_admit(struct request *request)
     return request->api->key == API_PRODUCE && !catch_up_is_due(request) && produce_admit(request);
 }
 
-void handle_prepare(struct request *request, struct codec_context *context)
-{
-    if (request->api->key == API_PRODUCE)
-        produce_prepare(request, context);
-}
-
 void handle_start(struct request *request)
 {
     const struct handler_row *row = row_find((int16_t)request->api->key);

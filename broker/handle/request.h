@@ -133,13 +133,12 @@ void request_refuse_stranger(struct request *request, size_t error_code_at);
 /* Two optional steps that let a Produce's CRC and record checks run outside the monitor:
  *
  *   monitor_enter; bool more = handle_admit(request); monitor_leave
- *   if (more) handle_prepare(request, context)           [any thread, outside]
+ *   if (more) produce_prepare_within(request, ...)       [any thread, outside]
  *   monitor_enter; handle_start(request); monitor_leave
  *
- * handle_admit looks up what each batch is allowed (inside the monitor); handle_prepare checks
- * every batch against it and keeps the findings in the request's arena. handle_start does what was
- * left out by itself. For other APIs handle_admit answers false. */
+ * handle_admit looks up what each batch is allowed (inside the monitor). For other APIs it answers
+ * false. records/produce_effort.h has the second step. handle_start does any step that was left
+ * out. */
 bool handle_admit(struct request *request);
-void handle_prepare(struct request *request, struct codec_context *context);
 
 #endif

@@ -273,15 +273,9 @@ static enum error directory_load(struct log_directory *directory, const char *lo
     return ERROR_NONE;
 }
 
-enum error log_directory_open(struct storage *storage, struct executor *executor,
+enum error log_directory_open(struct storage *storage, struct storage *journal_disk,
+                              const char *lost_journal, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure)
-{
-    return log_directory_open_with(storage, NULL, NULL, executor, ret_directory, failure);
-}
-
-enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
-                                   const char *lost_journal, struct executor *executor,
-                                   struct log_directory **ret_directory, struct failure *failure)
 {
     struct log_directory *directory = memory_allocate(sizeof *directory);
     if (directory == NULL)

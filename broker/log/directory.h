@@ -21,14 +21,13 @@ struct log_identity {
 
 /* Reads meta.properties (NOT_FOUND in a fresh directory), the checkpoints and the clean mark, which
  * it then removes. Replays the journal. A foreign or damaged meta.properties is an error that names
- * the file. */
-enum error log_directory_open(struct storage *storage, struct executor *executor,
-                              struct log_directory **ret_directory, struct failure *failure);
-/* The same with the journal on a disk of its own (journal/journal.h); NULL: it has none. If the
+ * the file.
+ *
+ * `journal_disk` is the journal's own disk (journal/journal.h); NULL: it has none. If the
  * journal with the id `lost_journal` cannot be replayed, it is given up; NULL: none is. */
-enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
-                                   const char *lost_journal, struct executor *executor,
-                                   struct log_directory **ret_directory, struct failure *failure);
+enum error log_directory_open(struct storage *storage, struct storage *journal_disk,
+                              const char *lost_journal, struct executor *executor,
+                              struct log_directory **ret_directory, struct failure *failure);
 /* Says where the journal's files lie, and which ones the last run has left. */
 struct journal_kept *log_directory_kept_journal(struct log_directory *directory);
 void log_directory_close(struct log_directory *directory);

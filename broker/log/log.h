@@ -158,17 +158,6 @@ void log_write_run(struct log_write *write);
  */
 enum error log_write_end(struct log *log, struct log_write *write, bool counts);
 
-/* All three at once, for a batch from end_offset on. `batch` is not kept. */
-enum error log_append(struct log *log, uint8_t *batch, size_t size, const struct batch_facts *facts,
-                      int32_t leader_epoch, int64_t *ret_base_offset);
-
-/* The same for batches that have their offsets and epochs. After an error those before the write
- * that failed are there. */
-enum error log_append_replica(struct log *log, const struct batch_facts *batches, uint32_t count);
-
-/* Rolls a fresh active segment now, if the active one holds a record. */
-enum error log_roll(struct log *log);
-
 /* Cuts every record at `offset` and above, with the batch that holds it (Kafka: truncateTo). Below
  * the visible offset only after an unclean election: slices in readers' hands then end early, and
  * text positions go back. Producer state and epochs go back with it. Syncs the
@@ -432,9 +421,6 @@ int64_t log_largest_timestamp(struct log *log);
  * OffsetForLeaderEpoch: the largest epoch <= `epoch` and its end offset; (-1, -1) when unknown. */
 int32_t log_epoch_at(const struct log *log, int64_t offset);
 int32_t log_epoch_latest(const struct log *log); /* -1 when none. */
-/* Written before the first append of that epoch, and on stable storage with the first sync of the
- * log, before what was appended counts (replicate/invariants.md 8): many leaders begin at once. */
-enum error log_epoch_assign(struct log *log, int32_t epoch, int64_t start_offset);
 void log_epoch_end(const struct log *log, int32_t epoch, int32_t *ret_epoch,
                    int64_t *ret_end_offset);
 

@@ -371,18 +371,7 @@ enum error log_write_end(struct log *log, struct log_write *write, bool counts)
     return error;
 }
 
-/* ---- at once ---- */
-
-static enum error write_now(struct log *log, const struct batch_facts *const *batches,
-                            uint32_t count, uint32_t *ret_count)
-{
-    struct log_write *write;
-    enum error error = log_write_begin(log, batches, count, &write, ret_count);
-    if (error != ERROR_NONE)
-        return error;
-    log_write_run(write);
-    return log_write_end(log, write, true);
-}
+/* ---- numbering ---- */
 
 enum error log_batch_number(uint8_t *batch, size_t size, int64_t base_offset, int32_t leader_epoch,
                             struct batch_facts *facts)
@@ -391,34 +380,4 @@ enum error log_batch_number(uint8_t *batch, size_t size, int64_t base_offset, in
     batch_set_leader_epoch(batch, leader_epoch);
     enum error error = batch_header_read(batch, size, &facts->header);
     return error == ERROR_NONE && facts->header.size != size ? ERROR_CORRUPT_MESSAGE : error;
-}
-
-enum error log_append(struct log *log, uint8_t *batch, size_t size, const struct batch_facts *facts,
-                      int32_t leader_epoch, int64_t *ret_base_offset)
-{
-    struct batch_facts numbered = *facts;
-    const struct batch_facts *one = &numbered;
-    int64_t base_offset = log->end_offset;
-    uint32_t count;
-    enum error error = log_batch_number(batch, size, base_offset, leader_epoch, &numbered);
-    if (error == ERROR_NONE)
-        error = write_now(log, &one, 1, &count);
-    if (error == ERROR_NONE)
-        *ret_base_offset = base_offset;
-    return error;
-}
-
-enum error log_append_replica(struct log *log, const struct batch_facts *batches, uint32_t count)
-{
-    const struct batch_facts *some[WRITE_BATCHES_MAX];
-    enum error error = ERROR_NONE;
-    while (error == ERROR_NONE && count > 0) {
-        uint32_t taken = count < WRITE_BATCHES_MAX ? count : WRITE_BATCHES_MAX;
-        for (uint32_t i = 0; i < taken; i++)
-            some[i] = &batches[i];
-        error = write_now(log, some, taken, &taken);
-        batches += taken;
-        count -= taken;
-    }
-    return error;
 }

@@ -90,16 +90,6 @@ void log_epoch_join(struct log *log, struct log_epoch_change *change)
     epochs_stored(log);
 }
 
-enum error log_epoch_assign(struct log *log, int32_t epoch, int64_t start_offset)
-{
-    struct log_epoch_change change;
-    enum error error = log_epoch_begin(log, epoch, start_offset, &change);
-    if (error == ERROR_NONE)
-        error = log_epoch_run(log, &change);
-    log_epoch_join(log, &change);
-    return error;
-}
-
 enum error log_epochs_rebuild(struct log *log)
 {
     epoch_cache_done(&log->epochs);

@@ -39,7 +39,7 @@ static enum error epochs_agree(struct recover *recover, const struct batch_heade
     epoch_cache_drop_above(epochs, epoch);
     if (epoch_cache_at(epochs, last_offset) == epoch)
         return ERROR_NONE;
-    return epoch_cache_assign(epochs, epoch, previous_end); /* As log_append has it. */
+    return epoch_cache_assign(epochs, epoch, previous_end); /* As a write does. */
 }
 
 static enum error pending_apply(struct recover *recover)

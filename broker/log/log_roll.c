@@ -144,21 +144,3 @@ void log_roll_end(struct log *log, struct log_roll *roll)
     segment_unref(roll->old);
     producer_snapshot_done(&roll->snapshot);
 }
-
-enum error log_roll(struct log *log)
-{
-    ASSERT(log->write == NULL);
-    if (log_damaged(log) && !log->tolerates_damage)
-        return ERROR_CORRUPT_MESSAGE;
-    if (log->failed)
-        return ERROR_STORAGE;
-    if (log_active(log)->size_bytes == 0)
-        return ERROR_NONE;
-    struct log_roll roll;
-    enum error error = log_roll_begin(log, log->end_offset, &roll);
-    if (error != ERROR_NONE)
-        return error;
-    error = log_roll_run(&roll);
-    log_roll_end(log, &roll);
-    return error;
-}

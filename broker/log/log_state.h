@@ -411,7 +411,9 @@ enum error log_producers_reload(struct log *log);
 /* With `synced` on stable storage when it returns, else with the log's next sync. */
 enum error log_epochs_store(struct log *log, bool synced);
 
-/* A new epoch in three steps, of which the second runs outside the monitor. */
+/* A new epoch in three steps, of which the second runs outside the monitor. The epoch is written
+ * before its first append. It reaches stable storage with the log's next sync, before that append
+ * counts (replicate/invariants.md 8), because many leaders begin at once. */
 struct log_epoch_change {
     struct epoch_cache epochs; /* As they will be. */
     bool is_due;

@@ -70,18 +70,6 @@ struct partition_assignment {
     bool in_trash;
 };
 
-/* That of a partition with one replica. */
-static inline struct partition_assignment partition_assigned_alone(int32_t node_id,
-                                                                   int32_t leader_epoch)
-{
-    return (struct partition_assignment){.leader = node_id,
-                                         .leader_epoch = leader_epoch,
-                                         .replica_count = 1,
-                                         .isr_count = 1,
-                                         .replicas = {node_id},
-                                         .isr = {node_id}};
-}
-
 /* ---- append ---- */
 
 /* One batch on its way in. Owned by the caller until done. */
@@ -557,11 +545,7 @@ void partition_remove(struct partition *partition);
 /* The same for a replica that has moved to another node. Its files are set aside instead if it has
  * not compared its log with a leader since `doubted_epoch` began: it may have the only copy. */
 void partition_retire(struct partition *partition, int32_t doubted_epoch);
-/* partition_remove by name; nothing happens when there is none. */
-void partition_table_remove(struct partition_table *table, const char *topic, int32_t index);
-void partition_table_configure(struct partition_table *table, const char *topic,
-                               const struct partition_config *config);
-/* Also in the trash. */
+/* Also finds a topic in the trash. */
 void partition_table_configure_id(struct partition_table *table, const struct uuid *topic_id,
                                   const struct partition_config *config);
 

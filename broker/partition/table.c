@@ -309,13 +309,6 @@ static void remove_files(struct partition *partition, enum move_kind kind)
     directory_move(partition->table, &partition_ref(partition)->removal);
 }
 
-void partition_table_remove(struct partition_table *table, const char *topic_name, int32_t index)
-{
-    struct partition *partition = partition_table_find(table, slice_of(topic_name), index);
-    if (partition != NULL)
-        partition_remove(partition);
-}
-
 static void remove_replica(struct partition *partition, enum move_kind kind)
 {
     struct partition_table *table = partition->table;
@@ -365,12 +358,6 @@ static void topic_configure(struct table_topic *topic, const struct partition_co
         if (stricter) /* Synced offsets did not count until now, and may not have been told. */
             partition_tell(partition, PARTITION_NEWS_SYNCED);
     }
-}
-
-void partition_table_configure(struct partition_table *table, const char *topic_name,
-                               const struct partition_config *config)
-{
-    topic_configure(topic_find(table, slice_of(topic_name)), config);
 }
 
 void partition_table_configure_id(struct partition_table *table, const struct uuid *topic_id,

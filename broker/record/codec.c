@@ -165,11 +165,6 @@ static const char *const codec_names[CODEC_COUNT] = {
     [CODEC_LZ4] = "lz4",   [CODEC_ZSTD] = "zstd",
 };
 
-const char *codec_name(unsigned codec)
-{
-    return codec < CODEC_COUNT ? codec_names[codec] : NULL;
-}
-
 bool codec_from_name(const char *name, enum codec *ret_codec)
 {
     for (unsigned codec = 0; codec < CODEC_COUNT; codec++) {

@@ -60,10 +60,7 @@ int codec_level_default(enum codec codec);
 enum error codec_compress(struct codec_context *context, enum codec codec, int level,
                           struct slice in, size_t reserve, struct buffer **ret_out);
 
-/* "none", "gzip", ... as configuration spells it; NULL for an id without a name. */
-const char *codec_name(unsigned codec);
-
-/* False when no codec has the name. */
+/* Takes "none", "gzip", ... as configuration spells them. False when no codec has the name. */
 bool codec_from_name(const char *name, enum codec *ret_codec);
 
 /* Drops a scratch buffer that grew beyond CODEC_KEEP_BYTES; for after unusually large batches. */

@@ -2,6 +2,8 @@
 /* Replicas of a few partitions, modelled simply. */
 #include "election_model.h"
 
+#include "catalog/election.h"
+
 #include <cmocka.h>
 #include <stdio.h>
 
@@ -123,9 +125,9 @@ static void hear(struct model *model, int32_t node, uint32_t partition)
     struct catalog_partition now = model_partition_now(model, partition);
     bool new_epoch = now.leader_epoch != replica->view.leader_epoch;
     replica->view = now;
-    replica->view_min_insync =
-        catalog_min_insync_replicas(model->catalog, model_topic(model, partition),
-                                    now.replica_count - catalog_partition_arriving(&now));
+    replica->view_min_insync = election_min_insync(
+        model_topic(model, partition)->config, catalog_node_config(model->catalog, -1),
+        now.replica_count - catalog_partition_arriving(&now));
     if (replica->proposing && replica->proposal_applied)
         replica->proposing = false;
     if (!contains(now.replicas, now.replica_count, node)) {

@@ -146,7 +146,7 @@ void elsewhere_start(struct elsewhere *e, struct broker_fixture *far, const char
     e->near.broker.node_id = NEAR_NODE;
     e->near.broker.caller = &e->caller;
     e->near.storage = simulated_storage_new(2);
-    assert_int_equal(log_directory_open(simulated_storage_seam(e->near.storage),
+    assert_int_equal(log_directory_open(simulated_storage_seam(e->near.storage), NULL, NULL,
                                         far->broker.executor, &e->near.directory, NULL),
                      ERROR_NONE);
     struct partition_table_options table = {.storage = simulated_storage_seam(e->near.storage),

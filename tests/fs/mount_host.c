@@ -123,7 +123,8 @@ static void make_parts(struct host *host, const char *data_directory)
     struct failure failure = {0};
     broker->executor = monitor_executor(host->monitor);
     must(storage_directory_open(data_directory, &broker->storage), "open the data directory");
-    must(log_directory_open(broker->storage, broker->executor, &host->directory, &failure),
+    must(log_directory_open(broker->storage, NULL, NULL, broker->executor, &host->directory,
+                            &failure),
          "open the log directory");
     must(catalog_new(broker->executor, &broker->catalog), "make the catalog");
     host->proposer.submit = apply_at_once;

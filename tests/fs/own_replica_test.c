@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "fs/sources/lag.h"
 #include "log/log.h"
+#include "partition/table_fixture.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>
@@ -39,7 +40,8 @@ static void following_start(struct following *f, struct broker_fixture *far, con
     f->disk = simulated_storage_new(2);
     f->no_replicas = near->partitions;
     struct storage *storage = simulated_storage_seam(f->disk);
-    assert_int_equal(log_directory_open(storage, near->executor, &f->directory, NULL), ERROR_NONE);
+    assert_int_equal(log_directory_open(storage, NULL, NULL, near->executor, &f->directory, NULL),
+                     ERROR_NONE);
     struct partition_table_options options_of_table = {.storage = storage,
                                                        .executor = near->executor,
                                                        .directory = f->directory,

@@ -3,6 +3,7 @@
 #include "group/group_fixture.h"
 
 #include "base/memory.h"
+#include "partition/table_fixture.h"
 #include "record/build.h"
 #include "record/validate.h"
 #include "sim/settled.h"
@@ -109,9 +110,9 @@ struct uuid node_set_topic(struct node *node, const char *name, uint32_t partiti
 
 void node_start(struct node *node)
 {
-    assert_error(
-        log_directory_open(node->disk.storage, node->disk.executor, &node->directory, NULL),
-        ERROR_NONE);
+    assert_error(log_directory_open(node->disk.storage, NULL, NULL, node->disk.executor,
+                                    &node->directory, NULL),
+                 ERROR_NONE);
     struct partition_table_options table = {
         .storage = node->disk.storage,
         .executor = node->disk.executor,

@@ -9,6 +9,7 @@
 #include "handle/groups/group_moves.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
+#include "handle/records/produce_effort.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
@@ -177,8 +178,9 @@ int broker_fixture_setup(void **state)
     broker->node_id = 1;
     assert_int_equal(config_set_new(&f->config), ERROR_NONE);
     broker->config = f->config;
-    assert_int_equal(log_directory_open(broker->storage, broker->executor, &f->directory, NULL),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_directory_open(broker->storage, NULL, NULL, broker->executor, &f->directory, NULL),
+        ERROR_NONE);
     assert_int_equal(catalog_new(broker->executor, &broker->catalog), ERROR_NONE);
     catalog_set_proposer(broker->catalog, &f->proposer);
     assert_int_equal(cluster_view_new(broker->executor, broker->catalog, &broker->cluster_view),
@@ -355,7 +357,7 @@ void exchange_start_prepared(struct broker_fixture *f, struct exchange *exchange
     exchange_encode(exchange);
     codec_context_init(&context);
     if (handle_admit(request))
-        handle_prepare(request, &context);
+        assert_true(produce_prepare_within(request, &context, NULL));
     codec_context_done(&context);
     handle_start(request);
     assert_int_equal(exchange->done, 0);

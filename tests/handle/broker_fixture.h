@@ -88,7 +88,7 @@ void *exchange_run(struct broker_fixture *f, struct exchange *exchange);
 void exchange_encode(struct exchange *exchange);
 /* Sends it and leaves it at that. */
 void exchange_start(struct broker_fixture *f, struct exchange *exchange);
-/* The same by way of handle_admit and handle_prepare, as a connection sends a Produce. */
+/* The same with the two early steps of handle_admit, as a connection sends a Produce. */
 void exchange_start_prepared(struct broker_fixture *f, struct exchange *exchange);
 /* After `done`. */
 void *exchange_answer(struct exchange *exchange);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetch: limits, waiting, and what is said of each partition. Sessions: fetch_session_test.c. */
 #include "handle/fetch_fixture.h"
+#include "partition/table_fixture.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>

@@ -3,6 +3,7 @@
 #include "handle/memory_sweep.h"
 
 #include "base/memory.h"
+#include "handle/records/produce_effort.h"
 
 #include <cmocka.h>
 
@@ -34,7 +35,7 @@ static void run(struct broker_fixture *f, const struct swept *swept, struct exch
         struct codec_context context;
         codec_context_init(&context);
         if (handle_admit(request))
-            handle_prepare(request, &context);
+            assert_true(produce_prepare_within(request, &context, NULL));
         codec_context_done(&context);
     }
     handle_start(request);

@@ -12,7 +12,7 @@
 struct swept {
     enum api_key key;
     int16_t version;
-    bool by_both_steps; /* handle_admit and handle_prepare first. */
+    bool by_both_steps; /* The two early steps of handle_admit come first. */
     bool by_node;       /* Another node asks. */
     /* What the request needs to be there. May be NULL. */
     void (*prepare)(struct broker_fixture *f);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* OffsetForLeaderEpoch: where an epoch ended, and what is refused. */
 #include "handle/broker_fixture.h"
+#include "log/append_fixture.h"
+#include "partition/table_fixture.h"
 #include "record/build.h"
 #include "wire/api_offset_for_leader_epoch.h"
 

@@ -22,7 +22,7 @@ struct send {
     int32_t partition;
     int16_t acks;
     int16_t version;
-    bool by_both_steps;           /* handle_admit and handle_prepare first, as a connection does. */
+    bool by_both_steps;           /* The two early steps come first, as on a connection. */
     const char *client_id;        /* NULL: none. */
     const char *transactional_id; /* NULL: none. */
     struct slice records;

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "handle/produce_fixture.h"
 #include "health/lines_text.h"
+#include "log/append_fixture.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>

@@ -21,8 +21,9 @@ static struct simulated_executor *events;
 static struct log_directory *opened(struct storage *storage)
 {
     struct log_directory *directory;
-    assert_int_equal(log_directory_open(storage, simulated_executor_seam(events), &directory, NULL),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_directory_open(storage, NULL, NULL, simulated_executor_seam(events), &directory, NULL),
+        ERROR_NONE);
     return directory;
 }
 
@@ -75,7 +76,7 @@ static enum error second_run(struct storage *storage, void *era)
     struct log_directory *directory;
     (void)era;
     enum error error =
-        log_directory_open(storage, simulated_executor_seam(events), &directory, NULL);
+        log_directory_open(storage, NULL, NULL, simulated_executor_seam(events), &directory, NULL);
     if (error != ERROR_NONE)
         return error;
     (void)offsets_write(directory, 11); /* The next checkpoint must cope with its failure. */

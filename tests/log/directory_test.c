@@ -17,16 +17,18 @@ static void data_init(struct data *data)
     data->disk = simulated_storage_new(1);
     data->time = simulated_executor_new(1, NULL);
     data->storage = simulated_storage_seam(data->disk);
-    assert_int_equal(log_directory_open(data->storage, simulated_executor_seam(data->time),
-                                        &data->directory, NULL),
+    assert_int_equal(log_directory_open(data->storage, NULL, NULL,
+                                        simulated_executor_seam(data->time), &data->directory,
+                                        NULL),
                      ERROR_NONE);
 }
 
 static void data_reopen(struct data *data)
 {
     log_directory_close(data->directory);
-    assert_int_equal(log_directory_open(data->storage, simulated_executor_seam(data->time),
-                                        &data->directory, NULL),
+    assert_int_equal(log_directory_open(data->storage, NULL, NULL,
+                                        simulated_executor_seam(data->time), &data->directory,
+                                        NULL),
                      ERROR_NONE);
 }
 
@@ -84,8 +86,9 @@ static void foreign_identities_are_read_or_refused(void **state)
                          ERROR_NONE);
         struct log_directory *directory = NULL;
         struct failure failure = {0};
-        assert_int_equal(log_directory_open(data.storage, simulated_executor_seam(data.time),
-                                            &directory, &failure),
+        assert_int_equal(log_directory_open(data.storage, NULL, NULL,
+                                            simulated_executor_seam(data.time), &directory,
+                                            &failure),
                          cases[i].error);
         if (cases[i].error != ERROR_NONE)
             assert_non_null(strstr(failure.where, "meta.properties"));
@@ -209,9 +212,9 @@ static void the_clean_mark_counts_once(void **state)
     assert_true(log_directory_was_clean(data.directory));
     log_directory_close(data.directory);
     simulated_storage_crash_losing_all(data.disk);
-    assert_int_equal(
-        log_directory_open(data.storage, simulated_executor_seam(data.time), &data.directory, NULL),
-        ERROR_NONE);
+    assert_int_equal(log_directory_open(data.storage, NULL, NULL,
+                                        simulated_executor_seam(data.time), &data.directory, NULL),
+                     ERROR_NONE);
     assert_false(log_directory_was_clean(data.directory));
     data_done(&data);
 }
@@ -264,7 +267,7 @@ static enum error sweep_run(struct storage *storage, void *context)
 {
     struct log_directory *directory;
     enum error error =
-        log_directory_open(storage, simulated_executor_seam(context), &directory, NULL);
+        log_directory_open(storage, NULL, NULL, simulated_executor_seam(context), &directory, NULL);
     if (error != ERROR_NONE)
         return error;
     struct log_identity identity = {.cluster_id = {{1}}, .node_id = 1, .directory_id = {{2}}};
@@ -282,7 +285,7 @@ static void sweep_check(struct storage *storage, void *context, enum error got)
 {
     struct log_directory *directory;
     assert_int_equal(
-        log_directory_open(storage, simulated_executor_seam(context), &directory, NULL),
+        log_directory_open(storage, NULL, NULL, simulated_executor_seam(context), &directory, NULL),
         ERROR_NONE);
     int64_t point = log_directory_recovery_point(directory, "t", 0);
     assert_true(point == -1 || point == 10);

@@ -2,6 +2,7 @@
 /* The simulated disk and the self-describing batches of the log tests. */
 #include "log/fixture.h"
 
+#include "log/log_roll.h"
 #include "record/walk.h"
 
 #include <inttypes.h>
@@ -209,6 +210,34 @@ int64_t fixture_append_producer(struct log *log, int64_t producer_id, int16_t ep
                      ERROR_NONE);
     buffer_unref(batch);
     return base;
+}
+
+enum error log_roll(struct log *log)
+{
+    ASSERT(log->write == NULL);
+    if (log_damaged(log) && !log->tolerates_damage)
+        return ERROR_CORRUPT_MESSAGE;
+    if (log->failed)
+        return ERROR_STORAGE;
+    if (log_active(log)->size_bytes == 0)
+        return ERROR_NONE;
+    struct log_roll roll;
+    enum error error = log_roll_begin(log, log->end_offset, &roll);
+    if (error != ERROR_NONE)
+        return error;
+    error = log_roll_run(&roll);
+    log_roll_end(log, &roll);
+    return error;
+}
+
+enum error log_epoch_assign(struct log *log, int32_t epoch, int64_t start_offset)
+{
+    struct log_epoch_change change;
+    enum error error = log_epoch_begin(log, epoch, start_offset, &change);
+    if (error == ERROR_NONE)
+        error = log_epoch_run(log, &change);
+    log_epoch_join(log, &change);
+    return error;
 }
 
 void fixture_remove_deleted(struct log *log, int64_t monotonic_ms)

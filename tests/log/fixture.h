@@ -4,6 +4,7 @@
 #ifndef TESTS_LOG_FIXTURE_H
 #define TESTS_LOG_FIXTURE_H
 
+#include "log/append_fixture.h"
 #include "log/log.h"
 #include "record/build.h"
 #include "sim/simulated_executor.h"
@@ -51,6 +52,12 @@ void fixture_append(struct log *log, int count, int32_t epoch);
 /* Appends a batch of a producer; its base offset. */
 int64_t fixture_append_producer(struct log *log, int64_t producer_id, int16_t epoch,
                                 int32_t sequence, int count);
+
+/* Rolls a fresh active segment now, if the active one holds a record. */
+enum error log_roll(struct log *log);
+
+/* Begins a leader epoch without a batch. */
+enum error log_epoch_assign(struct log *log, int32_t epoch, int64_t start_offset);
 
 /* Removes the files of deleted segments whose delay is over at `monotonic_ms`. */
 void fixture_remove_deleted(struct log *log, int64_t monotonic_ms);

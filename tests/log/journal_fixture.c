@@ -100,7 +100,7 @@ enum error directory_recover(struct storage *storage, struct executor *executor,
                              struct failure *failure)
 {
     struct log_directory *directory;
-    enum error error = log_directory_open(storage, executor, &directory, failure);
+    enum error error = log_directory_open(storage, NULL, NULL, executor, &directory, failure);
     if (error == ERROR_NONE)
         log_directory_close(directory);
     return error;

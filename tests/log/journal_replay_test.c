@@ -167,8 +167,9 @@ static void a_shortened_segment_gets_no_hole(void **state)
 static struct log_damage damage_after_replay(struct crashed *c)
 {
     struct log_directory *directory;
-    assert_int_equal(log_directory_open(c->disk.storage, c->disk.executor, &directory, NULL),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_directory_open(c->disk.storage, NULL, NULL, c->disk.executor, &directory, NULL),
+        ERROR_NONE);
     fixture_open(&c->disk, false, log_directory_recovery_point(directory, "orders", 3));
     log_directory_close(directory);
     assert_int_equal(log_end_offset(c->disk.log), CRASH_END);

@@ -16,7 +16,7 @@ static bool is_there(struct partition_fixture *f)
 static int64_t stored_point(struct partition_fixture *f)
 {
     struct log_directory *found;
-    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk),
+    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk), NULL, NULL,
                                                 simulated_executor_seam(f->events), &found, NULL)),
                      ERROR_NONE);
     int64_t point = log_directory_recovery_point(found, "orders", 0);

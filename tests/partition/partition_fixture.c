@@ -78,9 +78,9 @@ static int64_t node_epoch(struct partition_quorum *quorum, int32_t node_id)
 void fixture_open(struct partition_fixture *f)
 {
     struct executor *executor = simulated_executor_seam(f->events);
-    assert_int_equal(
-        log_directory_open(simulated_storage_seam(f->disk), executor, &f->directory, NULL),
-        ERROR_NONE);
+    assert_int_equal(log_directory_open(simulated_storage_seam(f->disk), NULL, NULL, executor,
+                                        &f->directory, NULL),
+                     ERROR_NONE);
     struct partition_table_options options = {
         .storage = simulated_storage_seam(f->disk),
         .executor = executor,

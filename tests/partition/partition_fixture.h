@@ -4,6 +4,7 @@
 #define TESTS_PARTITION_PARTITION_FIXTURE_H
 
 #include "partition/partition.h"
+#include "partition/table_fixture.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_storage.h"
 

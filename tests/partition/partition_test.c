@@ -203,7 +203,7 @@ static void a_repeated_deletion_is_kept_though_the_first_failed(void **state)
 
     /* As a crash would find it. */
     struct log_directory *found;
-    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk),
+    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk), NULL, NULL,
                                                 simulated_executor_seam(f->events), &found, NULL)),
                      ERROR_NONE);
     assert_int_equal(log_directory_start_offset(found, "orders", 0), 2);

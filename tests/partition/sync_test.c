@@ -2,6 +2,7 @@
 /* Group commit: when rounds of syncs begin, and that each answer is on the disk. */
 #include "log/fixture.h"
 #include "partition/partition.h"
+#include "partition/table_fixture.h"
 #include "record/validate.h"
 #include "sim/settled.h"
 
@@ -31,9 +32,9 @@ static void node_start(struct node *node)
     *node = (struct node){0};
     fixture_init(&node->disk, 7);
     simulated_executor_work_takes(node->disk.time, SYNC_MS);
-    assert_int_equal(
-        log_directory_open(node->disk.storage, node->disk.executor, &node->directory, NULL),
-        ERROR_NONE);
+    assert_int_equal(log_directory_open(node->disk.storage, NULL, NULL, node->disk.executor,
+                                        &node->directory, NULL),
+                     ERROR_NONE);
     struct partition_table_options options = {
         .storage = node->disk.storage,
         .executor = node->disk.executor,

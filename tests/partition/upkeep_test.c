@@ -32,7 +32,7 @@ static void a_checkpoint_keeps_offsets(void **state)
     assert_int_equal(log_directory_recovery_point(f->directory, "orders", 0), 3);
     assert_int_equal(log_directory_high_watermark(f->directory, "orders", 0), 3);
     struct log_directory *found;
-    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk),
+    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk), NULL, NULL,
                                                 simulated_executor_seam(f->events), &found, NULL)),
                      ERROR_NONE);
     assert_int_equal(log_directory_recovery_point(found, "orders", 0), 3);

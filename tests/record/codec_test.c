@@ -419,18 +419,17 @@ static void a_refused_allocation_is_reported(void **state)
     free(bytes);
 }
 
-/* Names as configuration has them, both ways. */
+/* The configuration's names give Kafka's ids. */
 static void names_and_ids_agree(void **state)
 {
     (void)state;
+    static const char *const names[CODEC_COUNT] = {"none", "gzip", "snappy", "lz4", "zstd"};
     enum codec codec = CODEC_NONE;
     for (unsigned id = 0; id < CODEC_COUNT; id++) {
-        assert_true(codec_from_name(codec_name(id), &codec));
+        assert_true(codec_from_name(names[id], &codec));
         assert_int_equal(codec, id);
     }
     assert_false(codec_from_name("producer", &codec));
-    assert_null(codec_name(5));
-    assert_null(codec_name(7));
     struct codec_context *context = *state;
     struct slice out;
     for (unsigned id = CODEC_COUNT; id < 9; id++)

@@ -7,7 +7,9 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "client/producer.h"
+#include "handle/records/produce_effort.h"
 #include "handle/topics/config_edit.h"
+#include "partition/table_fixture.h"
 #include "registry/checks/scan.h"
 #include "registry/checks_fixture.h"
 #include "registry/registry.h"
@@ -468,7 +470,7 @@ static void sweep(struct slice last, enum error expected)
             codec_context_init(&context);
             memory_fault_arm(countdown);
             if (handle_admit(&exchange.request))
-                handle_prepare(&exchange.request, &context);
+                assert_true(produce_prepare_within(&exchange.request, &context, NULL));
             handle_start(&exchange.request);
             assert_true(simulated_executor_run_until(f->executor, is_answered, &exchange, 60000));
             has_fired = memory_fault_fired() || (round == 1 && has_fired);

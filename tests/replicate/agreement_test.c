@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The comparison of replicas. Each node leads its own copy here, so a test can give them any logs.
  */
+#include "log/append_fixture.h"
 #include "partition/check/scrub.h"
 #include "partition/check/sums.h"
 #include "partition/cleaner.h"
+#include "partition/table_fixture.h"
 #include "record/build.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"

@@ -75,7 +75,8 @@ static int setup(void **state)
     catalog_set_proposer(node->catalog, &node->local);
     f->disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(f->disk);
-    assert_int_equal(log_directory_open(storage, executor, &f->directory, NULL), ERROR_NONE);
+    assert_int_equal(log_directory_open(storage, NULL, NULL, executor, &f->directory, NULL),
+                     ERROR_NONE);
     isr_changes_init(&f->changes, executor, node->catalog, 0);
     struct partition_table_options options = {.storage = storage,
                                               .executor = executor,

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "handle/nodes/replica_session.h"
+#include "partition/table_fixture.h"
 #include "record/build.h"
 #include "replicate/loopback.h"
 #include "sim/settled.h"
@@ -179,8 +180,9 @@ static void open_parts(struct replica_node *node)
 {
     struct replicas *c = node->cluster;
     struct broker *broker = &node->broker;
-    assert_int_equal(log_directory_open(broker->storage, broker->executor, &node->directory, NULL),
-                     ERROR_NONE);
+    assert_int_equal(
+        log_directory_open(broker->storage, NULL, NULL, broker->executor, &node->directory, NULL),
+        ERROR_NONE);
     struct partition_table_options table = {
         .storage = broker->storage,
         .executor = broker->executor,

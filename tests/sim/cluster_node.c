@@ -388,8 +388,8 @@ enum error cluster_node_agreed(struct cluster_node *node)
 
 static enum error directory_open(struct cluster_node *node)
 {
-    enum error error = log_directory_open(simulated_storage_seam(node->disk), executor_of(node),
-                                          &node->directory, NULL);
+    enum error error = log_directory_open(simulated_storage_seam(node->disk), NULL, NULL,
+                                          executor_of(node), &node->directory, NULL);
     journal_expect_sound(seed_has_repairs(node->cluster->seed) && node->cluster->rots > 0);
     if (error == ERROR_NONE && log_directory_had_deleted(node->directory))
         error = log_directory_sweep(simulated_storage_seam(node->disk));

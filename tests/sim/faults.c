@@ -193,7 +193,7 @@ static void learn_what_was_lost(struct world *world)
 static void cut_after_replay(struct world *world)
 {
     struct log_directory *directory;
-    if (log_directory_open(simulated_storage_seam(world->node.disk),
+    if (log_directory_open(simulated_storage_seam(world->node.disk), NULL, NULL,
                            simulated_executor_seam(world->node.events), &directory,
                            NULL) == ERROR_NONE)
         log_directory_close(directory);

@@ -107,8 +107,8 @@ void journal_expect_sound(bool has_lost_bytes)
 static enum error directory_open(struct node *node)
 {
     struct executor *executor = executor_of(node);
-    enum error error =
-        log_directory_open(simulated_storage_seam(node->disk), executor, &node->directory, NULL);
+    enum error error = log_directory_open(simulated_storage_seam(node->disk), NULL, NULL, executor,
+                                          &node->directory, NULL);
     journal_expect_sound(false);
     if (error != ERROR_NONE)
         return error;

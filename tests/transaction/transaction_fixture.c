@@ -3,6 +3,7 @@
 #include "transaction/transaction_fixture.h"
 
 #include "base/memory.h"
+#include "partition/table_fixture.h"
 #include "sim/settled.h"
 
 enum { NEVER_MS = 2000000000 };
@@ -85,9 +86,9 @@ static void cancel_delivery(void *context, struct transaction_delivery *delivery
 
 void node_start(struct node *node)
 {
-    assert_error(
-        log_directory_open(node->disk.storage, node->disk.executor, &node->directory, NULL),
-        ERROR_NONE);
+    assert_error(log_directory_open(node->disk.storage, NULL, NULL, node->disk.executor,
+                                    &node->directory, NULL),
+                 ERROR_NONE);
     struct partition_table_options table = {
         .storage = node->disk.storage,
         .executor = node->disk.executor,

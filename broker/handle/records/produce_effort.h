@@ -8,8 +8,9 @@
 #include "handle/request.h"
 #include "record/validate.h"
 
-/* As handle_prepare, and lowers *effort_left; NULL: no bound. False: that is not enough, and a
- * later call goes on with the remaining batches. */
+/* Checks every batch against the limits that handle_admit found, and keeps the findings in the
+ * request's arena. Lowers *effort_left; NULL: no bound. False: that is not enough, and a later call
+ * goes on with the remaining batches. */
 bool produce_prepare_within(struct request *request, struct codec_context *context,
                             size_t *effort_left);
 
