@@ -6,13 +6,13 @@ expiry_is_logged() {
     grep -q "event=group_offsets_expired group=\"$1\"" /var/lib/topicfs/topicfs.report
 }
 
-# The offsets of two groups have expired together. A minute is the shortest retention.
+# The offsets of two groups have expired together. A minute is the shortest retention. Neither has committed in partition 2.
 scene_expired() {
     scene_node --override offsets.retention.minutes=1 --override offsets.retention.check.interval.ms=500 &&
-        mkdir /mnt/kafka/{orders,.groups/billing,.groups/mailer} && echo 2 > /mnt/kafka/orders/.config/partitions &&
+        mkdir /mnt/kafka/{orders,.groups/billing,.groups/mailer} && echo 3 > /mnt/kafka/orders/.config/partitions &&
         printf '%s\n' book pen cup >> /mnt/kafka/orders/0 && echo ink >> /mnt/kafka/orders/1 &&
         echo 0:2 1:1 | tee /mnt/kafka/.groups/{billing,mailer}/orders/all > /dev/null &&
-        wait_for 90 expiry_is_logged billing && wait_for 10 expiry_is_logged mailer
+        wait_for 90 expiry_is_logged billing && wait_for 10 expiry_is_logged mailer && echo map >> /mnt/kafka/orders/2
 }
 
 # prometheus_start RULES: evaluates the rules with seconds in place of their minutes.
