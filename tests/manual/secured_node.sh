@@ -57,6 +57,22 @@ check 'the script takes comments, and a last line without a newline' \
 check_equal 'it has applied the settings' '6 2592000000 2 -1' \
     "$(cat "$one"/shop.{returns,refunds}/.config/{partitions,retention.ms} | xargs)"
 check_equal 'and has removed only the rule that was added by hand' "$rules" "$(sorted_rules < /dev/null)"
+# Both files as an editor on Windows saves them, with the ending $1 on each line.
+preview_from_windows() {
+    local file
+    for file in topics acls; do
+        { printf '\357\273\277' && sed "s/\$/$1\r/; 1s/\$/\n\r/" "$TEST_DIR/$file" | head -c -2; } > "$TEST_DIR/1/home/cluster/$file"
+    done
+    in_checkout './sync && ./sync --apply' 2>&1 || echo failed
+}
+printf '%s\n' 'shop.returns partitions 6' 'shop.refunds retention.ms -1' > "$TEST_DIR/topics"
+echo "$rules" > "$TEST_DIR/acls"
+for ending in '' ' ' ' # why # not'; do
+    check_empty "a byte order mark, CR LF and '$ending' at the end of each line change nothing" preview_from_windows "$ending"
+done
+check_error 'the preview refuses a misspelt setting' 'unknown setting: retension.ms' \
+    in_checkout 'echo shop.new retension.ms 1000 > topics && ./sync'
+in_checkout ': > topics'
 check_error 'a rule in another spelling stops it' 'spell this' \
     in_checkout "sed -i '/shop.returns/s/ /  /' acls && ./sync --apply >&2"
 check_error 'and so does a missing file' acls in_checkout 'rm acls && ./sync --apply'
