@@ -36,6 +36,7 @@ LAST_RELEASE = [
     Known("an idle registry misses a tombstone that compaction has removed", "", ".* deleted for good", r"asks=one.*JOINS.*\ndays"),
     Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", BEFORE_UPGRADE),
     Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
+    Known("splice stops at an earlier size once the node has lost its replica", "cat.*tools=rust", "lacks", BEFORE_UPGRADE + r".*\nmove"),
     Known("the name of an open file has a smaller size after a removal", "tail.*tools=rust", ".*file truncated", f"JOINS.*{REMOVAL}"),
     Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
     Known("a restart loses the place of an open file after a removal",
