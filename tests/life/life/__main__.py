@@ -7,6 +7,7 @@ import shutil
 import sys
 import textwrap
 import time
+import traceback
 from collections import Counter
 from multiprocessing.connection import wait
 from pathlib import Path
@@ -58,6 +59,8 @@ def run(name: str, story: Story, record: Record) -> None:
         play(stage, story)
     except (Failed, Wrong, AssertionError) as error:
         stage.note(stage.told[-1], str(error) or repr(error), [])
+    except Exception:  # A fault of the test itself. The record must not leave that story out.
+        stage.note(stage.told[-1], traceback.format_exc(), [])
     finally:
         stage.close()
         for log in stage.home.glob("*.log"):

@@ -225,6 +225,8 @@ class World:
         return int(self.client.insist(place, "list_offsets", 5, asked)["Topics"][0]["Partitions"][0]["Offset"])
 
     def replicas_of(self, place: Place) -> list[int]:
+        """The client's metadata may be older than an internal topic."""
+        require(f"the metadata has {place}", lambda: "ReplicaNodes" in self.client.state_of(place))
         return list(self.client.state_of(place)["ReplicaNodes"])
 
     def holders_of(self, place: Place) -> list[Node]:
