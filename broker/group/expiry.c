@@ -16,7 +16,7 @@
 /* Together with the other fields they fit into one report. */
 enum { GROUP_SHOWN_BYTES = 96, OFFSETS_SHOWN_BYTES = 240 };
 
-/* What the report says about the offsets of one group that expire together. */
+/* The fields of the report group_offsets_expired, for one group and one round of expiry. */
 struct expired {
     uint32_t count, shown;
     int64_t last_commit_ms;
