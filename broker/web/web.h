@@ -17,10 +17,10 @@ struct web_options {
 /* All of these are called outside the monitor. OUT_OF_MEMORY. */
 enum error web_open(const struct web_options *options, struct web **ret_web);
 
-/* New requests get 503 from now on. True: no change is under way any more. Accepts NULL. */
+/* New requests are refused from now on. True: no change is under way any more. Accepts NULL. */
 bool web_drain(struct web *web);
 
-/* Cuts every call. Requests get 503 from now on, and never reach the service. Accepts NULL. */
+/* Cuts every call. New requests are refused, and never reach the service. Accepts NULL. */
 void web_stop(struct web *web);
 
 /* Waits until the service has ended its calls. Accepts NULL. */
