@@ -81,7 +81,7 @@ static bool needs_nothing_below(const struct partition *partition, int64_t purge
 {
     const struct log *log = partition->log;
     struct log_producer open;
-    if ((partition->repair.is_in_isr || partition->is_eligible) &&
+    if (role_may_be_elected(partition) &&
         log_end_offset(log) >= partition->purge.source.high_watermark)
         return true;
     if (partition->purge.source.purged_offset < 0 && was_briefly_away(partition))

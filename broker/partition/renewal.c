@@ -431,7 +431,7 @@ void partition_yield_ended(struct partition *partition, enum error error)
     }
     /* Damage that was found meanwhile the quorum has not heard of: it still counts upon this copy.
      */
-    if (partition->yields_damaged && !partition->repair.is_in_isr && !partition->is_eligible)
+    if (partition->yields_damaged && !role_may_be_elected(partition))
         condition_step(partition, ON_YIELDED);
     if (!partition->yields_damaged)
         partition->yield_rests_ms =

@@ -541,6 +541,9 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 /* Takes up what the quorum agreed. OUT_OF_MEMORY: only a lost leadership was given up. */
 enum error role_assign(struct partition *partition, const struct partition_assignment *assignment);
 
+/* A replica that the controller may elect must keep all committed records. */
+bool role_may_be_elected(const struct partition *partition);
+
 /* Its log has begun anew, or has opened after all: an offline one gets its role back. */
 void role_renewed(struct partition *partition);
 

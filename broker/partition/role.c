@@ -226,6 +226,11 @@ bool partition_restores(const struct partition *partition)
            !partition->comparing && !partition->deleted;
 }
 
+bool role_may_be_elected(const struct partition *partition)
+{
+    return partition->repair.is_in_isr || partition->is_eligible;
+}
+
 void role_renewed(struct partition *partition)
 {
     if (partition->role != PARTITION_OFFLINE)

@@ -319,7 +319,7 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
         return ERROR_LEADER_NOT_AVAILABLE;
     if (may_lack_values(truncation->partition, truncation->offset)) {
         /* An empty replica must not be elected. The repair gives up its place first. */
-        if (truncation->partition->repair.is_in_isr || truncation->partition->is_eligible) {
+        if (role_may_be_elected(truncation->partition)) {
             repair_outdated(truncation->partition);
             return ERROR_STORAGE;
         }

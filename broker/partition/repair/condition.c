@@ -149,7 +149,7 @@ static bool is_needed(const struct partition *partition)
 
 bool condition_forfeits_place(const struct partition *partition)
 {
-    bool has_place = partition->repair.is_in_isr || partition->is_eligible;
+    bool has_place = role_may_be_elected(partition);
     switch (partition->condition) {
     case REPLICA_DAMAGED:
         return has_place && !(condition_votes(partition) && is_needed(partition));
