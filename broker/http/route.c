@@ -2,6 +2,8 @@
 /* Decodes targets, and finds headers and routes. */
 #include "http/route.h"
 
+#include "base/typed_text.h"
+
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <strings.h>
@@ -80,6 +82,36 @@ struct slice http_headers_find(struct slice headers, const char *name)
 struct slice http_request_header(const struct http_request *request, const char *name)
 {
     return http_headers_find(request->all_headers, name);
+}
+
+static struct slice part_take(struct slice *rest, char separator)
+{
+    const uint8_t *end = memchr(rest->data, separator, rest->size);
+    struct slice part = end == NULL ? *rest : slice_from(rest->data, (size_t)(end - rest->data));
+    *rest = end == NULL ? SLICE_EMPTY : slice_from(end + 1, rest->size - part.size - 1);
+    return typed_trim(part);
+}
+
+static bool has_zero_weight(struct slice parameters)
+{
+    while (parameters.size > 0) {
+        struct slice weight = part_take(&parameters, ';');
+        if (weight.size >= strlen("q=0") && weight.size <= strlen("q=0.000") &&
+            memcmp(weight.data, "q=0.000", weight.size) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool http_header_lists(struct slice header, const char *item)
+{
+    while (header.size > 0) {
+        struct slice entry = part_take(&header, ',');
+        struct slice name = part_take(&entry, ';');
+        if (name.size == strlen(item) && strncasecmp((const char *)name.data, item, name.size) == 0)
+            return !has_zero_weight(entry);
+    }
+    return false;
 }
 
 int http_untagged_status(const struct http_request *request)

@@ -99,6 +99,9 @@ struct slice http_request_header(const struct http_request *request, const char 
 /* The same in a list like all_headers. */
 struct slice http_headers_find(struct slice headers, const char *name);
 
+/* Whether a list such as that of Accept has the item, in any case and without q=0. */
+bool http_header_lists(struct slice header, const char *item);
+
 /* The status that If-Match and If-None-Match give a read of something without an ETag: 200, 304 or
  * 412. */
 int http_untagged_status(const struct http_request *request);

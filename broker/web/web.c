@@ -66,7 +66,7 @@ static void events_break(struct open_call *open)
 {
     struct http_response *response = open->call.response;
     if (open->is_streaming || open->call.http->method != HTTP_METHOD_GET ||
-        !slice_equals(http_request_header(open->call.http, "Accept"), slice_of(WEB_TYPE_EVENTS)))
+        !http_header_lists(http_request_header(open->call.http, "Accept"), WEB_TYPE_EVENTS))
         return;
     text_done(&response->body);
     response->status = 200;

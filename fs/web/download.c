@@ -10,7 +10,7 @@
 
 static bool tag_is_listed(struct slice header, const char *tag)
 {
-    return header_lists(header, tag) || header_lists(header, "*");
+    return http_header_lists(header, tag) || http_header_lists(header, "*");
 }
 
 /* Only a file that never changes has a size, a tag and ranges. Returns the status. */
@@ -148,7 +148,7 @@ static bool path_found(struct transfer *transfer)
         return false;
     if (class->follows && batch_is_asked(transfer))
         return transfer_reject(transfer, 400, BATCH_FILES_REASON);
-    if (class->follows && header_lists(accept, WEB_TYPE_EVENTS))
+    if (class->follows && http_header_lists(accept, WEB_TYPE_EVENTS))
         return download_prepare_events(transfer, id);
     if (id.size > 0)
         return transfer_reject(
@@ -162,7 +162,7 @@ static bool path_found(struct transfer *transfer)
     if (S_ISDIR(class->mode)) {
         transfer->session.action = FILES_OPEN_DIRECTORY;
         transfer->download.shows =
-            header_lists(accept, WEB_TYPE_JSON) ? SHOW_JSON_NAMES : SHOW_NAMES;
+            http_header_lists(accept, WEB_TYPE_JSON) ? SHOW_JSON_NAMES : SHOW_NAMES;
     }
     return true;
 }

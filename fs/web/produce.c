@@ -119,14 +119,14 @@ void produce_begin(struct transfer *transfer)
     call->response->type = TYPE_ANSWER;
     transfer->write_failure = failure_write;
     transfer->produce.is_binary =
-        header_lists(type, TYPE_BINARY) || header_lists(type, TYPE_ANSWER);
+        http_header_lists(type, TYPE_BINARY) || http_header_lists(type, TYPE_ANSWER);
     if (call->http->method != HTTP_METHOD_POST) {
         http_response_header(call->response, "Allow", "POST");
         transfer_fail(transfer, 405, "/topics only takes records: read below /files/");
     } else if (!path_convert(transfer->session.path, &transfer->produce.partition)) {
         transfer_fail(transfer, 404, "the routes are /topics/NAME and /topics/NAME/partitions/N");
-    } else if (!transfer->produce.is_binary && !header_lists(type, TYPE_JSON) &&
-               !header_lists(type, WEB_TYPE_JSON)) {
+    } else if (!transfer->produce.is_binary && !http_header_lists(type, TYPE_JSON) &&
+               !http_header_lists(type, WEB_TYPE_JSON)) {
         transfer_fail(transfer, 415,
                       "the Content-Type must be " WEB_TYPE_JSON ", " TYPE_JSON " or " TYPE_BINARY
                       "; post records with a schema to /files/TOPIC/.decoded/all");

@@ -89,7 +89,7 @@ static void change_begin(struct transfer *transfer)
 static bool is_unwanted_form(const struct http_request *http)
 {
     return http->body.size > 0 && slice_is_null(http_request_parameter(http, "record")) &&
-           header_lists(http_request_header(http, "Content-Type"), "multipart/form-data");
+           http_header_lists(http_request_header(http, "Content-Type"), "multipart/form-data");
 }
 
 static void route(struct transfer *transfer)

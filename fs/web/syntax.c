@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Percent escapes (RFC 3986), and lists and ranges in headers (RFC 9110). */
+/* Percent escapes (RFC 3986), and ranges in headers (RFC 9110). */
 #include "fs/web/syntax.h"
-
-#include "base/typed_text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
-#include <strings.h>
 
 bool prefix_take(struct slice *rest, const char *prefix)
 {
@@ -54,35 +51,6 @@ const char *url_path_decode(struct slice raw, char ret_path[FILES_PATH_BYTES_MAX
     }
     ret_path[size] = '\0';
     return NULL;
-}
-
-static struct slice part_take(struct slice *rest, char separator)
-{
-    const uint8_t *end = memchr(rest->data, separator, rest->size);
-    struct slice part = end == NULL ? *rest : slice_from(rest->data, (size_t)(end - rest->data));
-    *rest = end == NULL ? SLICE_EMPTY : slice_from(end + 1, rest->size - part.size - 1);
-    return typed_trim(part);
-}
-
-static bool has_zero_weight(struct slice parameters)
-{
-    while (parameters.size > 0) {
-        struct slice weight = part_take(&parameters, ';');
-        if (prefix_take(&weight, "q=0"))
-            return weight.size <= 4 && memcmp(weight.data, ".000", weight.size) == 0;
-    }
-    return false;
-}
-
-bool header_lists(struct slice header, const char *item)
-{
-    while (header.size > 0) {
-        struct slice entry = part_take(&header, ',');
-        struct slice name = part_take(&entry, ';');
-        if (name.size == strlen(item) && strncasecmp((const char *)name.data, item, name.size) == 0)
-            return !has_zero_weight(entry);
-    }
-    return false;
 }
 
 int byte_range_parse(struct slice header, int64_t size, int64_t *ret_from, int64_t *ret_to)

@@ -23,6 +23,9 @@ kill -TERM "$(pid_of 1)"
 check 'the stopping node refuses new requests' wait_for 30 is_refusing
 check_equal 'a browser gets a broken stream, after which it comes back' '200 text/event-stream 18' \
     "$(at 1 events plain/.follow/.json/0 -w '%{http_code} %{content_type} %{exitcode}' 2> /dev/null)"
+check_equal 'so does a client that accepts several types' '200 text/event-stream 18' \
+    "$(at 1 get plain/.follow/.json/0 -H 'Accept: application/json, Text/Event-Stream' \
+        -w '%{http_code} %{content_type} %{exitcode}' 2> /dev/null)"
 member_resume $paused
 check 'the write succeeds' wait $plain
 check_not 'a stream does not end as complete' wait $follower
