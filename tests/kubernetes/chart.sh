@@ -104,6 +104,16 @@ check 'the page asks for the full name too' grep -qF '`topicfs.NAMESPACE.svc.clu
 check_equal "the user's issuer signs everything" 'company company' \
     "$(render -f secure.yaml --set tls.certManager.issuerRef.name=company | query 'the("Issuer", "Certificate").spec.issuerRef.name' | xargs)"
 
+# A missing key would keep the guard that the cluster has.
+setting() { render -f secure.yaml "${@:2}" | query 'the("ConfigMap").data[]' | grep "^$1="; }
+key=listener.name.external.ssl.client.auth
+check_equal 'clients outside need no certificate unless the values say so' $key=none "$(setting $key)"
+check_equal 'and then they do' $key=required "$(setting $key --set clientCertificates.external=true)"
+check_equal "the user's own setting counts" $key=requested "$(setting $key --set "settings.${key//./\\.}=requested")"
+key=authorizer.class.name open=(--set logins.accessRules=false --set acls=null)
+check_equal 'access rules are turned off by an empty value' $key= "$(setting $key "${open[@]}")"
+check_equal "the user's own authorizer counts" $key=own "$(setting $key "${open[@]}" --set "settings.${key//./\\.}=own")"
+
 # With --reuse-values, Helm takes even the defaults from the installed chart.
 cp -r "$chart" reused
 mapfile -t releases_with_chart < <(awk '/^56603a3b/, 0 { print $1 }' "$source_root/tests/releases.txt")

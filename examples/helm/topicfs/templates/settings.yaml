@@ -53,6 +53,14 @@
     {{- $_ = set $own $key (include "topicfs.text" (list (print "settings." $key) $value)) }}
   {{- end }}
 {{- end }}
+{{- /* A node that only lacks one of these keys follows the cluster, so the chart says that the guard is off. */}}
+{{- if and (include "topicfs.hasLogins" .) (not (hasKey $own "authorizer.class.name")) }}
+  {{- $_ = set $own "authorizer.class.name" "" }}
+{{- end }}
+{{- $externalAuth := "listener.name.external.ssl.client.auth" }}
+{{- if and (contains "EXTERNAL:SASL_SSL" $protocols) (not (or (hasKey $own $externalAuth) (hasKey $own "ssl.client.auth"))) }}
+  {{- $_ = set $own $externalAuth "none" }}
+{{- end }}
 {{- /* scripts/node.sh adds the issuer and the address of its keys. */}}
 {{- with include "topicfs.audience" . }}
   {{- range $key, $value := $own }}
