@@ -110,9 +110,6 @@ key=listener.name.external.ssl.client.auth
 check_equal 'clients outside need no certificate unless the values say so' $key=none "$(setting $key)"
 check_equal 'and then they do' $key=required "$(setting $key --set clientCertificates.external=true)"
 check_equal "the user's own setting counts" $key=requested "$(setting $key --set "settings.${key//./\\.}=requested")"
-key=authorizer.class.name open=(--set logins.accessRules=false --set acls=null)
-check_equal 'access rules are turned off by an empty value' $key= "$(setting $key "${open[@]}")"
-check_equal "the user's own authorizer counts" $key=own "$(setting $key "${open[@]}" --set "settings.${key//./\\.}=own")"
 
 # With --reuse-values, Helm takes even the defaults from the installed chart.
 cp -r "$chart" reused

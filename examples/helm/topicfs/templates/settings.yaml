@@ -53,10 +53,7 @@
     {{- $_ = set $own $key (include "topicfs.text" (list (print "settings." $key) $value)) }}
   {{- end }}
 {{- end }}
-{{- /* A node that only lacks one of these keys follows the cluster, so the chart says that the guard is off. */}}
-{{- if and (include "topicfs.hasLogins" .) (not (hasKey $own "authorizer.class.name")) }}
-  {{- $_ = set $own "authorizer.class.name" "" }}
-{{- end }}
+{{- /* A node that only lacks this key keeps the other nodes' value, and cannot start without their truststore. */}}
 {{- $externalAuth := "listener.name.external.ssl.client.auth" }}
 {{- if and (contains "EXTERNAL:SASL_SSL" $protocols) (not (or (hasKey $own $externalAuth) (hasKey $own "ssl.client.auth"))) }}
   {{- $_ = set $own $externalAuth "none" }}
