@@ -75,17 +75,24 @@ foreach room : room_type == 'static_library' ? [] : [
 endforeach
 static_rooms_dep = declare_dependency(link_with: static_rooms)
 
+program_link_args = ['-Wl,-z,relro', '-Wl,-z,now', '-Wl,--gc-sections']
+# Packed relocations save 250 KB. They need glibc 2.36, which refuses those that an older mold has written.
+c_compiler = meson.get_compiler('c')
+if c_compiler.get_linker_id() == 'ld.bfd' and c_compiler.has_header_symbol('elf.h', 'DT_RELR')
+    program_link_args += c_compiler.get_supported_link_arguments('-Wl,-z,pack-relative-relocs')
+endif
+
 if is_variable('engine_dep')
     topicfs = executable('topicfs', '../commands/main.c', install: true, pie: true,
-        link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
+        link_args: program_link_args,
         dependencies: [static_rooms_dep, protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
 endif
 
 executable('topicfs-mount', '../commands/mount/main.c', include_directories: root_include, install: true, pie: true,
-    link_args: ['-Wl,-z,relro', '-Wl,-z,now'])
+    link_args: program_link_args)
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
-executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
+executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: program_link_args,
     dependencies: [static_rooms_dep, admin_dep, rdkafka])
 
 # Only for the archive (examples/container/pack.sh). Static, because the host's C library may be too old.

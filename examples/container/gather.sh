@@ -40,8 +40,9 @@ copy_libraries_of() {
     [ ${#new[@]} -eq 0 ] || copy_libraries_of "${new[@]}"
 }
 
+# Copyright files refer to the full texts of common licences by name.
 copy_licences() {
-    local packages package
+    local packages package text
     mapfile -t packages < <(dpkg-query -S "${copied[@]}" | sed '/^diversion /d; s/: .*//' | sort -u)
     [ ${#packages[@]} -gt 0 ] || refuse "dpkg knows none of the copied files"
     for package in "${packages[@]%%:*}"; do
@@ -51,7 +52,12 @@ copy_licences() {
     done
     install -D -m 644 "$(dirname "$0")/../debian/copyright" "$directory/share/doc/topicfs/copyright"
     install -m 644 /usr/share/common-licenses/Apache-2.0 "$directory/share/doc/topicfs/LICENSE"
-    cp -R /usr/share/common-licenses "$directory/share/"
+    mkdir "$directory/share/common-licenses"
+    for text in /usr/share/common-licenses/*; do
+        grep -rqF "${text##*/}" "$directory/share/doc" || continue
+        cp "$(realpath "$text")" "$directory/share/common-licenses/"
+        [ ! -L "$text" ] || cp -P "$text" "$directory/share/common-licenses/"
+    done
     # shellcheck disable=SC2016 # The fields of dpkg-query.
     dpkg-query -W -f '${Package} ${Version}, from the Debian source package ${source:Package} ${source:Version}\n' \
         "${packages[@]}" > "$directory/share/doc/packages"
@@ -85,6 +91,6 @@ awk 1 /usr/share/ca-certificates/mozilla/*.crt > "$directory/share/ca-certificat
 copied+=(/usr/share/ca-certificates/mozilla)
 # The installed directory also has copies with leap seconds, and a link to this machine's own zone.
 [ -e /usr/share/zoneinfo/tzdata.zi ] || refuse "tzdata is missing: run examples/install_packages.sh image"
-/usr/sbin/zic -b fat -d "$directory/share/zoneinfo" /usr/share/zoneinfo/tzdata.zi
+/usr/sbin/zic -b slim -d "$directory/share/zoneinfo" /usr/share/zoneinfo/tzdata.zi
 copied+=(/usr/share/zoneinfo/tzdata.zi)
 copy_licences

@@ -142,7 +142,7 @@ uint64_t raft_log_room(const struct raft_log *log)
 
 static enum error zeros_write(struct storage_file *file, uint64_t from, uint64_t to)
 {
-    static const uint8_t zeros[ZEROS_BYTES];
+    static uint8_t zeros[ZEROS_BYTES]; /* With const it would take room in the program's file. */
     enum error error = ERROR_NONE;
     while (from < to && error == ERROR_NONE) {
         size_t size = to - from < ZEROS_BYTES ? (size_t)(to - from) : ZEROS_BYTES;
