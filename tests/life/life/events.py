@@ -24,6 +24,7 @@ from .world import NEVER_MS, TOPICFS, Topic, require
 from .writers import BATCH_RECORDS, BATCHES, FIRST_CHANGED
 
 HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
+REQUEST_TIMED_OUT = 7
 ROLLED_BYTES = 8000  # A segment of the smallest records.
 
 
@@ -49,13 +50,29 @@ def retention(stage: Stage, by: str = "size") -> None:
         stage.configure(topic, key, None if topic.inherits else -1)
 
 
+def delete_before(stage: Stage, place: Place, start: int) -> None:
+    """As in Kafka, the answer waits for each replica whose node is up. With a bad link only the leader must have the new start."""
+    asked = {"Topics": [{"Name": place[0], "Partitions": [{"PartitionIndex": place[1], "Offset": start}]}], "TimeoutMs": REQUEST_MS}
+    if not stage.bad_nodes:
+        stage.client.insist(place, "delete_records", 1, asked)
+        return
+
+    def is_deleted() -> bool:
+        try:
+            stage.client.ask(place, "delete_records", 1, asked | {"TimeoutMs": 500})
+        except Failed as failure:
+            return f"answers error {REQUEST_TIMED_OUT} " in str(failure) and stage.offset_at(place, EARLIEST) >= start
+        return True
+
+    require(f"the leader of {place} deletes the records", is_deleted)
+
+
 def delete_records(stage: Stage, keep: str = "30") -> None:
     for topic in topics_of(stage, "delete-records"):
         for index, records in enumerate(topic.ledger.partitions):
             start = records[-1 - int(keep)].offset + 1
             topic.ledger.allow_start(index, start)
-            stage.client.insist((topic.name, index), "delete_records", 1, {
-                "Topics": [{"Name": topic.name, "Partitions": [{"PartitionIndex": index, "Offset": start}]}], "TimeoutMs": REQUEST_MS})
+            delete_before(stage, (topic.name, index), start)
 
 
 def compaction(stage: Stage) -> None:
