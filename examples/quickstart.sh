@@ -104,7 +104,8 @@ choose_mount_of_user() {
     if grep -qF " $HOME/kafka fuse" /proc/self/mounts; then
         mount=$HOME/kafka
     elif ! grep -q " $mount fuse.*user_id=$UID," /proc/self/mounts; then
-        if ! grep -q " $mount " /proc/self/mounts && [ ! -e "$mount" ] && command -v sudo > /dev/null; then
+        # test -e would also fail for a dead mount, and for that of another user.
+        if [[ $(LC_ALL=C stat "$mount" 2>&1) == *'No such file'* ]] && command -v sudo > /dev/null; then
             echo "making $mount with sudo"
             sudo install -d -o "$UID" -g "$(id -g)" "$mount" || echo "sudo failed"
         fi

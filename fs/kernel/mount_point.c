@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/slice.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -21,59 +22,85 @@ extern char **environ;
 
 enum { MOUNTINFO_BYTES_MAX = 64 << 20 };
 
-/* The next blank-separated field; false at the end of the line. */
-static bool next_field(const char **at, const char *end, const char **ret_field, size_t *ret_size)
+/* A line of mountinfo: id parent device root point options [tags] - type source options. */
+struct row {
+    struct slice id, parent, point, type, source;
+};
+
+/* The next blank-separated field. It is empty at the end of the line. */
+static struct slice next_field(const char **at, const char *end)
 {
     while (*at < end && **at == ' ')
         (*at)++;
-    if (*at == end)
-        return false;
-    *ret_field = *at;
+    const char *field = *at;
     while (*at < end && **at != ' ')
         (*at)++;
-    *ret_size = (size_t)(*at - *ret_field);
-    return true;
+    return slice_from(field, (size_t)(*at - field));
 }
 
-/* Compares with a field in which blank, tab, newline and backslash are written \ooo. */
-static bool field_is_path(const char *field, size_t size, const char *path)
+/* Reads the line at `*text`, and moves `*text` to the next one. */
+static struct row next_row(const char **text)
 {
-    const char *end = field + size;
-    for (; field < end && *path != '\0'; path++) {
-        int byte = (unsigned char)*field++;
-        if (byte == '\\' && end - field >= 3) {
-            byte = (field[0] - '0') * 64 + (field[1] - '0') * 8 + (field[2] - '0');
-            field += 3;
+    const char *at = *text, *end = strchrnul(at, '\n');
+    struct row row;
+    row.id = next_field(&at, end);
+    row.parent = next_field(&at, end);
+    (void)next_field(&at, end);
+    (void)next_field(&at, end);
+    row.point = next_field(&at, end);
+    while (at < end && !slice_equals_text(next_field(&at, end), "-"))
+        continue;
+    row.type = next_field(&at, end);
+    row.source = next_field(&at, end);
+    *text = *end == '\n' ? end + 1 : end;
+    return row;
+}
+
+/* What follows `point` in `path`, or NULL if `path` is neither at nor below it. The root counts
+ * only for itself. In `point`, blank, tab, newline and backslash are written \ooo. */
+static const char *path_below(struct slice point, const char *path)
+{
+    const uint8_t *at = point.data, *end = at + point.size;
+    for (; at < end && *path != '\0'; path++) {
+        int byte = *at++;
+        if (byte == '\\' && end - at >= 3) {
+            byte = (at[0] - '0') * 64 + (at[1] - '0') * 8 + (at[2] - '0');
+            at += 3;
         }
         if (byte != (unsigned char)*path)
-            return false;
+            return NULL;
     }
-    return field == end && *path == '\0';
+    return at == end && (*path == '\0' || *path == '/') ? path : NULL;
+}
+
+/* Moves `mount` to the next mount that a lookup of `path` enters: its child that is nearest to the
+ * root. A `mount` without an id is the start of the lookup. False if there is no further one. */
+static bool enter_next_mount(const char *mountinfo, const char *path, struct row *mount)
+{
+    struct row next = {0};
+    while (*mountinfo != '\0') {
+        struct row row = next_row(&mountinfo);
+        bool is_child = mount->id.size == 0 || slice_equals(row.parent, mount->id);
+        bool is_nearest = next.id.size == 0 || row.point.size <= next.point.size;
+        if (is_child && is_nearest && row.type.size > 0 && path_below(row.point, path) != NULL)
+            next = row;
+    }
+    if (next.id.size > 0)
+        *mount = next;
+    return next.id.size > 0;
 }
 
 struct mount_point mount_point_parse(const char *mountinfo, const char *path)
 {
-    static const char type[] = "fuse.topicfs";
-    static const char source[] = "topicfs";
+    struct row seen = {0};
     struct mount_point found = {false, false, false};
-    while (*mountinfo != '\0') {
-        const char *end = strchrnul(mountinfo, '\n');
-        const char *at = mountinfo, *field;
-        size_t size;
-        bool here = false;
-        /* id parent device root MOUNTPOINT options [tags] - TYPE source options */
-        for (int i = 0; i < 5 && next_field(&at, end, &field, &size); i++)
-            here = i == 4 && field_is_path(field, size, path);
-        while (here && next_field(&at, end, &field, &size) && !(size == 1 && *field == '-'))
-            continue;
-        if (here && next_field(&at, end, &field, &size)) {
-            found.is_mounted = true;
-            found.is_ours = size == sizeof type - 1 && memcmp(field, type, size) == 0;
-            found.is_of_node = found.is_ours && next_field(&at, end, &field, &size) &&
-                               size == sizeof source - 1 && memcmp(field, source, size) == 0;
-        }
-        mountinfo = *end == '\n' ? end + 1 : end;
-    }
+    /* A lookup enters each mount at most once. The root may be listed as its own parent. */
+    for (const char *rest = mountinfo; *rest != '\0' && enter_next_mount(mountinfo, path, &seen);)
+        (void)next_row(&rest);
+    const char *below = seen.id.size > 0 ? path_below(seen.point, path) : NULL;
+    found.is_mounted = below != NULL && *below == '\0';
+    found.is_ours = found.is_mounted && slice_equals_text(seen.type, "fuse.topicfs");
+    found.is_of_node = found.is_ours && slice_equals_text(seen.source, "topicfs");
     return found;
 }
 

@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The topmost mount at the absolute path `path`, as /proc/self/mountinfo text tells it. */
+/* The mount that is seen at an absolute path. The table also lists mounts that are hidden by
+ * another one on the same path or on a directory above it; those do not count. */
 struct mount_point {
     bool is_mounted;
     bool is_ours;    /* Type fuse.topicfs. */

@@ -15,7 +15,6 @@ static const char mountinfo[] = "22 1 254:0 / / rw,relatime shared:1 - ext4 /dev
                                 "43 22 0:42 / /mnt/twice rw - fuse.topicfs topicfs rw\n"
                                 "44 43 0:43 / /mnt/twice rw - tmpfs tmpfs rw\n";
 
-/* The last mount on a path is the one that is seen there. */
 static void the_topmost_mount_is_found(void **state)
 {
     (void)state;
@@ -37,6 +36,33 @@ static void the_topmost_mount_is_found(void **state)
     assert_false(mount_point_parse(mountinfo, "/mnt/kafka2").is_mounted);
     assert_false(mount_point_parse(mountinfo, "/mnt").is_mounted);
     assert_false(mount_point_parse("", "/mnt").is_mounted);
+}
+
+static void a_mount_on_a_directory_above_hides_a_mount(void **state)
+{
+    (void)state;
+#define HIDDEN                                                                                     \
+    "22 22 254:0 / / rw - ext4 /dev/vda rw\n"                                                      \
+    "40 22 0:39 / /mnt/kafka rw - fuse.topicfs topicfs rw\n"                                       \
+    "41 22 0:40 / /mnt rw - tmpfs tmpfs rw\n"
+    assert_false(mount_point_parse(HIDDEN, "/mnt/kafka").is_mounted);
+    assert_true(mount_point_parse(HIDDEN, "/mnt").is_mounted);
+    assert_true(mount_point_parse(HIDDEN, "/").is_mounted);
+    static const char again[] = HIDDEN "42 41 0:41 / /mnt/kafka rw - fuse.topicfs topicfs rw\n";
+    assert_true(mount_point_parse(again, "/mnt/kafka").is_of_node);
+#undef HIDDEN
+}
+
+/* A mount that was moved stands before its parent. A mount on the root is not entered. */
+static void the_order_of_the_lines_hides_nothing(void **state)
+{
+    (void)state;
+    static const char moved[] = "40 41 0:39 / /mnt/kafka rw - fuse.topicfs topicfs rw\n"
+                                "41 22 0:40 / /mnt rw - tmpfs tmpfs rw\n"
+                                "42 41 0:41 / /mnt/kaf rw - tmpfs tmpfs rw\n"
+                                "22 1 254:0 / / rw - ext4 /dev/vda rw\n"
+                                "43 22 0:42 / / rw - tmpfs tmpfs rw\n";
+    assert_true(mount_point_parse(moved, "/mnt/kafka").is_of_node);
 }
 
 /* Lines that are cut off or odd are passed over. */
@@ -80,6 +106,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_topmost_mount_is_found),
+        cmocka_unit_test(a_mount_on_a_directory_above_hides_a_mount),
+        cmocka_unit_test(the_order_of_the_lines_hides_nothing),
         cmocka_unit_test(odd_lines_are_no_mounts),
         cmocka_unit_test(a_directory_that_is_not_empty_is_refused),
     };

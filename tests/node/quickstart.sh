@@ -20,6 +20,8 @@ set -u
 ip link set lo up
 mkdir -p /var/lib/topicfs
 mount -t tmpfs data /var/lib/topicfs
+# As after the user's own quickstart, the table of mounts lists a /mnt/kafka that is hidden here.
+mount -t tmpfs hidden /mnt && mkdir /mnt/kafka && mount -t tmpfs hidden /mnt/kafka || exit 1
 mount -t tmpfs mount /mnt
 mount -t tmpfs commands /usr/local/bin || exit 1
 PATH=$PATH:/usr/local/bin

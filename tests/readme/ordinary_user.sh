@@ -28,6 +28,8 @@ cat > "$TEST_DIR/machine.sh" << 'INSIDE'
 ip link set lo up
 mount -t tmpfs home /srv && cp -r "$1" /srv/home && chown -R nobody /srv/home
 eval "${MAKE_FUSE:-mknod -m 666 /srv/fuse c 10 229}" && mount --bind /srv/fuse /dev/fuse
+# As after root's quickstart, the table of mounts lists a /mnt/kafka that is hidden here.
+mount -t tmpfs hidden /mnt && mkdir /mnt/kafka && mount -t tmpfs hidden /mnt/kafka
 mount -t tmpfs -o "mode=$2" mounts /mnt
 mount -t tmpfs -o "mode=$2" commands /usr/local/bin
 # This machine may have the package.
