@@ -15,6 +15,7 @@ as_user() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 sources() { awk '$2 == "/mnt/kafka" && $3 == "fuse.topicfs" { print $1 }' /proc/self/mounts; }
 
 system_make() {
+    ! mountpoint -q /mnt/kafka || umount -l /mnt/kafka # The quickstart's node may run outside this namespace.
     mount -t tmpfs -o mode=755 own /mnt && mkdir /mnt/{bin,sbin,dev,kafka} &&
         install "$TOPICFS" "$TOPICFS-mount" /mnt/bin && install "$source_root/examples/debian/mount.topicfs" /mnt/sbin &&
         mount -t overlay -o lowerdir=/mnt/bin:/usr/bin own /usr/bin && mount -t overlay -o lowerdir=/mnt/sbin:/usr/sbin own /usr/sbin &&

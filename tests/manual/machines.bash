@@ -24,6 +24,8 @@ unset TOPICFS_CLIENT_CONFIG
 machines_open() {
     local number
     ip link set lo up
+    # The quickstart's node may run outside this namespace. Release 0.6.0 would not start above its hidden mount.
+    ! mountpoint -q /mnt/kafka || umount -l /mnt/kafka
     mount -t tmpfs -o mode=755 run /run
     mknod -m 666 /run/fuse c 10 229 && mount --bind /run/fuse /dev/fuse # As udev makes it.
     mkdir /run/machine
