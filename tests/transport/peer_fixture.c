@@ -481,10 +481,11 @@ static bool wire_answer(struct wire *wire, struct pair *pair, const uint8_t *byt
     long left = atomic_load(&wire->at) - pair->answered;
     bool reached = mode != WIRE_FORWARD && left < (long)size;
     size_t part = reached ? (left < 0 ? 0 : (size_t)left) : size;
+    /* Count first, because a test reads the count as soon as the answer has arrived. */
+    (void)atomic_fetch_add(&wire->answered, (int)part);
     if (!send_all(pair->asker, bytes, part))
         return false;
     pair->answered += (long)part;
-    (void)atomic_fetch_add(&wire->answered, (int)part);
     if (!reached)
         return true;
     pair->stalled = true;
