@@ -34,6 +34,13 @@ static bool is_synced(const struct loading *loading, const struct seal *seal)
     return seal->size > 0 ? seal->next_offset <= point : seal->base_offset < point;
 }
 
+/* The segment was rolled after the last recovery point, so only its first records are synced. */
+static bool holds_recovery_point(const struct loading *loading, const struct seal *seal)
+{
+    int64_t point = loading->options->recovery_point;
+    return seal->size > 0 && seal->base_offset < point && point < seal->next_offset;
+}
+
 /* Judges a listed segment without a file. `next_base` is that of the next one; -1: none. */
 static bool is_lost(const struct loading *loading, const struct seal *seal, int64_t next_base)
 {
@@ -44,7 +51,8 @@ static bool is_lost(const struct loading *loading, const struct seal *seal, int6
         return false; /* Such a jump replaces an empty segment. */
     /* Names reach the disk in their order, so a crash takes no first file and leaves a later one.
      */
-    return is_synced(loading, seal) || (loading->wanted.count == 0 && loading->found.count > 0);
+    return is_synced(loading, seal) || holds_recovery_point(loading, seal) ||
+           (loading->wanted.count == 0 && loading->found.count > 0);
 }
 
 static enum error wanted_find(struct loading *loading)
@@ -210,7 +218,9 @@ static int64_t synced_end(const struct loading *loading, const struct seal *seal
         return point > loading->options->log_start_offset ? point : -1;
     if (!is_there)
         return next_base;
-    if ((seal->flags & SEAL_REACHES_NEXT) == 0 || next_base - seal->base_offset >= LOG_JUMP_OFFSETS)
+    bool reaches_next =
+        (seal->flags & SEAL_REACHES_NEXT) != 0 && next_base - seal->base_offset < LOG_JUMP_OFFSETS;
+    if (!reaches_next && !holds_recovery_point(loading, seal))
         return -1;
     return next_base < point ? next_base : point;
 }

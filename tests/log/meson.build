@@ -58,6 +58,7 @@ foreach name : [
     'producer_snapshot_test',
     'lookup_test',
     'producer_state_test',
+    'recovery_point_test',
     'segment_list_test',
     'segment_scan_test',
     'segment_test',
