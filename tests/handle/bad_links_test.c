@@ -190,6 +190,29 @@ static void a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed
     assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
 }
 
+/* Node 1 was the controller, and has blamed itself for the same two links. */
+static void a_fenced_peer_counts_against_only_one_controller(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    const struct bad_links earlier = {1, {{2, 1, -1, BAD_LINK_TO_CONTROLLER}}};
+    fence(f, 2, true);
+    bad_links_set(f->views[CONTROLLER], &earlier);
+    link_note_heard(f->views[CONTROLLER], 2);
+    cut(f, 1, CONTROLLER, true);
+    run(f, 3000);
+    assert_int_equal(f->ever_blamed, 1 << 1);
+
+    /* The next fence begins a new count. */
+    cut(f, 1, CONTROLLER, false);
+    fence(f, 2, false);
+    run(f, 10000);
+    fence(f, 2, true);
+    link_note_heard(f->views[CONTROLLER], 2);
+    cut(f, 1, CONTROLLER, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << CONTROLLER);
+}
+
 /* The complaints about one node's links may come seconds apart. */
 static void a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next(void **state)
 {
@@ -373,6 +396,7 @@ int main(void)
             a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed, teardown),
         cmocka_unit_test_teardown(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next,
                                   teardown),
+        cmocka_unit_test_teardown(a_fenced_peer_counts_against_only_one_controller, teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

@@ -118,6 +118,15 @@ static bool is_open(const struct bad_link *link)
     return bad_link_stops_replication(link) && link->blamed_id < 0;
 }
 
+/* A fenced node that has missed another controller too is itself the likely cause. Otherwise each
+ * new controller would blame itself, and two nodes would hand the office to and fro. */
+static bool speaks_against_controller(const struct finding *finding, const struct bad_link *link)
+{
+    const struct missed_controllers *missed = &view_node_find(finding->view, link->from)->missed;
+    return !bad_link_stops_replication(link) &&
+           (!missed->any || (!missed->several && missed->last_id == link->to));
+}
+
 /* A node that has stepped back may have no replication left that could stall. Its link still
  * counts against the other end, or the peers of one bad node would step back one after another. */
 static uint32_t former_peers_of(const struct finding *finding, const struct bad_links *links,
@@ -132,7 +141,8 @@ static uint32_t former_peers_of(const struct finding *finding, const struct bad_
     }
     /* A controller with bad links has fenced some of its peers already. */
     for (uint32_t i = 0; i < links->count; i++)
-        count += !bad_link_stops_replication(&links->each[i]) && links->each[i].to == node_id;
+        count +=
+            links->each[i].to == node_id && speaks_against_controller(finding, &links->each[i]);
     return count;
 }
 
@@ -225,10 +235,28 @@ void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t i
 
 /* ---- keeping ---- */
 
+static void missed_controllers_note(struct cluster_view *view, const struct bad_links *links)
+{
+    for (uint32_t i = 0; i < links->count; i++) {
+        const struct bad_link *link = &links->each[i];
+        struct known_node *node = view_node_find(view, link->from);
+        if (node == NULL || bad_link_stops_replication(link))
+            continue;
+        node->missed.several |= node->missed.any && node->missed.last_id != link->to;
+        node->missed.any = true;
+        node->missed.last_id = link->to;
+    }
+    for (struct known_node *node = view->nodes; node != NULL; node = node->hh.next) {
+        if (!node->seen.fenced)
+            node->missed = (struct missed_controllers){0};
+    }
+}
+
 void bad_links_set(struct cluster_view *view, const struct bad_links *links)
 {
     if (view == NULL)
         return;
+    missed_controllers_note(view, links);
     view->link_judgement.links = *links;
     view->link_judgement.told_ms = now_ms(view);
 }

@@ -31,6 +31,12 @@ struct bad_links {
     struct bad_link each[BAD_LINKS_MAX];
 };
 
+/* The controllers that a running node has not reached since it was fenced. */
+struct missed_controllers {
+    bool any, several;
+    int32_t last_id;
+};
+
 /* The controller's last judgement, as the cluster view stores it. */
 struct link_judgement {
     struct bad_links links;

@@ -22,6 +22,7 @@ struct known_node {
     struct link_peer link;
     struct link_complaints complaints; /* On the controller: from its last heartbeat. */
     int64_t complained_ms, blamed_ms;
+    struct missed_controllers missed;
     enum disk_level disk;
     int64_t disk_since_ms;   /* Wall clock of the last change of `disk`; 0: none. */
     int64_t fenced_since_ms; /* Wall clock; -1: it is not. */
