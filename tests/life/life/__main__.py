@@ -10,6 +10,7 @@ import time
 import traceback
 from collections import Counter
 from multiprocessing.connection import wait
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from random import Random
 from typing import Iterator
@@ -93,6 +94,18 @@ def stories(arguments: argparse.Namespace, record: Record) -> Iterator[tuple[str
         yield name, story
 
 
+def wait_for_stories(running: list[BaseProcess], most: int) -> int:
+    """Waits until at most so many stories run. Returns the number of those that ended with a fault."""
+    failed = 0
+    while len(running) > most:
+        wait([process.sentinel for process in running], 1)
+        for process in [process for process in running if not process.is_alive()]:
+            running.remove(process)
+            failed += process.exitcode != 0
+            process.close()  # Later stories would inherit its pipes, and select() takes no descriptor above 1023.
+    return failed
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="fresh.sh", description=__doc__)
     parser.add_argument("stories", nargs="*", metavar="SEED|FILE", help="without any, fresh stories are drawn")
@@ -103,20 +116,19 @@ def main() -> int:
     arguments = parser.parse_args()
     if arguments.print and not arguments.stories:
         parser.error("--print needs a seed")
-    processes, record = [], Record(arguments.record)
+    running: list[BaseProcess] = []
+    failed, record = 0, Record(arguments.record)
     for name, story in stories(arguments, record):
         if arguments.print:
             print(text_of(story))
             continue
-        processes.append(multiprocessing.get_context("fork").Process(target=run, args=(name, story, record), name=name))
-        processes[-1].start()
-        while len(running := multiprocessing.active_children()) >= arguments.jobs:
-            wait([process.sentinel for process in running], 1)
-    for process in processes:
-        process.join()
+        running.append(multiprocessing.get_context("fork").Process(target=run, args=(name, story, record), name=name))
+        running[-1].start()
+        failed += wait_for_stories(running, arguments.jobs - 1)
+    failed += wait_for_stories(running, 0)
     if not arguments.stories:
         print(record.summary())
-    return any(process.exitcode != 0 for process in processes)
+    return failed > 0
 
 
 sys.exit(main())
