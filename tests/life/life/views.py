@@ -6,7 +6,7 @@ import os
 from typing import Any, Callable, NamedTuple
 
 from sweep.batches import records_of, split
-from sweep.client import Wrong
+from sweep.client import Failed, Wrong
 
 from .judge import Pair
 
@@ -64,8 +64,11 @@ def parse_bin(data: bytes) -> tuple[list[Pair], bytes]:
 
 
 def parse_raw(data: bytes) -> tuple[list[Pair], bytes]:
-    batches = [batch for _, batch in split(data)]
-    return [(record.key, record.value) for batch in batches for record in records_of(batch)], data[sum(map(len, batches)):]
+    try:
+        batches = [batch for _, batch in split(data)]
+        return [(record.key, record.value) for batch in batches for record in records_of(batch)], data[sum(map(len, batches)):]
+    except Failed as error:
+        raise Wrong(f"gets a torn batch: {error}") from error
 
 
 class View(NamedTuple):
