@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes record batches and takes them apart. Like librdkafka by default, it does not verify their checksums."""
+"""Makes record batches and takes them apart. Like librdkafka by default, it reads records without verifying checksums."""
 import functools
 import gzip
 import re
@@ -13,7 +13,7 @@ import kafka
 from .client import Failed
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
-LENGTH_END = 12
+LENGTH_END, CHECKED_FROM = 12, 21
 GZIP, TRANSACTIONAL, CONTROL = 1, 16, 32
 Pair = tuple[bytes, bytes | None]
 
@@ -78,12 +78,19 @@ def records_of(batch: bytes) -> list[Record]:
     return records
 
 
+def begins_with_batch(data: bytes) -> bool:
+    """Only the checksum tells. The header at offset 768 and epoch 2, shifted by a byte, looks like one at offset 3."""
+    _, batch = next(split(data), (0, b""))
+    return bool(batch) and HEADER.unpack_from(batch)[4] == kafka.crc32c(batch[CHECKED_FROM:])
+
+
 def bytes_from(segment: Path, start: int) -> bytes:
     """Leaves out the batches below the log start. No node serves them, so none repairs them."""
     content = segment.read_bytes()
     for base in range(start, int(segment.stem), -1):
-        if header := re.search(re.escape(struct.pack(">q", base)) + rb"\x00\x00.{6}\x02", content, re.S):
-            return content[header.start():]
+        for header in re.finditer(re.escape(struct.pack(">q", base)) + rb"\x00\x00.{6}\x02", content, re.S):
+            if begins_with_batch(rest := content[header.start():]):
+                return rest
     return content
 
 
