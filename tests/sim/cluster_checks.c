@@ -17,6 +17,7 @@
 #include "partition/repair/condition.h"
 #include "record/walk.h"
 #include "replicate/core/heartbeat.h"
+#include "sim/cluster_rot.h"
 #include "sim/process_memory.h"
 #include "sim/settled.h"
 #include "sim/simulated_file.h"
@@ -287,6 +288,10 @@ static void holder_check(struct cluster *cluster, int32_t index, int32_t id, con
     bool told = partition != NULL && partition_was_opened(partition) &&
                 partition_role(partition) != PARTITION_OFFLINE &&
                 partition_position(partition, &position) == ERROR_NONE;
+    /* The same holds for a leader that has lost its last segment. It serves nobody until then. */
+    if (told && cluster_loses_files(cluster) && cluster->harmed[node->number][index] &&
+        partition_role(partition) == PARTITION_LEADER && !partition_leads(partition))
+        told = false;
     (void)process_memory_select(before);
     const struct partition_facts *facts = &cluster->facts->partitions[index];
     if (told && position.end_offset < facts->committed && cluster->verbose)
