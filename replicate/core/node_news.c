@@ -101,7 +101,7 @@ static void verdict_take(void *context, const struct catalog_node *node)
 }
 
 void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
-                             const struct node_heartbeat_response *response)
+                             int32_t controller_id, const struct node_heartbeat_response *response)
 {
     if (view == NULL)
         return;
@@ -116,5 +116,5 @@ void node_news_take_troubles(struct cluster_view *view, const struct catalog *ca
         links.each[links.count++] = (struct bad_link){told->from, told->to, told->blamed_id,
                                                       (enum bad_link_kind)told->kind};
     }
-    bad_links_set(view, &links);
+    bad_links_set(view, controller_id, &links);
 }

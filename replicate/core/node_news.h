@@ -23,6 +23,6 @@ void node_news_take_heartbeat(struct cluster_view *view,
                               const struct node_heartbeat_request *request, int64_t heard_ms);
 /* Obstacles, verdicts and bad links. A node that the answer does not list has none. */
 void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
-                             const struct node_heartbeat_response *response);
+                             int32_t controller_id, const struct node_heartbeat_response *response);
 
 #endif

@@ -196,7 +196,7 @@ static void a_fenced_peer_counts_against_only_one_controller(void **state)
     struct fixture *f = begin(state, 3);
     const struct bad_links earlier = {1, {{2, 1, -1, BAD_LINK_TO_CONTROLLER}}};
     fence(f, 2, true);
-    bad_links_set(f->views[CONTROLLER], &earlier);
+    bad_links_set(f->views[CONTROLLER], 1, &earlier);
     link_note_heard(f->views[CONTROLLER], 2);
     cut(f, 1, CONTROLLER, true);
     run(f, 3000);
@@ -364,6 +364,22 @@ static void a_node_that_keeps_losing_the_controller_is_blamed(void **state)
     assert_int_equal(blamed(f), 1 << 1);
 }
 
+static void a_new_controller_is_not_blamed_for_outages_under_the_last_one(void **state)
+{
+    struct fixture *f = begin(state, 5);
+    for (int outage = 0; outage < 4; outage++)
+        lose_controller(f, 3 + outage % 2, true);
+    assert_int_not_equal(blamed(f), 0);
+    bad_links_set(f->views[CONTROLLER], CONTROLLER, &(struct bad_links){0}); /* Its own answer. */
+    run(f, 2000);
+    assert_int_not_equal(blamed(f), 0);
+    bad_links_set(f->views[CONTROLLER], 1, &(struct bad_links){0});
+    run(f, 2000);
+    assert_int_equal(blamed(f), 0);
+    lose_controller(f, 4, true);
+    assert_int_equal(blamed(f), 1 << 4);
+}
+
 static void a_fenced_node_runs_while_another_hears_it(void **state)
 {
     struct fixture *f = begin(state, 3);
@@ -409,6 +425,8 @@ int main(void)
         cmocka_unit_test_teardown(short_cuts_add_up, teardown),
         cmocka_unit_test_teardown(an_explicit_lag_time_is_obeyed, teardown),
         cmocka_unit_test_teardown(a_node_that_keeps_losing_the_controller_is_blamed, teardown),
+        cmocka_unit_test_teardown(a_new_controller_is_not_blamed_for_outages_under_the_last_one,
+                                  teardown),
         cmocka_unit_test_teardown(a_fenced_node_runs_while_another_hears_it, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -202,6 +202,17 @@ static void blame(const struct finding *finding, struct bad_links *links)
         *links = blamed;
 }
 
+/* Nodes that kept losing the last controller say nothing about their links to this one. The next
+ * outage of such a node counts as a relapse again. */
+static void controller_note(struct cluster_view *view, int32_t controller_id)
+{
+    if (view->link_judgement.controller_id == controller_id)
+        return;
+    view->link_judgement.controller_id = controller_id;
+    for (struct known_node *node = view->nodes; node != NULL; node = node->hh.next)
+        node->link.fences.has_relapsed = false;
+}
+
 void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t interval_ms,
                      int32_t node_id, const struct link_complaints *complaints)
 {
@@ -210,6 +221,7 @@ void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t i
     struct bad_links links = {0};
     if (sender == NULL || view_node_find(view, controller_id) == NULL)
         return;
+    controller_note(view, controller_id);
     sender->complaints = *complaints;
     sender->complained_ms = now_ms(view);
     for (const struct known_node *node = view->nodes; node != NULL; node = node->hh.next) {
@@ -230,7 +242,7 @@ void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t i
         if (links.each[i].blamed_id >= 0)
             view_node_find(view, links.each[i].blamed_id)->blamed_ms = now_ms(view);
     }
-    bad_links_set(view, &links);
+    bad_links_set(view, controller_id, &links);
 }
 
 /* ---- keeping ---- */
@@ -252,10 +264,11 @@ static void missed_controllers_note(struct cluster_view *view, const struct bad_
     }
 }
 
-void bad_links_set(struct cluster_view *view, const struct bad_links *links)
+void bad_links_set(struct cluster_view *view, int32_t controller_id, const struct bad_links *links)
 {
     if (view == NULL)
         return;
+    controller_note(view, controller_id);
     missed_controllers_note(view, links);
     view->link_judgement.links = *links;
     view->link_judgement.told_ms = now_ms(view);

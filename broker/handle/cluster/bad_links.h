@@ -41,6 +41,7 @@ struct missed_controllers {
 struct link_judgement {
     struct bad_links links;
     int64_t told_ms;
+    int32_t controller_id;
     /* On the controller: the links that the last complaints have shown, and since when. */
     struct bad_links found;
     int64_t found_ms[BAD_LINKS_MAX];
@@ -54,7 +55,7 @@ struct link_judgement {
 void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t interval_ms,
                      int32_t node_id, const struct link_complaints *complaints);
 /* On the other nodes, from the controller's answer. */
-void bad_links_set(struct cluster_view *view, const struct bad_links *links);
+void bad_links_set(struct cluster_view *view, int32_t controller_id, const struct bad_links *links);
 
 /* Never NULL. It is empty if no controller has told them for some sessions. */
 const struct bad_links *bad_links_of(const struct cluster_view *view);
