@@ -370,7 +370,8 @@ static void a_new_controller_is_not_blamed_for_outages_under_the_last_one(void *
     for (int outage = 0; outage < 4; outage++)
         lose_controller(f, 3 + outage % 2, true);
     assert_int_not_equal(blamed(f), 0);
-    bad_links_set(f->views[CONTROLLER], CONTROLLER, &(struct bad_links){0}); /* Its own answer. */
+    /* The answer to the controller's own heartbeat must not reset the outages. */
+    bad_links_set(f->views[CONTROLLER], CONTROLLER, &(struct bad_links){0});
     run(f, 2000);
     assert_int_not_equal(blamed(f), 0);
     bad_links_set(f->views[CONTROLLER], 1, &(struct bad_links){0});

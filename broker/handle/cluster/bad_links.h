@@ -54,7 +54,7 @@ struct link_judgement {
  * because by then all nodes have complained. */
 void bad_links_judge(struct cluster_view *view, int32_t controller_id, int64_t interval_ms,
                      int32_t node_id, const struct link_complaints *complaints);
-/* On the other nodes, from the controller's answer. */
+/* Stores the bad links that this controller has found. */
 void bad_links_set(struct cluster_view *view, int32_t controller_id, const struct bad_links *links);
 
 /* Never NULL. It is empty if no controller has told them for some sessions. */
