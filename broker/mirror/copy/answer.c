@@ -227,15 +227,6 @@ static void hint_follow(struct copying *copying, const partition_data *data)
         route_move(copying, data->preferred_read_replica);
 }
 
-static void divergence_take(struct copying *copying, int64_t source_end)
-{
-    int64_t last_offset = copying->asked.fetch_offset - 1;
-    if (copying_is_verified(copying))
-        compare_again(copying, source_end < last_offset ? source_end : last_offset);
-    else
-        compare_lacks(copying, source_end);
-}
-
 /* True: the copying has taken the part. */
 static bool partition_take(struct copying *copying, const partition_data *data,
                            struct answer_part *part)
@@ -262,7 +253,7 @@ static bool partition_take(struct copying *copying, const partition_data *data,
         return false;
     }
     if (error == ERROR_NONE && data->diverging_epoch.end_offset >= 0) {
-        divergence_take(copying, data->diverging_epoch.end_offset);
+        compare_diverges(copying, data->diverging_epoch.end_offset);
         return false;
     }
     if (error == ERROR_NONE && (data->high_watermark < 0 || data->high_watermark > INT64_MAX / 2))

@@ -61,6 +61,15 @@ int32_t compare_epoch_of(const struct batch_header *header)
     return header->record_count == 0 && !batch_has_producer(header) ? -1 : header->leader_epoch;
 }
 
+/* Compaction may remove an epoch's last batches. A replica that copies the log afterwards gives
+ * their offsets to another epoch, and then reports a divergence. So the records decide, wherever
+ * both sides may have one below `end`. */
+static bool ignores_epochs(const struct copying *copying, int64_t end)
+{
+    return partition_config(copying->partition)->compacted &&
+           copying->offsets.log_start_offset < end && copying->comparison.source_start < end;
+}
+
 /* ---- the search ---- */
 
 /* The first batch at or behind `offset`, which may have to come from the bucket. */
@@ -107,7 +116,8 @@ static bool probe_make(struct copying *copying)
         comparison->last_epoch = compare_epoch_of(own);
     comparison->offset = own->base_offset > offset ? own->base_offset : offset;
     copying->asked.fetch_offset = comparison->offset;
-    copying->asked.last_fetched_epoch = compare_epoch_of(own);
+    copying->asked.last_fetched_epoch =
+        ignores_epochs(copying, comparison->offset + 1) ? -1 : compare_epoch_of(own);
     copying->asked.partition_max_bytes = own->size < COPYING_FETCH_BYTES
                                              ? (int32_t)own->size + PROBE_SPARE_BYTES
                                              : COPYING_FETCH_BYTES;
@@ -305,6 +315,17 @@ void compare_lacks(struct copying *copying, int64_t source_end)
     comparison->differs = comparison->searched = comparison->tries_last ? source_end : offset;
 }
 
+void compare_diverges(struct copying *copying, int64_t source_end)
+{
+    int64_t end = copying->asked.fetch_offset;
+    if (!copying_is_verified(copying))
+        compare_lacks(copying, source_end);
+    else if (ignores_epochs(copying, end))
+        compare_again(copying, INT64_MAX);
+    else
+        compare_again(copying, source_end < end ? source_end : end - 1);
+}
+
 void compare_starts(struct copying *copying, int64_t source_start)
 {
     struct comparison *comparison = &copying->comparison;
@@ -430,7 +451,8 @@ bool compare_next(struct copying *copying)
         if (!comparison_agrees(copying))
             return false;
         comparison->state = COMPARISON_AGREED;
-        copying->asked.last_fetched_epoch = comparison->last_epoch;
+        copying->asked.last_fetched_epoch =
+            ignores_epochs(copying, copying->offsets.log_end_offset) ? -1 : comparison->last_epoch;
     }
     copying->asked.fetch_offset = copying->offsets.log_end_offset;
     copying->asked.partition_max_bytes = COPYING_FETCH_BYTES;

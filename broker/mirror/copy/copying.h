@@ -318,6 +318,7 @@ bool compare_next(struct copying *copying);
 /* These take the source's answers. `batches` is NULL if it has none from that offset on. */
 void compare_batches(struct copying *copying, const struct partition_batches *batches);
 void compare_lacks(struct copying *copying, int64_t source_end);
+void compare_diverges(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
 /* The header of the copy's first batch from `offset` on. PENDING: it comes from the bucket. */
 enum error compare_own_read(struct copying *copying, int64_t offset,
