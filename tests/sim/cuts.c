@@ -22,7 +22,7 @@ enum {
     TURN_MS = 50,
     CUT_MS = 20000, /* replica.lag.time.max.ms is 30 s, and so mends nothing. */
     STALL_MS_MAX = 8000,
-    /* With two replicas in sync the wrong one may get to lead. Its successor waits 10 s for it. */
+    /* The wrong end may be blamed first, and the successor of a sole replica compares logs. */
     SECOND_STALL_MS_MAX = 15000,
     FLAPPING_MS = 40000,
     RELAPSES_MS_MAX = 4000, /* Further stalls in all. A flapping link is down most of the time. */
@@ -31,18 +31,25 @@ enum {
 
 enum harm { HARM_CUT, HARM_ONE_WAY, HARM_BLOCKED, HARM_LARGE, HARM_FLAPPING, HARMS };
 
-/* A set of nodes has one bit for each slot. */
+/* The last bad links. A set of nodes has one bit for each slot. */
+struct lingering {
+    uint32_t unreached[CLUSTER_NODES];
+    int64_t until_ms;
+};
+
 struct cuts {
     struct cluster *cluster;
     struct cut_mounts *mounts;
     uint32_t suspects; /* Nodes that have had a bad link. */
+    struct lingering lingering;
     /* The rest is about the current round. */
     enum harm harm;
-    bool is_second;   /* It began before the cluster was whole. */
+    bool is_second;   /* It began before the cluster was over the last one. */
     uint32_t resting; /* They had stepped back before it. */
     uint32_t unreached[CLUSTER_NODES];
     uint32_t leaders[CLUSTER_PARTITIONS], fenced;
     bool was_alone[CLUSTER_PARTITIONS]; /* Its leader reached no follower that was in sync. */
+    int64_t excused_ms[CLUSTER_NODES][CUTS_TARGETS];
     int64_t flap_ms;
     char state[192]; /* As changes_say has printed it last. */
 };
@@ -116,6 +123,22 @@ static uint32_t stepped_back_nodes(const struct cluster *cluster)
             << i;
     }
     return set;
+}
+
+/* Whether one of the two nodes follows the other in any partition. */
+static bool link_replicates(const struct cluster *cluster, uint32_t ends)
+{
+    const struct catalog *catalog = newest_catalog(cluster);
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        struct catalog_partition found;
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &found); i++) {
+            if ((set_of(cluster, &found.leader, 1) & ends) != 0 &&
+                (set_of(cluster, found.replicas, found.replica_count) & ends) == ends)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* A controller that reaches a majority stays in office, so no other majority can act. */
@@ -246,22 +269,57 @@ static void changes_say(struct cuts *cuts)
     memcpy(cuts->state, state, sizeof state);
 }
 
+/* A mount may wait for a leader behind a bad link while its own node is out. It may also wait while
+ * that link carries no replication, because the nodes do not watch it then. */
+static void excuses_count(struct cuts *cuts)
+{
+    struct cluster *cluster = cuts->cluster;
+    uint32_t out = fenced_nodes(cluster) | stepped_back_nodes(cluster);
+    for (int32_t target = 0; target < CUTS_TARGETS; target++) {
+        struct catalog_partition partition = partition_of(cluster, target);
+        uint32_t leader = set_of(cluster, &partition.leader, 1);
+        for (uint32_t slot = 0; slot < cluster->node_count; slot++) {
+            if ((cuts->unreached[slot] & leader) != 0 &&
+                (has(out, slot) || !link_replicates(cluster, leader | 1U << slot)))
+                cuts->excused_ms[slot][target] += TURN_MS;
+        }
+    }
+}
+
+/* A node may also step back for a link of the last round, whose waits it has added up. */
+static bool steps_back_for_present_link(const struct cuts *cuts, uint32_t slot)
+{
+    const struct cluster_node *node = &cuts->cluster->nodes[slot];
+    struct verdict verdict = verdict_of(node->core.broker.cluster_view, node->founding.node_id);
+    return verdict.steps_back && verdict.cause == VERDICT_NETWORK &&
+           has(cuts->unreached[slot], (uint32_t)cuts->cluster->slots[verdict.detail]);
+}
+
+static uint32_t lately_unreached(const struct cuts *cuts, int slot)
+{
+    bool lingers = cluster_now_ms(cuts->cluster) < cuts->lingering.until_ms;
+    return cuts->unreached[slot] | (lingers ? cuts->lingering.unreached[slot] : 0);
+}
+
 static void look(struct cuts *cuts)
 {
     struct cluster *cluster = cuts->cluster;
-    uint32_t wronged = stepped_back_nodes(cluster) & ~cuts->suspects;
+    uint32_t stepped_back = stepped_back_nodes(cluster), wronged = stepped_back & ~cuts->suspects;
     if (wronged != 0)
         cluster_fail(cluster, "node %d steps back without a bad link", __builtin_ctz(wronged));
     if (cluster->verbose)
         changes_say(cuts);
     cuts->fenced |= fenced_nodes(cluster);
+    excuses_count(cuts);
+    for (uint32_t slot = 0; slot < cluster->node_count; slot++)
+        cuts->is_second |= has(stepped_back, slot) && !steps_back_for_present_link(cuts, slot);
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         struct catalog_partition partition = partition_of(cluster, i);
         uint32_t leader = set_of(cluster, &partition.leader, 1);
         uint32_t followers = set_of(cluster, partition.isr, partition.isr_count) & ~leader;
         cuts->leaders[i] |= leader;
         cuts->was_alone[i] |=
-            leader != 0 && (followers & ~cuts->unreached[__builtin_ctz(leader)]) == 0;
+            leader != 0 && (followers & ~lately_unreached(cuts, __builtin_ctz(leader))) == 0;
     }
 }
 
@@ -283,6 +341,16 @@ static void run_for(struct cuts *cuts, int64_t ms)
 
 /* ---- judging ---- */
 
+/* No other replica is known to have all committed records, so none can be elected. */
+static bool last_replica_is_cut_off(const struct cuts *cuts,
+                                    const struct catalog_partition *partition)
+{
+    uint32_t leader = set_of(cuts->cluster, &partition->leader, 1);
+    return leader == 0 || (partition->isr_count == 1 && partition->elr_count == 0 &&
+                           cuts->unreached[__builtin_ctz(leader)] != 0 &&
+                           (stepped_back_nodes(cuts->cluster) & leader) != 0);
+}
+
 /* Of the two ends of a bad link, the one that the cluster has kept is sound too. */
 static bool must_go_on(const struct cuts *cuts, uint32_t slot, int32_t target)
 {
@@ -291,7 +359,7 @@ static bool must_go_on(const struct cuts *cuts, uint32_t slot, int32_t target)
     uint32_t out = fenced_nodes(cuts->cluster) | stepped_back_nodes(cuts->cluster);
     bool is_kept =
         !has(out, slot) && (cuts->unreached[slot] & ~out) == 0 && size_of(replicas & ~out) >= 2;
-    if (cuts->is_second && partition.leader < 0) /* Its last replica in sync is cut off. */
+    if (cuts->is_second && last_replica_is_cut_off(cuts, &partition))
         return false;
     return (cuts->unreached[slot] == 0 || (is_kept && cuts->harm != HARM_FLAPPING)) &&
            majority_holds_two(cuts, slot, replicas);
@@ -307,7 +375,8 @@ static int64_t stalls_judge(struct cuts *cuts)
             if (!must_go_on(cuts, slot, target))
                 continue;
             longest_ms = stalls.longest_ms > longest_ms ? stalls.longest_ms : longest_ms;
-            if (stalls.longest_ms <= most_ms && stalls.sum_ms <= most_ms + RELAPSES_MS_MAX)
+            int64_t limit_ms = most_ms + cuts->excused_ms[slot][target];
+            if (stalls.longest_ms <= limit_ms && stalls.sum_ms <= limit_ms + RELAPSES_MS_MAX)
                 continue;
             if (cluster->verbose)
                 cluster_tell(cluster);
@@ -333,10 +402,10 @@ static void health_judge(struct cuts *cuts)
         uint32_t peers = size_of(cuts->unreached[i]);
         naming |= (uint32_t)health_names_link(cuts, &cluster->nodes[i]) << i;
         is_owed |= has(fenced, i) ? peers < cluster->node_count - 1
-                                  : has(out & ~cuts->resting, i) && peers > 0;
+                                  : !has(cuts->resting, i) && steps_back_for_present_link(cuts, i);
     }
-    bool is_one_way = cuts->harm == HARM_ONE_WAY || cuts->harm == HARM_BLOCKED;
-    if (!is_owed || cuts->harm == HARM_FLAPPING || (is_one_way && (naming & fenced) != 0))
+    bool may_be_heard = cuts->harm != HARM_CUT;
+    if (!is_owed || cuts->harm == HARM_FLAPPING || (may_be_heard && (naming & fenced) != 0))
         return;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (!has(out | naming, i))
@@ -351,8 +420,10 @@ static void round_end(struct cuts *cuts)
             cut_mounts_excuse(cuts->mounts, i);
     cluster_say(cuts->cluster, "the links are whole");
     cluster_faults_rest(cuts->cluster);
-    *cuts =
-        (struct cuts){.cluster = cuts->cluster, .mounts = cuts->mounts, .suspects = cuts->suspects};
+    *cuts = (struct cuts){.cluster = cuts->cluster,
+                          .mounts = cuts->mounts,
+                          .suspects = cuts->suspects,
+                          .lingering = cuts->lingering};
     cut_mounts_begin_round(cuts->mounts);
 }
 
@@ -418,6 +489,8 @@ void cluster_cuts_run(struct cluster *cluster)
         run_for(&cuts, has_flapped ? FLAPPING_MS : CUT_MS);
         health_judge(&cuts);
         printf(" %" PRId64, stalls_judge(&cuts));
+        memcpy(cuts.lingering.unreached, cuts.unreached, sizeof cuts.unreached);
+        cuts.lingering.until_ms = cluster_now_ms(cluster) + CUTS_LINGER_MS;
         round_end(&cuts);
     }
     become_whole(&cuts, false);

@@ -11,6 +11,7 @@ enum {
     CUT_SEEDS_END = 30000,
     CUTS_COORDINATOR = CLUSTER_PARTITIONS, /* A mount's targets are the partitions, and this. */
     CUTS_TARGETS,
+    CUTS_LINGER_MS = 5000,       /* A connection may hang so long after its link has healed. */
     CUTS_PARCEL_BYTES_MAX = 1400 /* On a link that loses large parcels. Some records are larger. */
 };
 

@@ -262,7 +262,7 @@ void cut_mounts_excuse(struct cut_mounts *all, int32_t partition)
     for (size_t i = 0; i < all->receipt_count; i++) {
         struct receipt *receipt = &all->receipts[i];
         receipt->is_excused |= receipt->partition == partition && receipt->acks == 1 &&
-                               receipt->acknowledged_ms >= all->round_ms - STALL_MS;
+                               receipt->acknowledged_ms >= all->round_ms - CUTS_LINGER_MS;
     }
 }
 
