@@ -29,7 +29,7 @@ struct question {
 struct timekeeper {
     struct timekeeper_options options;
     struct clock_vote vote;
-    struct clock_round round;
+    struct clock_round round, last_round;
     uint64_t round_number;
     int64_t round_began_ms;
     int32_t node_ids[CLOCKS_MAX]; /* The nodes that round_begin has counted. */
@@ -195,7 +195,17 @@ static void fenced_node_ask(void *context, const struct catalog_node *node)
         ask(keeper, node->id, false);
 }
 
-/* A node that is known to be down is asked only when its clock is needed. */
+static bool has_answered(const struct clock_round *round, int32_t node_id)
+{
+    for (uint32_t i = 0; i < round->count; i++) {
+        if (round->readings[i].node_id == node_id)
+            return true;
+    }
+    return false;
+}
+
+/* A node that is known to be down is asked only when its clock is needed, and then for as long as
+ * it answers. If this node is cut off, it may not know that the fence has ended. */
 static void node_add(struct timekeeper *keeper, int32_t node_id)
 {
     for (uint32_t i = 0; i < keeper->round.node_count; i++) {
@@ -206,7 +216,8 @@ static void node_add(struct timekeeper *keeper, int32_t node_id)
         return;
     keeper->node_ids[keeper->round.node_count++] = node_id;
     const struct catalog_node *node = catalog_node_find(keeper->options.catalog, node_id);
-    if (!keeper->had_majority || (node != NULL && !node->fenced))
+    if (!keeper->had_majority || (node != NULL && !node->fenced) ||
+        has_answered(&keeper->last_round, node_id))
         ask(keeper, node_id, true);
 }
 
@@ -221,6 +232,7 @@ static void round_begin(struct timekeeper *keeper)
 {
     const struct timekeeper_options *options = &keeper->options;
     keeper->round_began_ms = now_ms(keeper);
+    keeper->last_round = keeper->round;
     keeper->round = (struct clock_round){
         .readings = {{.node_id = options->node_id, .origin_ms = own_origin_ms(keeper)}},
         .count = 1,

@@ -37,6 +37,7 @@ foreach name : [
     'late_beats_test',
     'clock_vote_test',
     'defaults_test',
+    'timekeeper_test',
     'upkeep_test',
     'voters_test',
     'witnesses_test',
