@@ -225,6 +225,20 @@ static void a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next(vo
     assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
 }
 
+/* Node 2 rests for a link that has healed, and node 1 was blamed before both links were known. */
+static void a_former_peer_weighs_less_than_a_present_one(void **state)
+{
+    struct fixture *f = begin(state, 3);
+    struct verdict resting = {.cause = VERDICT_NETWORK, .steps_back = true, .detail = 1};
+    verdict_set_heard(f->views[CONTROLLER], 2, resting);
+    resting.detail = CONTROLLER;
+    verdict_set_heard(f->views[CONTROLLER], 1, resting);
+    cut(f, 1, CONTROLLER, true);
+    cut(f, 2, CONTROLLER, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << CONTROLLER);
+}
+
 static void five_nodes_give_up_two_and_no_more(void **state)
 {
     struct fixture *f = begin(state, 5);
@@ -414,6 +428,7 @@ int main(void)
         cmocka_unit_test_teardown(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next,
                                   teardown),
         cmocka_unit_test_teardown(a_fenced_peer_counts_against_only_one_controller, teardown),
+        cmocka_unit_test_teardown(a_former_peer_weighs_less_than_a_present_one, teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

@@ -146,8 +146,9 @@ static uint32_t former_peers_of(const struct finding *finding, const struct bad_
     return count;
 }
 
-/* The node with the most badly linked peers is the likely cause. Among equals the cheapest steps
- * back: one that has done so already, one that is not the controller, and a follower. */
+/* The node with the most badly linked peers is the likely cause, and present peers weigh a little
+ * more than former ones. Among equals the cheapest steps back: one that has done so already, one
+ * that is not the controller, and a follower. */
 static uint32_t suspicion_of(const struct finding *finding, const struct bad_links *links,
                              int32_t node_id)
 {
@@ -164,9 +165,10 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
     int64_t blamed_ms = view_node_find(finding->view, node_id)->blamed_ms;
     bool is_out = verdict_of(finding->view, node_id).steps_back ||
                   (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
-    return peers == 0 ? 0
-                      : 8 * (peers + former_peers_of(finding, links, node_id)) + 4U * is_out +
-                            2U * (node_id != finding->controller_id) + follows;
+    if (peers == 0)
+        return 0;
+    uint32_t weight = (peers + former_peers_of(finding, links, node_id)) * BAD_LINKS_MAX + peers;
+    return 8 * weight + 4U * is_out + 2U * (node_id != finding->controller_id) + follows;
 }
 
 /* -1: every link has an end that is blamed. */
