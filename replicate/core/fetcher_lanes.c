@@ -224,6 +224,8 @@ void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms)
     const struct fetchers_options *options = &fetcher->fetchers->options;
     int64_t now_ms = executor_monotonic_ms(options->executor);
     bool has_stall = false;
+    /* The wait ends with the last partition. A request from before may still block the next one. */
+    fetcher_expect_answer(fetcher);
     list_for_each(link, &fetcher->lanes)
     {
         struct fetch_lane *lane = container_of(link, struct fetch_lane, link);

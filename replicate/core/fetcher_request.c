@@ -200,7 +200,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
 
 /* ---- sending ---- */
 
-static void answer_expect(const struct fetcher *fetcher)
+void fetcher_expect_answer(const struct fetcher *fetcher)
 {
     const struct fetchers_options *options = &fetcher->fetchers->options;
     if (fetcher->unanswered > 0 && fetcher->by_key.count > 0)
@@ -220,7 +220,7 @@ static void landing_note(struct fetch_lane *lane, const struct call *call)
         return;
     atomic_store_explicit(&lane->flows, false, memory_order_relaxed);
     fetcher->answered_ms = lane->waits_since_ms = executor_monotonic_ms(options->executor);
-    answer_expect(fetcher);
+    fetcher_expect_answer(fetcher);
     if (((const struct replica_fetch_response *)call->response)->asks_for_padding)
         link_probe_join(options->view);
 }
@@ -280,7 +280,7 @@ static void send(struct fetch_lane *lane, struct flight *flight)
     fetcher->unanswered++;
     if (lane->unanswered++ == 0)
         lane->waits_since_ms = executor_monotonic_ms(options->executor);
-    answer_expect(fetcher);
+    fetcher_expect_answer(fetcher);
     lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
     call_start(options->executor, &flight->call);
     if (!list_empty(&lane->news))

@@ -266,6 +266,8 @@ struct flight *fetch_lane_next_flight(struct fetch_lane *lane);
 
 /* Sends the next request if there is reason to and nothing against it. */
 void fetch_lane_consider(struct fetch_lane *lane);
+/* Tells the watch over the links that this node waits for the leader, if it does. */
+void fetcher_expect_answer(const struct fetcher *fetcher);
 
 /* ---- fetcher_answer.c ---- */
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One leader's partitions spread over lanes with the load. */
+#include "base/memory.h"
+#include "handle/cluster/cluster_view.h"
+#include "handle/cluster/link_waits.h"
 #include "replicate/replicas_fixture.h"
 
 #include <cmocka.h>
@@ -178,6 +181,55 @@ static void an_idle_lane_does_not_hide_a_stall_of_lane_0(void **state)
     expect_spread(c, LARGE, "80000");
 }
 
+static void elect_everywhere(struct replicas *c, int32_t leader)
+{
+    for (uint32_t partition = 0; partition < PARTITIONS; partition++)
+        replicas_elect(c, partition, leader, "012");
+    watch_for(c, 500, 0);
+}
+
+static struct catalog *catalog_with_node_0(struct executor *executor)
+{
+    const struct catalog_command commands[] = {
+        {.kind = CATALOG_CLUSTER_INIT, .cluster_id = {{1}}},
+        {.kind = CATALOG_NODE_REGISTER, .node = {.id = 0, .host = "node0", .port = 9092}}};
+    struct catalog *catalog;
+    assert_int_equal(catalog_new(executor, &catalog), ERROR_NONE);
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        uint8_t *bytes;
+        size_t size;
+        assert_int_equal(catalog_command_encode(&commands[i], &bytes, &size), ERROR_NONE);
+        assert_int_equal(catalog_apply(catalog, i + 1, 1, bytes, size).error, ERROR_NONE);
+        memory_free(bytes);
+    }
+    return catalog;
+}
+
+static void a_request_from_before_two_elections_still_counts_as_unanswered(void **state)
+{
+    struct replicas *c = *state;
+    struct replica_node *node = &c->nodes[1];
+    struct executor *executor = simulated_executor_seam(c->network);
+    struct catalog *catalog = catalog_with_node_0(executor);
+    assert_int_equal(cluster_view_new(executor, catalog, &node->view), ERROR_NONE);
+    link_waits_look(node->view, &(struct link_conditions){.session_ms = 2000});
+    replicas_stop(c, 1, true, false);
+    replicas_start(c, 1);
+    watch_for(c, 1000, 0);
+    assert_false(link_leader_is_late(node->view, 0));
+    node->hanging_lanes = 1;
+    watch_for(c, 1000, 0);
+
+    elect_everywhere(c, 2);
+    elect_everywhere(c, 0);
+    watch_for(c, 1000, 0);
+
+    assert_true(link_leader_is_late(node->view, 0));
+    replicas_stop(c, 1, true, false);
+    cluster_view_free(node->view);
+    catalog_free(catalog);
+}
+
 #define LANES_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
 
 int main(void)
@@ -191,6 +243,7 @@ int main(void)
         LANES_TEST(lane_0_serves_while_no_other_can_be_opened),
         LANES_TEST(lane_0_takes_over_from_a_stalled_lane),
         LANES_TEST(an_idle_lane_does_not_hide_a_stall_of_lane_0),
+        LANES_TEST(a_request_from_before_two_elections_still_counts_as_unanswered),
     };
     return cmocka_run_group_tests_name("fetcher_lanes", tests, NULL, NULL);
 }

@@ -207,6 +207,7 @@ static void open_parts(struct replica_node *node)
         .partitions = broker->partitions,
         .reporter = &node->reporter,
         .config = c->fetching,
+        .view = node->view,
         .node_id = node->id,
         .node_epoch = own_epoch,
         .throttle = throttle_of,

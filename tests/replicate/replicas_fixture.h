@@ -27,6 +27,7 @@ struct replica_node {
     struct log_directory *directory;
     struct broker broker;
     struct fetchers *fetchers;
+    struct cluster_view *view; /* For its fetchers from the next start on; NULL: none. */
     struct partition_quorum quorum;
     struct partition_reporter reporter;
     char reported[4000]; /* Warnings and errors: "replica_fetch_failed orders-0;" */
