@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "handle/broker.h"
+#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
 #include "sim/simulated_executor.h"
@@ -18,6 +19,7 @@ struct fixture {
     struct quorum_describe quorum;
     struct quorum_voter voters[3];
     int32_t controller_id;
+    struct cluster_standing standing;
     int64_t index;
 };
 
@@ -117,6 +119,32 @@ static void missing_replicas_name_their_nodes(void **state)
     assert_false(cluster_cause_replicas(&f->broker, &partition, cause));
 }
 
+static struct cluster_standing standing_of(const struct broker *broker)
+{
+    return container_of(broker, struct fixture, broker)->standing;
+}
+
+/* Its heartbeats are answered, but the controller cannot connect to it. */
+static void a_node_that_knows_no_controller_learns_that_it_is_cut_off(void **state)
+{
+    struct fixture *f = *state;
+    int32_t id = -1;
+    f->broker.standing = standing_of;
+    f->controller_id = -1;
+    simulated_executor_run_for(f->simulated, 1000);
+    bad_links_note_witness(f->broker.cluster_view, 3);
+    f->standing = (struct cluster_standing){.lease_is_lost = true, .unleased_ms = 10000};
+    assert_false(cluster_goes_on_without(&f->broker, &id)); /* It is starting. */
+    f->standing.controller_index = 7;
+    assert_true(cluster_goes_on_without(&f->broker, &id));
+    assert_int_equal(id, 3);
+    f->standing.unleased_ms = 1500; /* An election may take that long. */
+    assert_false(cluster_goes_on_without(&f->broker, &id));
+    f->standing.unleased_ms = 10000;
+    f->controller_id = 3;
+    assert_false(cluster_goes_on_without(&f->broker, &id));
+}
+
 static void bytes_are_readable(void **state)
 {
     (void)state;
@@ -131,6 +159,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_missing_majority_names_the_nodes, setup, teardown),
         cmocka_unit_test_setup_teardown(missing_replicas_name_their_nodes, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_knows_no_controller_learns_that_it_is_cut_off,
+                                        setup, teardown),
         cmocka_unit_test(bytes_are_readable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -186,7 +186,11 @@ struct cluster_standing cluster_standing_of(const struct broker *broker)
 bool cluster_goes_on_without(const struct broker *broker, int32_t *ret_controller_id)
 {
     struct cluster_standing standing = cluster_standing_of(broker);
-    if (!standing.lease_is_lost || !standing.is_unanswered)
+    int64_t session_ms = config_node_number(broker->config, "broker.session.timeout.ms");
+    /* A controller that cannot connect to this node still answers its heartbeats. */
+    bool is_unreached = standing.controller_index > 0 && standing.unleased_ms >= 2 * session_ms &&
+                        broker_controller_id(broker) < 0;
+    if (!standing.lease_is_lost || (!standing.is_unanswered && !is_unreached))
         return false;
     *ret_controller_id = bad_links_witnessed(broker->cluster_view, standing.unleased_ms);
     return *ret_controller_id >= 0 && *ret_controller_id != broker->node_id;
