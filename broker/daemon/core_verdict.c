@@ -144,9 +144,12 @@ static void step_back_survey(void *context, const struct catalog_node *node)
     bool steps_back = verdict.steps_back &&
                       (verdict.cause == VERDICT_NETWORK ||
                        node->id != survey->core->options.node_id || is_known_to_all(survey->core));
-    if ((steps_back || bad_links_blame(view, node->id) >= 0) &&
-        state->node_count < STEP_BACK_NODES_MAX)
-        state->nodes[state->node_count++] = node->id;
+    bool is_blamed = bad_links_blame(view, node->id) >= 0;
+    if ((!steps_back && !is_blamed) || state->node_count == STEP_BACK_NODES_MAX)
+        return;
+    if (is_blamed || verdict.cause == VERDICT_NETWORK)
+        state->for_links |= UINT32_C(1) << state->node_count;
+    state->nodes[state->node_count++] = node->id;
 }
 
 static void change_report(const struct verdict *before, const struct diagnosis *diagnosis)

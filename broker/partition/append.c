@@ -171,7 +171,8 @@ void append_stored(struct partition_append *append, int64_t base_offset, int64_t
     append->base_offset = base_offset;
     append->end_offset = base_offset + append->facts.header.last_offset_delta + 1;
     append->log_append_time_ms = partition->topic->config.log_append_time ? timestamp : -1;
-    if (append->acks != -1)
+    /* A retry of an earlier batch comes here too. */
+    if (append->acks != -1 && append->end_offset > partition->handover.acknowledged_offset)
         partition->handover.acknowledged_offset = append->end_offset;
     settle(partition, append);
 }

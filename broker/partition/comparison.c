@@ -15,6 +15,7 @@
 #include "log/check/damage.h"
 #include "partition/check/inquest.h"
 #include "partition/replica.h"
+#include "partition/step_back.h"
 
 enum {
     /* Nodes that lost their power together do not come back in the same instant. */
@@ -59,7 +60,8 @@ bool comparison_waits(const struct partition *partition)
         if (id == options->node_id || followers->each[i].end_offset >= 0 ||
             quorum->node_epoch(quorum, id) < 0)
             continue;
-        if (waited_ms < (quorum->may_join_isr(quorum, id) ? UP_WAIT_MS : AWAY_WAIT_MS))
+        bool is_away = !quorum->may_join_isr(quorum, id) || step_back_is_for_link(partition, id);
+        if (waited_ms < (is_away ? AWAY_WAIT_MS : UP_WAIT_MS))
             return true;
     }
     return false;
@@ -91,6 +93,11 @@ static bool is_better(const struct partition *partition, struct partition_diverg
     if (partition->mirroring.sealed_epoch > 0 &&
         log_epoch_latest(partition->log) < partition->mirroring.sealed_epoch &&
         offset >= partition->mirroring.sealed_offset && offset >= partition->high_watermark)
+        return false;
+    /* This node led last, so the leader has all committed records. The rest could not cross the
+     * bad link, and this node would only give the leadership up again. */
+    if (partition->ceded_epoch > 0 && partition->ceded_epoch == partition->leader_epoch &&
+        offset >= partition->high_watermark)
         return false;
     /* Otherwise the leader has records of an epoch after our last. */
     bool goes_further = divergence.end_offset == divergence.leader_end_offset;

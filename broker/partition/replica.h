@@ -193,6 +193,7 @@ struct partition {
     /* The rest is seldom used. */
     struct list lookups;    /* struct log_lookup that wait for the log, by task.link. */
     uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
+    int32_t ceded_epoch;    /* The epoch after one that we gave up for a bad link; 0: none. */
     int64_t advance_start;  /* `leader_start` for the `advance` under way. */
     struct directory_move removal;
     struct commit_sample commit_sample;

@@ -8,11 +8,15 @@
 
 enum { COPIES_MIN = 2 };
 
+_Static_assert(STEP_BACK_NODES_MAX <= 32, "for_links has a bit for each node");
+
 static void reconsider(void *context, struct partition *partition)
 {
     const bool *disk_is_back = context;
     if (*disk_is_back) /* Otherwise .health would show the error until the next write. */
         partition->queue.error = ERROR_NONE;
+    if (!step_back_is_for_link(partition, partition->table->options.node_id))
+        partition->ceded_epoch = 0;
     isr_retry_later(partition);
 }
 
@@ -20,7 +24,7 @@ void partition_table_step_back(struct partition_table *table, const struct step_
 {
     const struct step_back *known = &table->step_back;
     if (known->disk_fails == state->disk_fails && known->node_count == state->node_count &&
-        known->unreached_count == state->unreached_count &&
+        known->for_links == state->for_links && known->unreached_count == state->unreached_count &&
         memcmp(known->nodes, state->nodes, state->node_count * sizeof *state->nodes) == 0 &&
         memcmp(known->unreached, state->unreached,
                state->unreached_count * sizeof *state->unreached) == 0)
@@ -36,13 +40,18 @@ static bool steps_back(const struct partition *partition, int32_t node_id)
     return followers_hold(state->nodes, state->node_count, node_id);
 }
 
-/* Where only some of the sick nodes can be spared, those that this leader reaches stay, and then
- * those with the lower ids. */
-static bool stays_before(const struct partition *partition, int32_t node_id, int32_t other_id)
+/* Whether a member keeps its place before a sick one. A follower that this leader reaches comes
+ * before one that it does not, because only it may have the records with acks=1. Otherwise a sound
+ * node comes first, and then the lower id. */
+static bool stays_before(const struct partition *partition, int32_t node_id, int32_t sick_id)
 {
     bool is_unreached = step_back_is_unreached(partition, node_id);
-    return is_unreached == step_back_is_unreached(partition, other_id) ? node_id < other_id
-                                                                       : !is_unreached;
+    bool is_sound = !steps_back(partition, node_id);
+    if (is_sound && sick_id == partition->table->options.node_id)
+        return true;
+    if (is_unreached != step_back_is_unreached(partition, sick_id))
+        return !is_unreached;
+    return is_sound || node_id < sick_id;
 }
 
 bool step_back_excludes(const struct partition *partition, int32_t node_id)
@@ -53,10 +62,19 @@ bool step_back_excludes(const struct partition *partition, int32_t node_id)
     uint32_t staying = 0;
     for (uint32_t i = 0; i < followers->count; i++) {
         const struct follower *other = &followers->each[i];
-        staying += other->in_isr && (stays_before(partition, other->node_id, node_id) ||
-                                     !steps_back(partition, other->node_id));
+        staying += other->in_isr && stays_before(partition, other->node_id, node_id);
     }
     return staying >= COPIES_MIN && staying >= partition_min_insync(partition);
+}
+
+bool step_back_is_for_link(const struct partition *partition, int32_t node_id)
+{
+    const struct step_back *state = &partition->table->step_back;
+    for (uint32_t i = 0; i < state->node_count; i++) {
+        if (state->nodes[i] == node_id)
+            return (state->for_links >> i & 1) != 0;
+    }
+    return false;
 }
 
 bool step_back_is_unreached(const struct partition *partition, int32_t node_id)
@@ -100,6 +118,24 @@ static bool has_sick_follower(const struct partition *partition)
     return false;
 }
 
+/* Whether the last successor has handed the leadership back, and the next one would do so too. */
+static bool would_come_back(const struct partition *partition)
+{
+    bool any_is_sick = false;
+    if (partition->ceded_epoch == 0 || partition->leader_epoch != partition->ceded_epoch + 1)
+        return false;
+    for (uint32_t i = 0; i < partition->followers->count; i++) {
+        const struct follower *other = &partition->followers->each[i];
+        if (other->node_id == partition->table->options.node_id)
+            continue;
+        if (steps_back(partition, other->node_id))
+            any_is_sick = true;
+        else if (other->in_isr)
+            return false;
+    }
+    return any_is_sick;
+}
+
 /* Whether another node would lead better than this one. */
 static bool should_leave(const struct partition *partition)
 {
@@ -109,7 +145,7 @@ static bool should_leave(const struct partition *partition)
     if (step_back_excludes(partition, table->options.node_id))
         return true;
     if (step_back_is_cut(partition))
-        return others_can_go_on(partition);
+        return others_can_go_on(partition) && !would_come_back(partition);
     /* Coordinators and mounts beyond a bad link need a leader that they reach. This node joins
      * again as a follower. A sick follower might lead next, and would hand back. */
     return table->step_back.unreached_count > 0 && partition_isr_size(partition) > 1 &&
@@ -153,6 +189,7 @@ bool step_back_consider(struct partition *partition)
         return true;
     }
     partition->yields_damaged = false;
+    partition->ceded_epoch = step_back_is_cut(partition) ? partition->leader_epoch + 1 : 0;
     partition->isr_changing = true;
     list_remove(&partition->isr_link);
     return true;

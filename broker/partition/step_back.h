@@ -18,6 +18,7 @@ enum { STEP_BACK_NODES_MAX = 32 }; /* Further sick nodes keep their places. */
 struct step_back {
     int32_t nodes[STEP_BACK_NODES_MAX]; /* This node may be among them. */
     uint32_t node_count;
+    uint32_t for_links; /* A bit for each of `nodes` whose reason is a bad link. */
     /* The links to these nodes are bad, and one end of each steps back. */
     int32_t unreached[STEP_BACK_NODES_MAX];
     uint32_t unreached_count;
@@ -31,6 +32,8 @@ void partition_table_step_back(struct partition_table *table, const struct step_
 
 /* Whether the node steps back, and this partition can do without it. */
 bool step_back_excludes(const struct partition *partition, int32_t node_id);
+/* Whether the node steps back for a bad link. That lasts while the complaints come and go. */
+bool step_back_is_for_link(const struct partition *partition, int32_t node_id);
 /* Whether this node's link to that one is bad, so that one of the two steps back. */
 bool step_back_is_unreached(const struct partition *partition, int32_t node_id);
 /* Whether this node steps back, and has such a link to a replica. One outside the ISR counts too:

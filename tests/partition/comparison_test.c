@@ -4,6 +4,7 @@
 #include "log/set_aside.h"
 #include "pair_fixture.h"
 #include "partition/repair/condition.h"
+#include "partition/step_back.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>
@@ -67,9 +68,20 @@ static void a_replica_that_is_away_gets_two_seconds(void **state)
     expect_wait(f, 2000, 2200);
 }
 
+static void a_replica_behind_a_bad_link_gets_two_seconds(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct step_back cut = {.nodes = {2}, .node_count = 1, .for_links = 1};
+    partition_table_step_back(f->table, &cut);
+    expect_wait(f, 2000, 2200);
+}
+
 static void a_replica_that_is_up_gets_ten_seconds(void **state)
 {
-    expect_wait(*state, 10000, 10200);
+    struct partition_fixture *f = *state;
+    struct step_back slow_disk = {.nodes = {2}, .node_count = 1};
+    partition_table_step_back(f->table, &slow_disk);
+    expect_wait(f, 10000, 10200);
 }
 
 static void a_removed_node_is_not_waited_for(void **state)
@@ -155,6 +167,51 @@ static void a_follower_claims_only_with_a_better_log(void **state)
     comparing.is_eligible = false;
     comparing.recovering = true;
     expect_outcome(comparing, older, CLAIMS);
+}
+
+/* This node gives up epoch 4 for a bad link, and then follows with the tail above. */
+static enum error cede_and_compare(struct partition_fixture *f, int32_t epoch,
+                                   struct partition_divergence divergence)
+{
+    struct step_back cut = {
+        .nodes = {0}, .node_count = 1, .for_links = 1, .unreached = {1}, .unreached_count = 1};
+    struct partition_assignment successor = following(true, epoch);
+    successor.leader_epoch = epoch;
+    struct partition *partition = follower_with_tail(f, fixture_assignment(0, 4, 4, "01"));
+    f->quorum.may_yield = true;
+    partition_table_step_back(f->table, &cut);
+    simulated_executor_run_for(f->events, 100);
+    assert_true(f->quorum.yielding);
+    (void)fixture_take(f, &successor);
+    fixture_isr_ended(f, ERROR_NONE);
+
+    enum error error = pair_truncate(f, partition, epoch, divergence);
+    assert_int_equal(f->quorum.claiming, error != ERROR_NONE);
+    assert_int_equal(any_set_aside(f), error == ERROR_NONE);
+    if (f->quorum.claiming) {
+        partition_claim_ended(partition, ERROR_INELIGIBLE_REPLICA);
+        partition_unref(f->quorum.partition);
+        f->quorum.partition = NULL;
+    }
+    return error;
+}
+
+static void a_leader_that_has_left_for_a_bad_link_claims_no_uncommitted_records(void **state)
+{
+    assert_int_equal(cede_and_compare(*state, 5, (struct partition_divergence){3, 4, 4}),
+                     ERROR_NONE);
+}
+
+static void it_claims_committed_records(void **state)
+{
+    assert_int_equal(cede_and_compare(*state, 5, (struct partition_divergence){1, 2, 2}),
+                     ERROR_LEADER_NOT_AVAILABLE);
+}
+
+static void it_claims_records_that_a_leader_in_between_may_have_committed(void **state)
+{
+    assert_int_equal(cede_and_compare(*state, 6, (struct partition_divergence){3, 4, 4}),
+                     ERROR_LEADER_NOT_AVAILABLE);
 }
 
 static void a_better_log_on_a_failing_disk_is_not_cut(void **state)
@@ -257,8 +314,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_leader_serves_once_every_replica_has_compared),
         TEST(a_replica_that_is_away_gets_two_seconds),
+        TEST(a_replica_behind_a_bad_link_gets_two_seconds),
         TEST(a_replica_that_is_up_gets_ten_seconds),
         TEST(a_removed_node_is_not_waited_for),
+        TEST(a_leader_that_has_left_for_a_bad_link_claims_no_uncommitted_records),
+        TEST(it_claims_committed_records),
+        TEST(it_claims_records_that_a_leader_in_between_may_have_committed),
         TEST(a_better_log_on_a_failing_disk_is_not_cut),
         cmocka_unit_test(a_follower_claims_only_with_a_better_log),
         cmocka_unit_test(a_late_follower_keeps_what_may_have_been_acknowledged),

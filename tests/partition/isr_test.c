@@ -380,6 +380,70 @@ static void a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records(vo
     fixture_expect_isr(f, "2");
 }
 
+static void a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over(void **state)
+{
+    static const int32_t sequences[] = {0, 5, 0};
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    for (size_t i = 0; i < sizeof sequences / sizeof *sequences; i++) {
+        struct fixture_append sent;
+        fixture_produce_with_acks(partition, &sent, 7, sequences[i], 5, 1);
+        fixture_run(f);
+        assert_int_equal(sent.append.error, ERROR_NONE);
+        fixture_append_done(&sent);
+    }
+    fixture_progress(f, partition, 1, 5, 5);
+    fixture_progress(f, partition, 2, 10, 10);
+
+    cut(f, "1");
+
+    assert_false(f->quorum.yielding);
+    fixture_expect_isr(f, "2");
+}
+
+/* Node 2 steps back for a link elsewhere. The sound node 1 lacks the records. */
+static void a_cut_leader_keeps_the_sick_member_that_it_reaches(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    struct step_back sick = {
+        .nodes = {0, 2}, .node_count = 2, .unreached = {1}, .unreached_count = 1};
+    fixture_progress(f, partition, 1, 0, 0);
+    append(f, partition, 10);
+    fixture_progress(f, partition, 2, 10, 10);
+    f->quorum.may_yield = true;
+
+    partition_table_step_back(f->table, &sick);
+    simulated_executor_run_for(f->events, 100);
+
+    fixture_expect_isr(f, "2");
+}
+
+static void two_cut_members_do_not_hand_the_leadership_to_and_fro(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct step_back both = {
+        .nodes = {0, 1}, .node_count = 2, .for_links = 3, .unreached = {2}, .unreached_count = 1};
+    const struct partition_assignment away = fixture_assignment(1, 6, 11, "1");
+    const struct partition_assignment back = fixture_assignment(0, 7, 13, "01");
+    fixture_progress(f, lead(f, "01"), 1, 0, 0);
+    f->quorum.may_yield = true;
+    partition_table_step_back(f->table, &both);
+    simulated_executor_run_for(f->events, 100);
+    assert_true(f->quorum.yielding);
+    (void)fixture_take(f, &away);
+    fixture_isr_ended(f, ERROR_NONE);
+
+    fixture_progress(f, fixture_take(f, &back), 1, 0, 0);
+    simulated_executor_run_for(f->events, 2000);
+    assert_false(f->quorum.yielding);
+
+    both.node_count = both.for_links = 1; /* Node 1 is sound again. */
+    partition_table_step_back(f->table, &both);
+    simulated_executor_run_for(f->events, 100);
+    assert_true(f->quorum.yielding);
+}
+
 /* The third replica cannot come back under this leader. */
 static void a_cut_leader_yields_to_its_only_member_if_another_replica_is_up(void **state)
 {
@@ -520,6 +584,9 @@ int main(void)
         ISR_TEST(a_leader_that_reaches_nobody_yields_at_once),
         ISR_TEST(a_badly_linked_leader_of_two_replicas_hands_over),
         ISR_TEST(a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records),
+        ISR_TEST(a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over),
+        ISR_TEST(two_cut_members_do_not_hand_the_leadership_to_and_fro),
+        ISR_TEST(a_cut_leader_keeps_the_sick_member_that_it_reaches),
         ISR_TEST(a_cut_leader_yields_to_its_only_member_if_another_replica_is_up),
         ISR_TEST(a_refused_change_is_tried_again),
         ISR_TEST(a_change_without_memory_is_tried_again),

@@ -314,14 +314,20 @@ void fixture_append_start(struct partition_fixture *f, struct partition *partiti
     simulated_executor_run_writes(f->events);
 }
 
-void fixture_produce_start(struct partition *partition, struct fixture_append *append,
-                           int64_t producer_id, int32_t sequence, int32_t count)
+void fixture_produce_with_acks(struct partition *partition, struct fixture_append *append,
+                               int64_t producer_id, int32_t sequence, int32_t count, int8_t acks)
 {
     struct batch_options options = batch_options_default();
     options.producer_id = producer_id;
     options.producer_epoch = 0;
     options.base_sequence = sequence;
-    start(partition, append, &options, count, -1, FIXTURE_WAIT_MS);
+    start(partition, append, &options, count, acks, FIXTURE_WAIT_MS);
+}
+
+void fixture_produce_start(struct partition *partition, struct fixture_append *append,
+                           int64_t producer_id, int32_t sequence, int32_t count)
+{
+    fixture_produce_with_acks(partition, append, producer_id, sequence, count, -1);
 }
 
 void fixture_transaction_start(struct partition *partition, struct fixture_append *append,

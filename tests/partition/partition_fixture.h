@@ -88,6 +88,8 @@ void fixture_append_start(struct partition_fixture *f, struct partition *partiti
 /* Into the queue with a producer's sequence. */
 void fixture_produce_start(struct partition *partition, struct fixture_append *append,
                            int64_t producer_id, int32_t sequence, int32_t count);
+void fixture_produce_with_acks(struct partition *partition, struct fixture_append *append,
+                               int64_t producer_id, int32_t sequence, int32_t count, int8_t acks);
 /* The same as part of a transaction. */
 void fixture_transaction_start(struct partition *partition, struct fixture_append *append,
                                int64_t producer_id, int16_t producer_epoch, int32_t sequence);
