@@ -67,6 +67,13 @@ static void successor_watch(struct partition *partition, struct follower *succes
     isr_consider(partition);
 }
 
+/* A leader with a bad link must not drop its last follower, or nobody could lead next. */
+static bool is_beyond_reach(const struct partition *partition, const struct follower *successor)
+{
+    return step_back_is_cut(partition) && step_back_is_unreached(partition, successor->node_id) &&
+           partition_isr_size(partition) == 2;
+}
+
 static bool leader_is_ready(struct partition *partition, int64_t now_ms)
 {
     /* Its appends cannot end, and it is not the successor's fault if that copies nothing. */
@@ -75,7 +82,7 @@ static bool leader_is_ready(struct partition *partition, int64_t now_ms)
     struct follower *successor = successor_find(partition);
     int64_t end_offset = loan_position(partition).end_offset;
     if (successor != NULL && successor->end_offset < end_offset &&
-        partition->high_watermark < end_offset) {
+        partition->high_watermark < end_offset && !is_beyond_reach(partition, successor)) {
         successor_watch(partition, successor, now_ms);
         return false;
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps of a planned leader move, at the leader and at its successor. */
 #include "partition/handover.h"
+#include "partition/step_back.h"
 #include "partition_fixture.h"
 
 #include <cmocka.h>
@@ -125,6 +126,20 @@ static void a_successor_that_stops_copying_leaves_the_isr(void **state)
     fixture_isr_ended(f, ERROR_INVALID_UPDATE_VERSION);
 }
 
+static void a_blamed_leader_does_not_wait_for_its_last_follower(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead_with_records(f);
+    struct partition_assignment pair = fixture_assignment(0, EPOCH, 99, "01");
+    struct step_back cut = {.nodes = {0}, .node_count = 1, .unreached = {1}, .unreached_count = 1};
+    partition_table_step_back(f->table, &cut);
+    assert_false(partition_hand_over(partition, HANDOVER_CATCH_UP, EPOCH, 1));
+
+    (void)fixture_take(f, &pair);
+
+    assert_true(partition_hand_over(partition, HANDOVER_CATCH_UP, EPOCH, 1));
+}
+
 #define HANDOVER_TEST(name)                                                                        \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
 
@@ -135,6 +150,7 @@ int main(void)
         HANDOVER_TEST(the_leader_first_answers_the_appends_that_it_took),
         HANDOVER_TEST(the_successor_takes_early_appends_in_their_order),
         HANDOVER_TEST(appends_go_on_when_the_move_is_called_off_or_expires),
+        HANDOVER_TEST(a_blamed_leader_does_not_wait_for_its_last_follower),
         HANDOVER_TEST(a_successor_that_stops_copying_leaves_the_isr),
     };
     return cmocka_run_group_tests_name("handover", tests, NULL, NULL);
