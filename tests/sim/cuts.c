@@ -24,6 +24,7 @@ enum {
     STALL_MS_MAX = 8000,
     /* The wrong end may be blamed first, and the successor of a sole replica compares logs. */
     SECOND_STALL_MS_MAX = 15000,
+    PROBE_MS = 2000, /* The loss of large parcels may show only after a probe. */
     FLAPPING_MS = 40000,
     RELAPSES_MS_MAX = 4000, /* Further stalls in all. A flapping link is down most of the time. */
     HEALING_MS = 120000
@@ -125,16 +126,16 @@ static uint32_t stepped_back_nodes(const struct cluster *cluster)
     return set;
 }
 
-/* Whether one of the two nodes follows the other in any partition. */
-static bool link_replicates(const struct cluster *cluster, uint32_t ends)
+/* Both sets have one node. */
+static bool follows_anywhere(const struct cluster *cluster, uint32_t follower, uint32_t leader)
 {
     const struct catalog *catalog = newest_catalog(cluster);
     for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
          topic = catalog_topic_next(catalog, slice_of(topic->name))) {
         struct catalog_partition found;
         for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &found); i++) {
-            if ((set_of(cluster, &found.leader, 1) & ends) != 0 &&
-                (set_of(cluster, found.replicas, found.replica_count) & ends) == ends)
+            if (set_of(cluster, &found.leader, 1) == leader &&
+                (set_of(cluster, found.replicas, found.replica_count) & follower) != 0)
                 return true;
         }
     }
@@ -269,6 +270,13 @@ static void changes_say(struct cuts *cuts)
     memcpy(cuts->state, state, sizeof state);
 }
 
+/* A link that takes no connections from one end still carries those of the other. */
+static bool is_watched(const struct cuts *cuts, uint32_t mount, uint32_t leader)
+{
+    return follows_anywhere(cuts->cluster, mount, leader) ||
+           (cuts->harm != HARM_BLOCKED && follows_anywhere(cuts->cluster, leader, mount));
+}
+
 /* A mount may wait for a leader behind a bad link while its own node is out. It may also wait while
  * that link carries no replication, because the nodes do not watch it then. */
 static void excuses_count(struct cuts *cuts)
@@ -280,7 +288,7 @@ static void excuses_count(struct cuts *cuts)
         uint32_t leader = set_of(cluster, &partition.leader, 1);
         for (uint32_t slot = 0; slot < cluster->node_count; slot++) {
             if ((cuts->unreached[slot] & leader) != 0 &&
-                (has(out, slot) || !link_replicates(cluster, leader | 1U << slot)))
+                (has(out, slot) || !is_watched(cuts, 1U << slot, leader)))
                 cuts->excused_ms[slot][target] += TURN_MS;
         }
     }
@@ -369,6 +377,7 @@ static int64_t stalls_judge(struct cuts *cuts)
 {
     struct cluster *cluster = cuts->cluster;
     int64_t longest_ms = 0, most_ms = cuts->is_second ? SECOND_STALL_MS_MAX : STALL_MS_MAX;
+    most_ms += cuts->harm == HARM_LARGE ? PROBE_MS : 0;
     for (uint32_t slot = 0; slot < cluster->node_count; slot++) {
         for (int32_t target = 0; target < CUTS_TARGETS; target++) {
             struct cut_stalls stalls = cut_mounts_stalls(cuts->mounts, slot, target);
