@@ -239,6 +239,19 @@ static void a_former_peer_weighs_less_than_a_present_one(void **state)
     assert_int_equal(blamed(f), 1 << CONTROLLER);
 }
 
+/* Nodes 1 and 3 each have two bad links, and node 1 has stepped back already. */
+static void a_silent_link_weighs_more_than_a_slow_one(void **state)
+{
+    struct fixture *f = begin(state, 5);
+    f->links[1][4].transfer_ms = 3000;
+    run(f, 12000);
+    assert_int_equal(blamed(f), 1 << 1);
+    cut(f, 1, 3, true);
+    cut(f, 2, 3, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << 1 | 1 << 3);
+}
+
 static void five_nodes_give_up_two_and_no_more(void **state)
 {
     struct fixture *f = begin(state, 5);
@@ -429,6 +442,7 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(a_fenced_peer_counts_against_only_one_controller, teardown),
         cmocka_unit_test_teardown(a_former_peer_weighs_less_than_a_present_one, teardown),
+        cmocka_unit_test_teardown(a_silent_link_weighs_more_than_a_slow_one, teardown),
         cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
         cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
         cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),

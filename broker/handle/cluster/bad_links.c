@@ -146,20 +146,25 @@ static uint32_t former_peers_of(const struct finding *finding, const struct bad_
     return count;
 }
 
-/* The node with the most badly linked peers is the likely cause, and present peers weigh a little
- * more than former ones. Among equals the cheapest steps back: one that has done so already, one
- * that is not the controller, and a follower. */
+/* The node with the most badly linked peers is the likely cause. In a tie a silent link weighs the
+ * most, because a slow one may have healed, and a former peer weighs the least. Among equals the
+ * cheapest steps back: one that has done so already, one that is not the controller, and a
+ * follower. */
 static uint32_t suspicion_of(const struct finding *finding, const struct bad_links *links,
                              int32_t node_id)
 {
-    uint32_t peers = 0;
+    uint32_t peers = 0, fresh = 0;
     bool follows = false;
     for (uint32_t i = 0; i < links->count; i++) {
         const struct bad_link *link = &links->each[i];
         if (!is_open(link) || !bad_link_touches(link, node_id))
             continue;
         int back = link_index(links, link->to, link->from);
-        peers += link->from == node_id || back < 0 || !is_open(&links->each[back]);
+        bool is_first = link->from == node_id || back < 0 || !is_open(&links->each[back]);
+        bool is_silent = link->kind == BAD_LINK_SILENT ||
+                         (back >= 0 && links->each[back].kind == BAD_LINK_SILENT);
+        peers += is_first;
+        fresh += is_first ? 1U + is_silent : 0;
         follows |= link->from == node_id;
     }
     int64_t blamed_ms = view_node_find(finding->view, node_id)->blamed_ms;
@@ -167,7 +172,8 @@ static uint32_t suspicion_of(const struct finding *finding, const struct bad_lin
                   (blamed_ms > 0 && now_ms(finding->view) - blamed_ms < BLAME_MS);
     if (peers == 0)
         return 0;
-    uint32_t weight = (peers + former_peers_of(finding, links, node_id)) * BAD_LINKS_MAX + peers;
+    uint32_t weight =
+        (peers + former_peers_of(finding, links, node_id)) * 2 * BAD_LINKS_MAX + fresh;
     return 8 * weight + 4U * is_out + 2U * (node_id != finding->controller_id) + follows;
 }
 
