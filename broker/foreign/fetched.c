@@ -116,6 +116,12 @@ uint64_t fetch_view(struct broker *broker, int32_t node_id)
     return node == NULL ? 0 : node->view;
 }
 
+bool fetch_topic_is_doubted(struct broker *broker, struct slice name)
+{
+    const struct foreign_topic *topic = topic_find(cluster_of(broker), name);
+    return topic != NULL && topic->strikes > 0;
+}
+
 int16_t fetch_version(const struct exchange *exchange)
 {
     return exchange_version(exchange, API_FETCH,

@@ -20,6 +20,9 @@ void fetched_keep(struct call *call);
 /* A number that changes whenever a connection to this broker is lost, as in its restart. */
 uint64_t fetch_view(struct broker *broker, int32_t node_id);
 
+/* Whether an answer that is not confirmed yet has contradicted the topic in the catalog. */
+bool fetch_topic_is_doubted(struct broker *broker, struct slice name);
+
 /* The newest version that names topics as the cluster does. */
 int16_t fetch_version(const struct exchange *exchange);
 

@@ -5,6 +5,7 @@ foreach name : [
     'brokers_test',
     'cluster_test',
     'coordinators_test',
+    'doubts_test',
     'groups_test',
     'fetch_test',
     'isolation_test',

@@ -121,7 +121,11 @@ static bool topic_check(struct copying *copying)
         return false;
     }
     if (!uuid_is_zero(expected) && !uuid_equals(expected, &topic->id)) {
-        copying_stop(copying, 0, "the topic was deleted on the source, and made anew");
+        /* This node may still know the topic that a rewind has replaced. */
+        if (fetch_topic_is_doubted(copying->source->broker, slice_of(copying->topic)))
+            copying_fail(copying, "the source has not confirmed the topic's id yet");
+        else
+            copying_stop(copying, 0, "the topic was deleted on the source, and made anew");
         return false;
     }
     copying->source_id = topic->id;
