@@ -43,7 +43,7 @@ static void add_verdict(void *context, const struct catalog_node *node)
              cluster_node_name(writing->broker->catalog, node->id, name),
              verdict.steps_back ? " has stepped back" : "", text_time(verdict.since_ms, when),
              verdict_finding(&verdict, finding));
-    /* The line outlasts the fault, so the network may look sound to whoever reads it. */
+    /* This health line stays while the node rests, also after the link has healed. */
     text_add(health_remedy(writing->lines, "; "), "%s%s", verdict_remedy(verdict.cause),
              verdict.cause == VERDICT_NETWORK
                  ? ". If the link works again, the node returns by itself within six minutes"

@@ -124,7 +124,7 @@ static struct cluster_standing standing_of(const struct broker *broker)
     return container_of(broker, struct fixture, broker)->standing;
 }
 
-/* Its heartbeats are answered, but the controller cannot connect to it. */
+/* The controller answers this node's heartbeats, but cannot open a connection to this node. */
 static void a_node_that_knows_no_controller_learns_that_it_is_cut_off(void **state)
 {
     struct fixture *f = *state;
