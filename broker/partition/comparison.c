@@ -94,8 +94,8 @@ static bool is_better(const struct partition *partition, struct partition_diverg
         log_epoch_latest(partition->log) < partition->mirroring.sealed_epoch &&
         offset >= partition->mirroring.sealed_offset && offset >= partition->high_watermark)
         return false;
-    /* This node led last, so the leader has all committed records. The rest could not cross the
-     * bad link, and this node would only give the leadership up again. */
+    /* This node led last, and committed nothing above its high watermark. Those records could not
+     * cross the bad link, so after a claim this node would only give the leadership up again. */
     if (partition->ceded_epoch > 0 && partition->ceded_epoch == partition->leader_epoch &&
         offset >= partition->high_watermark)
         return false;

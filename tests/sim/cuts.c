@@ -45,7 +45,7 @@ struct cuts {
     struct lingering lingering;
     /* The rest is about the current round. */
     enum harm harm;
-    bool is_second;   /* It began before the cluster was over the last one. */
+    bool is_second;   /* It began before the cluster had recovered. */
     uint32_t resting; /* They had stepped back before it. */
     uint32_t unreached[CLUSTER_NODES];
     uint32_t leaders[CLUSTER_PARTITIONS], fenced;
