@@ -3,6 +3,7 @@
 #include "base/host_names.h"
 
 #include "base/clock.h"
+#include "base/resolver.h"
 #include "base/thread.h"
 
 #include <arpa/inet.h>
@@ -107,6 +108,18 @@ static void resolve(const char *host, enum host_family family, bool is_number,
     freeaddrinfo(found);
 }
 
+/* A denial ends the logins at the last addresses, so it has to come from a name server. */
+static void denial_confirm(const char *host, enum host_family family, struct host_answer *answer)
+{
+    enum resolver_verdict verdict = resolver_ask(host);
+    if (verdict == RESOLVER_KNOWS) /* The name server may have come back just now. */
+        resolve(host, family, false, answer);
+    if (verdict != RESOLVER_FAILS)
+        return;
+    answer->is_gone = false;
+    (void)snprintf(answer->reason, sizeof answer->reason, "%s", gai_strerror(EAI_AGAIN));
+}
+
 bool host_is_number(const char *host)
 {
     struct host_answer answer;
@@ -161,6 +174,11 @@ static void *name_thread(void *argument)
         (void)pthread_mutex_unlock(&mutex);
         resolve(name->host, name->family, false, &found);
         (void)pthread_mutex_lock(&mutex);
+        if (found.is_gone && name->answer.count > 0) {
+            (void)pthread_mutex_unlock(&mutex);
+            denial_confirm(name->host, name->family, &found);
+            (void)pthread_mutex_lock(&mutex);
+        }
         answer_keep(name, &found);
         /* A connection to the last address may last, and then no question finds the name mended. */
         if (!is_troubled(name) || clock_now_ms() - name->watched_ms >= WATCH_MS)

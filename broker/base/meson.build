@@ -41,6 +41,7 @@ base_sources = files(
     'reclaimer.c',
     'regex.c',
     'report.c',
+    'resolver.c',
     'report_output.c',
     'series.c',
     'shortage.c',

@@ -51,6 +51,8 @@ static void the_last_addresses_outlast_a_failure(void **state)
     name_set("kept.test", NAME_FAILS);
     struct host_answer answer = ask("kept.test", true, "127.0.0.2");
     assert_true(!answer.is_current && !answer.is_gone && answer.reason[0] != '\0');
+    name_set("kept.test", NAME_SEEMS_GONE);
+    assert_false(ask("kept.test", true, "127.0.0.2").is_gone);
     name_set("kept.test", NAME_IS_GONE);
     assert_true(ask("kept.test", true, "127.0.0.2").is_gone);
     name_set("kept.test", NAME_FAILS); /* Silence does not take the denial back. */

@@ -39,7 +39,7 @@ foreach name : [
     test(name, executable(name, name + '.c', dependencies: [simulation_dep, threads]), suite: 'unit')
 endforeach
 test('crash_report_test', executable('crash_report_test', 'crash_report_test.c', dependencies: [static_rooms_dep, base_dep, cmocka]), suite: 'unit', timeout: 120)
-name_server_dep = declare_dependency(include_directories: include_directories('..'), sources: files('name_server.c'), link_args: '-Wl,--wrap=getaddrinfo',
+name_server_dep = declare_dependency(include_directories: include_directories('..'), sources: files('name_server.c'), link_args: '-Wl,--wrap=getaddrinfo,--wrap=resolver_ask',
     dependencies: [static_rooms_dep, base_dep, cmocka, threads])
 test('host_names_test', executable('host_names_test', 'host_names_test.c', dependencies: name_server_dep), suite: 'unit')
 test('thread_test', executable('thread_test', 'thread_test.c', dependencies: [static_rooms_dep, simulation_dep, threads],

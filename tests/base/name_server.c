@@ -3,6 +3,7 @@
 #include "name_server.h"
 
 #include "base/host_names.h"
+#include "base/resolver.h"
 
 #include <cmocka.h>
 #include <netdb.h>
@@ -75,8 +76,19 @@ int __wrap_getaddrinfo(const char *host, const char *service, const struct addri
     (void)pthread_mutex_unlock(&mutex);
     if (strcmp(answer, NAME_FAILS) == 0)
         return EAI_AGAIN;
-    return strcmp(answer, NAME_IS_GONE) == 0
+    return strcmp(answer, NAME_IS_GONE) == 0 || strcmp(answer, NAME_SEEMS_GONE) == 0
                ? EAI_NONAME
                : __real_getaddrinfo(answer, service, &numeric, ret_found);
+}
+
+enum resolver_verdict __wrap_resolver_ask(const char *host);
+
+enum resolver_verdict __wrap_resolver_ask(const char *host)
+{
+    (void)pthread_mutex_lock(&mutex);
+    const char *answer = entry_find(host)->answer;
+    (void)pthread_mutex_unlock(&mutex);
+    return answer != NULL && strcmp(answer, NAME_SEEMS_GONE) == 0 ? RESOLVER_FAILS
+                                                                  : RESOLVER_DENIES;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

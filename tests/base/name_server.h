@@ -8,6 +8,7 @@
 #define NAME_HANGS "hangs" /* Until the name gets another answer. */
 #define NAME_FAILS "fails"
 #define NAME_IS_GONE "gone"
+#define NAME_SEEMS_GONE "seems gone" /* The name server fails, and the next source denies it. */
 
 /* Both texts are borrowed for good. */
 void name_set(const char *host, const char *answer);

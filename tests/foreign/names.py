@@ -3,7 +3,7 @@
 
 A name server gives each name below example.org one address. A web server is the identity provider (8443), a schema registry
 and a proxy (8080). Relays lead to Kafka (9092, 9093) and to the bucket (9000). GET /cut ends all relayed connections.
-So does GET /become/ANSWER, and from then on the name server gives ANSWER: an address, "gone" or "dead".
+So does GET /become/ANSWER, and from then on the name server gives ANSWER: an address, "gone", "failing" or "dead".
 The file `seen` has a line for each use since that answer began: the address, and the port or the path.
 """
 
@@ -38,11 +38,12 @@ class Names(socketserver.BaseRequestHandler):
             changed.wait_for(lambda: state["answer"] != "dead")
             answer = state["answer"]
         end = query.index(0, 12) + 5
-        exists = answer != "gone" and query[:end - 4].endswith(b"\x07example\x03org\0")
+        exists = answer not in ("gone", "failing") and query[:end - 4].endswith(b"\x07example\x03org\0")
         record = b""
         if exists and query[end - 3] == 1:
             record = b"\xc0\x0c" + struct.pack(">HHIH", 1, 1, 30, 4) + socket.inet_aton(answer)
-        header = struct.pack(">5H", 0x8180 if exists else 0x8183, 1, bool(record), 0, 0)
+        flags = 0x8180 if exists else 0x8182 if answer == "failing" else 0x8183
+        header = struct.pack(">5H", flags, 1, bool(record), 0, 0)
         server.sendto(query[:2] + header + query[12:end] + record, self.client_address)
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A mirror, a pipe, mounts, the bucket, the identity provider, a registry and a proxy are reached by name. They go on
-# while the name server is dead or the names are gone, and follow names that move. The test has a network and a mount
+# while the name server is dead or fails, or the names are gone, and follow names that move. The test has a network and a mount
 # namespace, with the servers of names.py.
 # shellcheck disable=SC2317 # The checks call the functions.
 if [ -z "${IS_IN_NAMESPACE:-}" ] && unshare --mount --net true 2> /dev/null; then
@@ -17,6 +17,9 @@ cd "$TEST_DIR" || exit
 ip link set lo up
 printf 'nameserver 127.0.0.1\noptions timeout:30 attempts:5\n' > resolv.conf
 mount --bind resolv.conf /etc/resolv.conf || skip_all 'needs its own /etc/resolv.conf'
+# The last source denies each name that the name server fails to give, as myhostname does on Red Hat's systems.
+echo 'hosts: files dns files' > nsswitch.conf
+mount --bind nsswitch.conf /etc/nsswitch.conf || skip_all 'needs its own /etc/nsswitch.conf'
 unset "${!AWS_@}" {http,https,all}_proxy {HTTPS,ALL,NO}_PROXY no_proxy
 export AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=secret AWS_REGION=test
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=provider.example.org -addext subjectAltName=DNS:provider.example.org -keyout key.pem -out web.pem 2> /dev/null
@@ -77,6 +80,7 @@ check 'health names the name' wait_for 10 has home/mount/.health 'name trouble: 
 check 'after ok' wait_for 10 has home/mount/.health ok
 go_on 127.0.0.3 127.0.0.3 moved
 check 'the line ends by itself' wait_for 10 eval '! grep -q "name trouble" home/mount/.health'
+go_on failing 127.0.0.3 failing
 go_on gone 127.0.0.3 gone
 refuses_login() { timeout 1 cat login/orders/0 > /dev/null 2>&1; has login/.health '.*no login is tried there.*'; }
 check 'without TLS a name that is gone ends the logins' wait_for 10 refuses_login
