@@ -142,7 +142,8 @@ struct link {
 
     /* A client's. */
     struct throttle throttle;
-    struct timer resume; /* READY: nothing is encoded while it runs. */
+    struct timer resume;       /* READY: nothing is encoded while it runs. */
+    struct timer window_check; /* READY: runs until the bytes that were sent have arrived. */
     uint32_t lane;
     struct list lane_link;
     struct timer unused;     /* Frees a lane. */
@@ -170,7 +171,9 @@ struct stream {
     int low_water_bytes;                       /* SO_RCVLOWAT */
     uint64_t sent_bytes;
     uint64_t delivered_bytes; /* As last seen: the other end's system has acknowledged them. */
-    bool was_closed;          /* By the other side, in order. */
+    int user_timeout_ms;      /* These two count while link.window_check runs. */
+    int64_t watched_ms;
+    bool was_closed; /* By the other side, in order. */
     bool has_answered;
     bool has_served; /* It has answered more than ApiVersions, which needs no login. */
 };
@@ -284,6 +287,13 @@ bool link_is_throttled(const struct link *link);
 void outbound_deadline_start(struct outbound *outbound);
 /* When its timer fires. True: it runs again, for the throttled time. */
 bool outbound_deadline_postpone(struct outbound *outbound);
+
+/* ---- window.c: a client's link that the broker does not read ---- */
+
+/* Bytes were sent. It does nothing for a node's link. */
+void window_watch(struct link *link);
+/* Before the stream ends. */
+void window_unwatch(struct link *link);
 
 /* ---- stream.c: bytes of a link's socket ---- */
 

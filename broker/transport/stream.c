@@ -198,8 +198,10 @@ void stream_pump(struct stream *stream)
             return;
         }
         stream->send_blocked = taken < 0 || (stream->tls == NULL && (size_t)taken < size);
-        if (taken > 0)
+        if (taken > 0) {
             sent(link, (size_t)taken);
+            window_watch(link);
+        }
         if (taken > SMALL_PACKET_BYTES && link->channel != CALL_REPLICA)
             resend_check_start(link);
     }
@@ -562,6 +564,7 @@ static void stream_closed(uv_handle_t *handle)
 
 void stream_release(struct stream *stream)
 {
+    window_unwatch(stream->owner);
     stream->owner = NULL;
     buffer_unref(stream->partial);
     stream->partial = NULL;

@@ -7,6 +7,7 @@
 
 #include <arpa/inet.h>
 #include <cmocka.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -25,6 +26,11 @@ static enum error greet(void *context, struct greeting *greeting)
         (poll(&(struct pollfd){greeting->descriptor, POLLIN, 0}, 1, WAIT_MS) != 1 ||
          read(greeting->descriptor, &byte, 1) != 1))
         return failure_because(&greeting->failure, ERROR_NETWORK, "it hung up");
+    int timeout_ms = world->user_timeout_ms;
+    if (timeout_ms > 0)
+        assert_int_equal(setsockopt(greeting->descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT,
+                                    &timeout_ms, sizeof timeout_ms),
+                         0);
     greeting->lifetime_ms = world->lifetime_ms;
     enum error error =
         (enum error)(greeting->is_again ? world->renewal_error : world->greeting_error);

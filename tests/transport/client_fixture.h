@@ -20,7 +20,8 @@ struct world {
     atomic_int greeting_error;
     atomic_bool greeting_waits; /* For a byte from the broker. */
     atomic_long lifetime_ms;
-    int troubles; /* These two inside the monitor. */
+    atomic_int user_timeout_ms; /* For TCP_USER_TIMEOUT; 0: it stays as the dial has set it. */
+    int troubles;               /* These two inside the monitor. */
     char reason[PEER_REASON_BYTES];
 };
 
