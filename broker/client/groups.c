@@ -159,8 +159,10 @@ static enum error topic_convert(const struct describe_share_group_offsets_respon
         if (is_listing && from->start_offset < 0)
             continue;
         lags[topic->partitions_count] = from->lag;
-        topic->partitions[topic->partitions_count++] = (struct offset_fetch_response_partitions){
-            .partition_index = from->partition_index, .committed_offset = from->start_offset};
+        topic->partitions[topic->partitions_count++] =
+            (struct offset_fetch_response_partitions){.partition_index = from->partition_index,
+                                                      .committed_offset = from->start_offset,
+                                                      .commit_timestamp = from->commit_timestamp};
     }
     return ERROR_NONE;
 }
@@ -204,7 +206,8 @@ static enum error start_offsets_error(struct client_request *request)
 }
 
 static enum error start_offsets_ask(struct client_request *request,
-                                    const struct offset_fetch_request_topics *asked)
+                                    const struct offset_fetch_request_topics *asked,
+                                    bool with_times)
 {
     struct {
         struct describe_share_group_offsets_request_group group;
@@ -219,6 +222,7 @@ static enum error start_offsets_ask(struct client_request *request,
     struct describe_share_group_offsets_request *body = request->body;
     body->groups = &parts->group;
     body->groups_count = 1;
+    body->with_counts = with_times;
     parts->group.group_id = request->target.key;
     request->error_of = start_offsets_error;
     if (asked == NULL)
@@ -246,8 +250,9 @@ static enum error positions_error(struct client_request *request)
     }
     /* Only a classic group can have the empty id. */
     has_none = has_none && request->target.key.size > 0;
-    return has_none && share_state_exists(request->broker) ? start_offsets_ask(request, asked)
-                                                           : error;
+    return has_none && share_state_exists(request->broker)
+               ? start_offsets_ask(request, asked, body->with_times)
+               : error;
 }
 
 bool client_group_positions_fill(struct client_request *request, struct slice group_id,

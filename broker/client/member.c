@@ -361,6 +361,12 @@ void client_member_start(struct client_member *member)
     client_member_resume(member, (struct client_membership){.id = SLICE_EMPTY});
 }
 
+void client_member_retry(struct client_member *member)
+{
+    if (!member->join.is_running && !member->request.is_running && !timer_running(&member->timer))
+        join(member);
+}
+
 struct client_membership client_member_membership(const struct client_member *member)
 {
     int32_t own = member->assigned_generation;

@@ -43,7 +43,7 @@ struct client_member {
      * assignment, also across client_member_resume, so no other member had those it keeps. */
     void (*assigned)(struct client_member *member, const int32_t *partitions, uint32_t count,
                      bool continues);
-    /* It cannot be a member; only client_member_end is left. */
+    /* It cannot be a member; only client_member_retry and client_member_end are left. */
     void (*failed)(struct client_member *member, enum error error);
     /* After client_member_end: nothing is under way, and the owner may free it. */
     void (*ended)(struct client_member *member);
@@ -79,6 +79,9 @@ static inline bool client_member_is_settled(const struct client_member *member)
 /* Joins as a new member, or as the one of a previous program. No callback comes from inside. */
 void client_member_start(struct client_member *member);
 void client_member_resume(struct client_member *member, struct client_membership former);
+
+/* Joins again if it has failed, and else does nothing. */
+void client_member_retry(struct client_member *member);
 
 /* The id is borrowed from the member. */
 struct client_membership client_member_membership(const struct client_member *member);

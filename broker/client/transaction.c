@@ -49,8 +49,17 @@ static void throttle_blame(struct client_transaction *transaction, enum error er
              (long long)transaction->throttled_ms / 1000, transaction->timeout_ms / 1000);
 }
 
+static void request_next(struct client_transaction *transaction);
+
 static void finish(struct client_transaction *transaction, enum error error)
 {
+    /* The coordinator forgets an id that was idle for transactional.id.expiration.ms. */
+    if (error == ERROR_INVALID_PRODUCER_ID_MAPPING && transaction->may_renew) {
+        transaction->may_renew = transaction->has_epoch = false;
+        text_done(&transaction->refusal);
+        request_next(transaction);
+        return;
+    }
     throttle_book(transaction);
     throttle_blame(transaction, error);
     client_request_done(&transaction->request);
@@ -108,8 +117,6 @@ static enum error request_make(struct client_transaction *transaction, int16_t k
 }
 
 /* ---- InitProducerId ---- */
-
-static void request_next(struct client_transaction *transaction);
 
 static enum error init_error(struct client_request *request)
 {
@@ -251,6 +258,7 @@ static void batch_done(struct client_request *request)
     if (error == ERROR_NONE ||
         (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && request->maybe_applied)) {
         *next = sequence_add(*next, part.record_count);
+        transaction->may_renew = false;
         error =
             transaction->halves == NULL ? ERROR_NOT_FOUND : client_halves_next(transaction->halves);
     } else if (!client_backend(transaction->broker)->knows_config && !request->maybe_applied &&
@@ -508,8 +516,13 @@ static void call_begin(struct client_transaction *transaction, enum transaction_
     struct executor *executor = transaction->broker->executor;
     ASSERT(!transaction->is_busy);
     text_done(&transaction->refusal);
-    if (!transaction->is_open)
+    if (!transaction->is_open) {
         transaction->throttled_ms = 0;
+        transaction->began_ms = call == TRANSACTION_COMMIT ? 0 : executor_wall_clock_ms(executor);
+    }
+    transaction->may_renew = transaction->renews_id && transaction->has_epoch &&
+                             !transaction->is_open &&
+                             (call == TRANSACTION_SEND || call == TRANSACTION_OFFSET);
     transaction->call = call;
     transaction->is_busy = true;
     transaction->is_decided = false;

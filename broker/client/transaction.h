@@ -71,6 +71,9 @@ struct client_transaction {
     struct slice user;             /* See struct client_request. */
     char id[TRANSACTION_ID_BYTES]; /* The transactional id. */
     const bool *is_stopping;       /* While it is true, nothing is retried. */
+    /* An id that has expired between two transactions is registered again. That fences whoever has
+     * taken it meanwhile, so it is not for an owner that relies on being fenced. */
+    bool renews_id;
     void (*done)(struct client_transaction *transaction, enum error error);
     /* The leader has stored the batch, or a part of it. May be NULL. */
     void (*stored)(struct client_transaction *transaction, const struct transaction_batch *batch,
@@ -86,6 +89,8 @@ struct client_transaction {
     int32_t timeout_ms;   /* Then the coordinator aborts a transaction. 0: not asked for yet. */
     int64_t throttled_ms; /* Quotas have delayed the open or the last transaction so long. */
     bool is_outlasted;    /* The last call has failed because that was too long. */
+    /* When that transaction began, on the wall clock as at the coordinator. 0: not known. */
+    int64_t began_ms;
     enum transaction_call call; /* The last one. */
     struct text refusal;        /* Why that call has failed, if more is known than the error. */
 
@@ -100,6 +105,7 @@ struct client_transaction {
     uint32_t sequence_capacity;
     uint32_t sequence_index; /* The batch's. */
     bool is_decided;         /* The coordinator has answered the commit once. */
+    bool may_renew;          /* Nothing of the transaction is stored, and its epoch is old. */
     bool is_cancelled;
     int64_t deadline_ms; /* Monotonic. */
     struct task task;

@@ -152,7 +152,7 @@ NODE_NUMBER(INT, "topicfs.batch.decompressed.bytes.max", "134217728", 1048576, 1
 NODE_NUMBER(LONG, "topicfs.connection.receive.timeout.ms", "30000", 100, INT64_MAX, FIXED, OWN,
             "A connection is closed if a partly received request neither grows by 1 KiB nor ends "
             "within this many milliseconds."),
-NODE_NUMBER(LONG, "topicfs.connection.send.timeout.ms", "300000", 100, INT64_MAX, FIXED, OWN,
+NODE_NUMBER(LONG, "topicfs.connection.send.timeout.ms", "600000", 100, INT64_MAX, FIXED, OWN,
             "Milliseconds after which a client that reads none of its answers is disconnected."),
 NODE_NUMBER(INT, "topicfs.partitions.max", "50000", -1, INT32_MAX, LIVE, SAME,
             "The most partitions that all topics may have together; -1: no limit. The partitions "

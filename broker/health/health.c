@@ -186,7 +186,8 @@ static void add_own_health(struct health_lines *lines, struct broker *broker, ui
 struct health {
     struct health_lines *lines;
     struct broker *broker;
-    uint32_t left;
+    uint32_t offline_left, under_replicated_left; /* So many more partitions may get a line. */
+    bool is_detailed;
     bool lists_internal, lists_offline; /* These choose the partitions of one pass. */
     uint32_t offline, under_replicated; /* A partition is told of once. */
     uint32_t too_few;                   /* Partitions below min.insync.replicas. */
@@ -329,7 +330,7 @@ static bool add_partition_health(const struct health *health, const struct catal
         text = health_add_about(health->lines, HEALTH_OFFLINE, topic->name);
         text_add(text, "%s/%d has no leader", topic->name, partition->index);
     } else if (cluster_partition_under_replicated(partition) &&
-               !sickness_explains(health->broker, topic, partition)) {
+               (health->is_detailed || !sickness_explains(health->broker, topic, partition))) {
         /* Replicas that a reassignment adds count in neither number. */
         uint32_t added = 0;
         for (uint32_t i = 0; i < partition->isr_count; i++)
@@ -353,13 +354,14 @@ static bool add_topic_health(void *context, const struct catalog_topic *topic)
     struct health *health = context;
     if (topic->internal != health->lists_internal)
         return true;
-    for (uint32_t i = 0; i < topic->partition_count && health->left > 0; i++) {
+    uint32_t *left = health->lists_offline ? &health->offline_left : &health->under_replicated_left;
+    for (uint32_t i = 0; *left > 0 && i < topic->partition_count; i++) {
         struct catalog_partition partition;
         if (catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition) &&
             (partition.leader < 0) == health->lists_offline)
-            health->left -= add_partition_health(health, topic, &partition);
+            *left -= add_partition_health(health, topic, &partition);
     }
-    return health->left > 0;
+    return *left > 0;
 }
 
 /* The list may be cut, so the user's topics come first, and offline partitions before the others.
@@ -416,6 +418,11 @@ static void add_partitions(struct health *health)
     text_add(health_add(health->lines, HEALTH_DEGRADED),
              "%u partition%s without a leader, %u under-replicated", health->offline,
              health->offline == 1 ? "" : "s", health->under_replicated);
+    if (!health->is_detailed && health->under_replicated > HEALTH_UNDER_REPLICATED_MAX) {
+        health->under_replicated_left = HEALTH_UNDER_REPLICATED_MAX;
+        text_add(health_remedy(health->lines, "; "), "%s lists them",
+                 HEALTH_FILE(health->lines, "cat", ".cluster/health-details"));
+    }
     add_each_partition(health);
 }
 
@@ -517,7 +524,11 @@ static bool stage_run(struct health_survey *survey, struct broker *broker, uint3
         add_nodes(survey, broker);
         break;
     case STAGE_PARTITIONS:
-        add_partitions(&(struct health){.lines = lines, .broker = broker, .left = partitions_max});
+        add_partitions(&(struct health){.lines = lines,
+                                        .broker = broker,
+                                        .offline_left = partitions_max,
+                                        .under_replicated_left = partitions_max,
+                                        .is_detailed = survey->is_detailed});
         break;
     case STAGE_NOTES:
         return notes_look(survey, broker);

@@ -13,11 +13,14 @@ struct broker;
 
 /* More than a person reads; the sums are in the line before them. */
 enum { HEALTH_PARTITIONS_MAX = 1000 };
+/* A node that is down leaves most partitions under-replicated, and its own line says what to do. */
+enum { HEALTH_UNDER_REPLICATED_MAX = 3 };
 
 /* Collects a line for each thing that is wrong, with at most `partitions_max` partitions one by
  * one. It works in turns, inside the monitor. Zero-initialised is the start. */
 struct health_survey {
     struct health_lines lines;
+    bool is_detailed; /* HEALTH_UNDER_REPLICATED_MAX does not hold. Set it before the first turn. */
     uint32_t stage;
     struct partition_cursor cursor;
     uint32_t offline, damaged, uncompared; /* Replicas on this node. */

@@ -160,7 +160,8 @@ static const struct reference_entry health_lines[] = {
      "longer than transaction.max.timeout.ms. Readers of committed records wait. End the "
      "transaction with kafka-transactions.sh abort."},
     {"under-replicated",
-     "A replica lags or is down. Do nothing unless the line stays; then check its node."},
+     "A replica lags or is down. Do nothing unless the line stays; then check its node. .health "
+     "names only three such partitions, and .cluster/health-details up to 1000."},
     {"waiting",
      "Partitions have no leader, and the node that the line names has all their acknowledged "
      "records. Start that node. If it is gone for good, see \"An old disk is restored\" in "

@@ -116,10 +116,8 @@ static enum error cut_at_batch(struct log *log, const struct log_point *point, u
     return error;
 }
 
-/* The offset at which a read with this limit ends. Most often nothing stands between the stable and
- * the visible point: then *limit becomes that. */
-static enum error limit_find(struct log *log, enum log_read_limit *limit, struct log_lookup *lookup,
-                             int64_t *ret_offset)
+enum error log_limit_find(struct log *log, enum log_read_limit *limit, struct log_lookup *lookup,
+                          int64_t *ret_offset)
 {
     if (*limit == LOG_READ_STABLE && log_stable_offset(log) >= log->visible.offset)
         *limit = LOG_READ_VISIBLE;
@@ -171,7 +169,7 @@ enum error log_slice_find(struct log *log, int64_t offset, size_t max_bytes, boo
     *ret_slice = (struct log_slice){0};
     int64_t limit_offset;
     bool committed = limit == LOG_READ_STABLE;
-    enum error error = limit_find(log, &limit, lookup, &limit_offset);
+    enum error error = log_limit_find(log, &limit, lookup, &limit_offset);
     if (error != ERROR_NONE || offset >= limit_offset || (max_bytes == 0 && !at_least_one))
         return error;
     struct log_point point;
@@ -283,7 +281,7 @@ int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_l
                log_visible_bytes_after(log, log->start_offset, limit, lookup);
     }
     int64_t limit_offset;
-    if (limit_find(log, &limit, lookup, &limit_offset) != ERROR_NONE || offset >= limit_offset)
+    if (log_limit_find(log, &limit, lookup, &limit_offset) != ERROR_NONE || offset >= limit_offset)
         return 0; /* The read that follows tells why. */
     if (offset < log->start_offset)
         offset = log->start_offset;

@@ -272,6 +272,14 @@ enum error log_names_sync(const struct log *log);
 uint64_t log_read_end(const struct log *log, const struct segment *segment,
                       enum log_read_limit limit);
 
+/* The offset at which a read with this limit ends. Most often nothing stands between the stable and
+ * the visible point: then *limit becomes that. */
+enum error log_limit_find(struct log *log, enum log_read_limit *limit, struct log_lookup *lookup,
+                          int64_t *ret_offset);
+
+/* A piece has a log of its own, but no clock. */
+struct log *log_of_slice(struct log *log, const struct log_slice *slice);
+
 /* Takes note of a batch that goes behind the active segment's others. */
 void log_recent_add(struct log *log, const struct batch_header *header);
 

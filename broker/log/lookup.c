@@ -258,8 +258,8 @@ static void weight_add(struct log_questions *questions, const struct segment *se
     bool may_sum = segment->headers.state == SUM_UNCHECKED && segment->size_bytes > 1 << 20 &&
                    (segment->has_gaps || kind == QUESTION_GAP);
     bool may_scan = kind == QUESTION_TIMESTAMP || kind == QUESTION_NEWEST ||
-                    kind == QUESTION_LAST || kind == QUESTION_FILES || may_sum ||
-                    segment_index_has_failed(segment);
+                    kind == QUESTION_LAST || kind == QUESTION_RECORD || kind == QUESTION_FILES ||
+                    may_sum || segment_index_has_failed(segment);
     uint64_t bytes = kind == QUESTION_SOUND ? question->limit - check_position(question) : 0;
     questions->checked_bytes += bytes;
     questions->weight +=

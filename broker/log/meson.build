@@ -7,6 +7,7 @@ log_sources = files(
     'checkpoint_store.c',
     'checkpoint_table.c',
     'committed_text.c',
+    'consumer_read.c',
     'cleaning.c',
     'cleaning_filter.c',
     'cleaning_map.c',

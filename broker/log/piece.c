@@ -66,11 +66,11 @@ void piece_aborted_sort(struct log_aborted *aborted, uint32_t count)
         qsort(aborted, count, sizeof *aborted, by_producer);
 }
 
-bool piece_batch_is_aborted(const struct log_aborted *sorted, uint32_t count,
-                            const struct batch_header *header)
+int64_t piece_abort_marker(const struct log_aborted *sorted, uint32_t count,
+                           const struct batch_header *header)
 {
     if (!batch_is_transactional(header) || batch_is_control(header))
-        return false;
+        return -1;
     const struct log_aborted wanted = {header->producer_id, 0, header->base_offset};
     uint32_t low = 0;
     uint32_t high = count;
@@ -81,8 +81,9 @@ bool piece_batch_is_aborted(const struct log_aborted *sorted, uint32_t count,
         else
             high = middle;
     }
-    return low < count && sorted[low].producer_id == header->producer_id &&
-           sorted[low].first_offset <= batch_last_offset(header);
+    bool is_aborted = low < count && sorted[low].producer_id == header->producer_id &&
+                      sorted[low].first_offset <= batch_last_offset(header);
+    return is_aborted ? sorted[low].last_offset : -1;
 }
 
 /* ---- the payload ---- */
@@ -165,7 +166,7 @@ static struct log_aborted aborted_entry(const struct piece_parts *parts, uint32_
                                 (int64_t)load_be64(at + 16)};
 }
 
-/* Fills the segment's index, and `sorted` for piece_batch_is_aborted. */
+/* Fills the segment's index, and `sorted` for piece_abort_marker. */
 static enum error aborted_read(const struct piece_parts *parts, struct transaction_index *index,
                                struct log_aborted *sorted)
 {
@@ -213,9 +214,10 @@ enum error piece_aborted_read(const struct log_piece *piece, struct slice payloa
 }
 
 static enum error batch_add(struct piece_file *file, const struct batch_header *header,
-                            uint32_t text, bool is_aborted)
+                            uint32_t text, int64_t abort_marker)
 {
     struct segment *segment = file->segment;
+    bool is_aborted = abort_marker >= 0;
     if (segment->size_bytes == 0 && header->base_offset >= 0) /* Not always the piece's base. */
         segment->place.base_offset = segment->next_offset = header->base_offset;
     if (header->base_offset < segment->next_offset || header->last_offset_delta < 0 ||
@@ -232,6 +234,7 @@ static enum error batch_add(struct piece_file *file, const struct batch_header *
         struct waiting_run run = {.run = {header->base_offset, segment->place.base_offset,
                                           segment->size_bytes, segment->size_bytes + header->size,
                                           segment->text_bytes, segment->text_bytes + text},
+                                  .marker_offset = abort_marker,
                                   .is_aborted = true};
         committed_text_add(&file->log.committed, &run);
     } else {
@@ -259,7 +262,7 @@ static enum error batches_read(struct piece_file *file, const struct log_piece *
             return ERROR_CORRUPT_MESSAGE;
         enum error error =
             batch_add(file, &header, load_be32(parts->texts + (size_t)i * PIECE_TEXT_BYTES),
-                      piece_batch_is_aborted(sorted, parts->aborted_count, &header));
+                      piece_abort_marker(sorted, parts->aborted_count, &header));
         if (error != ERROR_NONE)
             return error;
         if (segment->next_offset <= piece->base_offset)

@@ -278,7 +278,7 @@ static enum error batches_check(struct cutting *cutting, struct codec_context *c
             return error == ERROR_OUT_OF_MEMORY ? error : ERROR_CORRUPT_MESSAGE;
         store_be32(cutting->texts + (size_t)count * PIECE_TEXT_BYTES, (uint32_t)facts.text_bytes);
         piece->text_bytes += (int64_t)facts.text_bytes;
-        if (piece_batch_is_aborted(cut->aborted, cut->aborted_count, header))
+        if (piece_abort_marker(cut->aborted, cut->aborted_count, header) >= 0)
             piece->aborted_text_bytes += (int64_t)facts.text_bytes;
         if (header->record_count > 0 && header->max_timestamp > piece->largest_timestamp)
             piece->largest_timestamp = header->max_timestamp;

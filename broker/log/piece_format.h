@@ -29,10 +29,11 @@ enum {
 /* Whether the numbers agree with each other. */
 bool log_piece_is_sound(const struct log_piece *piece);
 
-/* Sorts aborted transactions for piece_batch_is_aborted. */
+/* Sorts aborted transactions for piece_abort_marker. */
 void piece_aborted_sort(struct log_aborted *aborted, uint32_t count);
-bool piece_batch_is_aborted(const struct log_aborted *sorted, uint32_t count,
-                            const struct batch_header *header);
+/* The offset of the marker that aborts the batch; -1: none does. */
+int64_t piece_abort_marker(const struct log_aborted *sorted, uint32_t count,
+                           const struct batch_header *header);
 
 /* Those of a checked payload, sorted. The caller frees them with memory_free. */
 enum error piece_aborted_read(const struct log_piece *piece, struct slice payload,

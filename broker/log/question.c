@@ -293,6 +293,40 @@ static enum error last_records(struct segment *segment, const struct question *q
 
 /* ---- by position ---- */
 
+/* The lowest offset from `offset` on at which the batch may have a record; -1: it has none there.
+ * Only a walk tells what compaction has left behind an offset inside the batch. If the walk fails,
+ * the reader gets the batch, and its own check decides. */
+static int64_t record_from(struct segment *segment, uint64_t position,
+                           const struct batch_header *header, int64_t offset)
+{
+    struct record_count count = {offset, INT64_MAX, 0, 0, -1};
+    if (header->base_offset >= offset)
+        return header->record_count > 0 ? header->base_offset : -1;
+    return batch_count(segment, position, header, &count) == ERROR_NONE ? count.stop_offset
+                                                                        : offset;
+}
+
+static enum error first_record(struct segment *segment, const struct question *question,
+                               struct answer *answer)
+{
+    struct segment_scan scan;
+    struct batch_range passed = {.position = (uint64_t)question->value, .offset = -1};
+    segment_scan_init(&scan, segment, passed.position, question->limit, segment->place.base_offset);
+    do {
+        enum error error = segment_scan_next(&scan, &answer->header, &passed.limit);
+        if (error != ERROR_NONE)
+            return error == ERROR_CORRUPT_MESSAGE ? segment_suspect(segment, scan.position) : error;
+        int64_t first = record_from(segment, passed.limit, &answer->header, question->start_offset);
+        answer->has_record = first >= 0;
+        answer->offset = answer->has_record ? first : batch_last_offset(&answer->header) + 1;
+    } while (!answer->has_record && scan.position < question->limit);
+    answer->position = scan.position;
+    /* The search has believed the counts in the headers that it passed. */
+    if (!answer->has_record)
+        passed.limit = scan.position;
+    return segment_range_check(segment, &passed);
+}
+
 static enum error batch_at(struct segment *segment, uint64_t position, struct answer *answer)
 {
     struct segment_scan scan;
@@ -410,6 +444,8 @@ enum error question_answer(struct segment *segment, const struct question *quest
         return newest_record(segment, question, &ret_answer->found);
     case QUESTION_LAST:
         return last_records(segment, question, &ret_answer->last);
+    case QUESTION_RECORD:
+        return first_record(segment, question, ret_answer);
     }
     ASSERT(false);
     return ERROR_NOT_FOUND;

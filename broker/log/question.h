@@ -24,6 +24,9 @@ enum question_kind {
     QUESTION_TIMESTAMP,     /* A timestamp: `found`, the first record that is not older. */
     QUESTION_NEWEST,        /* None: `found`, the first record with the largest timestamp. */
     QUESTION_LAST,          /* A number of records: `last`, as many before the limit offset. */
+    /* A position: `header` of the first batch that `has_record`, or else of the last one before the
+     * limit. `position` lies behind that batch. No record lies before `offset`. */
+    QUESTION_RECORD,
 };
 
 struct question {
@@ -49,6 +52,7 @@ struct answer {
     int64_t offset;     /* QUESTION_SOUND: behind the sound batches. */
     int64_t text;       /* From the start of the segment. */
     int64_t batch_text; /* QUESTION_TEXT: before the batch that holds the offset. */
+    bool has_record;
     struct log_found found;
     struct log_last last;
     struct slice bytes; /* The lookup owns them. */

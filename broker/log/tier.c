@@ -268,6 +268,7 @@ enum error log_pieces_offer(struct log *log, struct piece_array *array,
         piece_array_unref(tier->offered_array);
         tier->offered_array = piece_array_ref(array);
         tier->agreed_offset = 0;
+        tier->differs = false;
     }
     uint32_t listed;
     const struct log_piece *own = log_pieces(log, &listed);

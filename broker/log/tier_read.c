@@ -109,8 +109,7 @@ enum error log_start_find(struct log *log, struct log_lookup *lookup)
 
 /* ---- batches ---- */
 
-/* librdkafka takes an answer without a record for one that did not fit, and fails after a dozen.
- * So a consumer gets the records behind empty pieces, if there are any. */
+/* A reader of the records behind empty pieces need not download them. */
 static int64_t behind_empty_pieces(const struct log *log, int64_t offset)
 {
     const struct log_tier *tier = log->tier;

@@ -8,6 +8,7 @@
 
 #include "base/assertion.h"
 #include "log/misdated.h"
+#include "log/shedding.h"
 #include "log/text_shift.h"
 
 #include <string.h>
@@ -144,7 +145,13 @@ static enum error range_measure(struct log *log, const struct log_piece *pieces,
     bool agrees = tier_sums_equal(tier_sums_subtract(end, marks[MARK_FIRST].batch), local) &&
                   (epoch < 0 || last->last_epoch < 0 || epoch == last->last_epoch) &&
                   tier_range_fits(range, pieces, count);
+    log->tier->differs = !agrees;
     return agrees ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+}
+
+bool log_pieces_differ(const struct log *log)
+{
+    return log->tier != NULL && log->tier->differs;
 }
 
 static enum error move_plan(struct log *log, int64_t local_start, struct tier_move *move)

@@ -84,7 +84,8 @@ struct log_tier {
     int64_t agreed_offset;             /* The list's pieces up to here were found in that array. */
     const struct log_piece *offered;
     uint32_t offered_count;
-    bool keeps; /* log_segments_keep. */
+    bool differs; /* log_pieces_differ, until another array is offered. */
+    bool keeps;   /* log_segments_keep. */
     int64_t kept_offset;
     struct log_lookup lookup; /* Of local retention. Its questions are answered in a trim. */
 };

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "log/check/damage.h"
+#include "log/consumer_read.h"
 #include "partition/check/found.h"
 #include "partition/resting.h"
 
@@ -182,9 +183,9 @@ enum error partition_slice_find(struct partition *partition, int64_t offset, siz
 
     struct log_slice slice = {0};
     if (offset < offsets.high_watermark)
-        error = partition_read_failed(
-            partition, offset,
-            log_slice_find(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice));
+        error = partition_read_failed(partition, offset,
+                                      log_consumer_read(partition->log, offset, max_bytes,
+                                                        at_least_one, limit, lookup, &slice));
     else
         error = partition_end_error(partition,
                                     limit == LOG_READ_STABLE ? LOG_VIEW_COMMITTED : LOG_VIEW_ALL);

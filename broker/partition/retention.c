@@ -107,7 +107,8 @@ void retention_trimmed(struct partition *partition, const struct log_retained *r
 {
     struct retention *retention = &partition->table->retention;
     ASSERT(retention->partition == partition);
-    if (error != ERROR_NONE)
+    bool is_damage = error == ERROR_CORRUPT_MESSAGE;
+    if (error != ERROR_NONE && !(is_damage && partition_has_uncompacted_pieces(partition)))
         partition_report(partition, REPORT_ERROR, "retention_failed",
                          "error=\"%s\" lost=nothing do=\"%s\"", error_text(error),
                          error_advice(error));

@@ -3,6 +3,8 @@
 #include "partition/replica.h"
 
 #include "base/report.h"
+#include "log/shedding.h"
+#include "partition/cleaner.h"
 
 enum error tiering_get(struct piece_source *source, const struct log_piece *pieces, uint32_t count,
                        struct log_lookup *lookup, struct piece_file **ret_file)
@@ -50,6 +52,13 @@ bool partition_has_local_limit(const struct partition *partition)
     const struct log_config *config = &partition->topic->config.log;
     return config->remote_enabled &&
            (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0);
+}
+
+bool partition_has_uncompacted_pieces(const struct partition *partition)
+{
+    return partition->role == PARTITION_LEADER && partition->log != NULL &&
+           log_pieces_differ(partition->log) &&
+           partition_cleaned_offset(partition) > log_local_start(partition->log);
 }
 
 static bool may_shed(const struct partition *partition)

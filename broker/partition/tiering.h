@@ -56,6 +56,10 @@ void partition_retain_soon(struct partition *partition);
 /* Whether the topic is tiered and has a local limit. */
 bool partition_has_local_limit(const struct partition *partition);
 
+/* The leader's pieces were uploaded before a compaction of their records. No segment can give way
+ * to them, so the log must be uploaded again. */
+bool partition_has_uncompacted_pieces(const struct partition *partition);
+
 /* As partition_retain_soon, but only if the log is open and may be beyond its local limit. */
 void partition_shed_soon(struct partition *partition);
 

@@ -2,7 +2,7 @@
 /* From the window to the log and back. */
 #include "share/acquire.h"
 #include "base/report.h"
-#include "log/check/damage.h"
+#include "log/consumer_read.h"
 #include "partition/repair/repairing.h"
 
 /* One attempt. */
@@ -16,6 +16,7 @@ struct reading {
     struct log *log;
     int64_t first; /* The offsets that the window could give. */
     int64_t last;
+    int64_t records_from; /* No record lies from `first` up to this offset. */
     struct log_slice slice;
     struct window_ask batches;
     bool has_skipped;
@@ -133,6 +134,9 @@ static enum error batches_acquire(struct reading *reading)
     struct share_acquired *acquired = reading->acquired;
     enum error error = log_slice_batches(reading->log, &reading->slice, reading->last, ask->lookup,
                                          &batches->batches, &batches->batch_count);
+    /* A member that wants one record would need a fetch for each offset that compaction removed. */
+    if (error == ERROR_NONE)
+        error = skip(reading, reading->first, reading->records_from - 1);
     if (error == ERROR_NONE)
         error = undeliverable_skip(reading);
     if (error != ERROR_NONE ||
@@ -181,10 +185,10 @@ static enum error records_acquire(struct reading *reading)
                        &reading->last) ||
         reading->first >= end)
         return error;
-    error = log_slice_find(reading->log, reading->first,
-                           ask->max_bytes > 0 ? (size_t)ask->max_bytes : 0, ask->at_least_one,
-                           committed ? LOG_READ_STABLE : LOG_READ_VISIBLE, ask->lookup,
-                           &reading->slice);
+    error = log_consumer_advance(reading->log, reading->first,
+                                 ask->max_bytes > 0 ? (size_t)ask->max_bytes : 0, ask->at_least_one,
+                                 committed ? LOG_READ_STABLE : LOG_READ_VISIBLE, ask->lookup,
+                                 &reading->slice, &reading->records_from);
     if (error != ERROR_NONE)
         return error;
     if (reading->slice.size > 0)

@@ -97,6 +97,7 @@ enum error state_entry_snapshot(struct state_store *store, struct state_entry *e
         .start_offset = value->start_offset,
         .delivery_complete_count = value->completed_count,
         .dropped_count = value->dropped_count,
+        .commit_timestamp = value->committed_ms,
         .unseen_epoch = value->leader_epoch < 0 ? value->unseen_epoch : 0,
         .fork_epoch = value->fork.epoch,
         .fork_offset = value->fork.offset,
@@ -134,6 +135,7 @@ static enum error add_update(struct state_store *store, struct state_entry *entr
         .start_offset = change->start_offset,
         .delivery_complete_count = change->completed_count,
         .dropped_count = change->dropped_count,
+        .commit_timestamp = change->committed_ms,
         .state_batches_count = (uint32_t)change->ranges.count,
     };
     body.state_batches = arena_allocate_array(&store->coordinator->scratch, change->ranges.count,
@@ -219,6 +221,7 @@ static enum error load_snapshot(struct state_store *store, const struct state_ke
                                         .start_offset = body.start_offset,
                                         .completed_count = body.delivery_complete_count,
                                         .dropped_count = body.dropped_count,
+                                        .committed_ms = body.commit_timestamp,
                                         .unseen_epoch = body.unseen_epoch,
                                         .fork = {body.fork_epoch, body.fork_offset}};
     error = ranges_reserve(arena, body.state_batches_count, &value.ranges);
@@ -253,6 +256,7 @@ static enum error load_update(struct state_store *store, struct state_entry *ent
     if (body.start_offset != -1)
         change.start_offset = body.start_offset;
     change.completed_count = body.delivery_complete_count;
+    change.committed_ms = body.commit_timestamp;
     if (body.dropped_count > change.dropped_count)
         change.dropped_count = body.dropped_count;
     error = ranges_reserve(arena, body.state_batches_count, &change.ranges);

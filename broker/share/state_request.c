@@ -26,12 +26,13 @@ static enum error initialize(struct state_store *store, struct state_entry *entr
     bool is_new = entry == NULL;
     if (is_new && (entry = state_entry_add(store, &request->key)) == NULL)
         return ERROR_OUT_OF_MEMORY;
-    struct state_value value = {.state_epoch = asked->state_epoch != -1 ? asked->state_epoch
-                                                                        : entry->value.state_epoch,
-                                .leader_epoch = -1,
-                                .start_offset = asked->start_offset,
-                                .unseen_epoch = asked->unseen_epoch,
-                                .completed_count = asked->start_offset == -1 ? -1 : 0};
+    struct state_value value = {
+        .state_epoch = asked->state_epoch != -1 ? asked->state_epoch : entry->value.state_epoch,
+        .leader_epoch = -1,
+        .start_offset = asked->start_offset,
+        .unseen_epoch = asked->unseen_epoch,
+        .committed_ms = executor_wall_clock_ms(store->coordinator->options.executor),
+        .completed_count = asked->start_offset == -1 ? -1 : 0};
     enum error error = state_entry_snapshot(store, entry, &value);
     if (error != ERROR_NONE && is_new)
         state_entry_free(store, entry);
@@ -150,6 +151,7 @@ static enum error write_state(struct state_store *store, struct state_entry *ent
     const struct state_value *asked = &request->value;
     struct state_value change = entry->value;
     change.ranges = asked->ranges;
+    change.committed_ms = executor_wall_clock_ms(store->coordinator->options.executor);
     if (asked->leader_epoch > change.leader_epoch)
         change.leader_epoch = asked->leader_epoch;
     if (asked->dropped_count > change.dropped_count)

@@ -4,9 +4,11 @@
 
 #include "base/calendar.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
-enum { SELECTOR_BYTES_MAX = 128 };
+enum { SELECTOR_BYTES_MAX = 128, DATE_DIGITS = 8 };
 
 #define YEAR_MS INT64_C(31557600000)
 #define MS_IN_2001 INT64_C(1000000000000)
@@ -23,6 +25,13 @@ static const char *read_digits(const char *at, int64_t *ret_value)
     }
     *ret_value = value;
     return at == begin ? NULL : at;
+}
+
+/* Longer numbers are offsets from the names of segments and of Parquet files, which pad them. */
+static bool has_leading_zero(const char *text)
+{
+    size_t count = strspn(text, "0123456789");
+    return text[0] == '0' && count > 1 && count <= DATE_DIGITS;
 }
 
 /* "90s", "15m", "1h", "2d", "1w": ret in ms. */
@@ -72,7 +81,8 @@ static bool number_parse(const char *text, enum selector_kind kind, struct selec
     const char *end = read_digits(text, &value);
     if (end == NULL || *end != '\0')
         return false;
-    *ret_selector = (struct selector){.kind = kind, .value = value};
+    *ret_selector =
+        (struct selector){.kind = kind, .value = value, .has_leading_zero = has_leading_zero(text)};
     return true;
 }
 
@@ -90,10 +100,13 @@ bool selector_parse(const char *text, int64_t now_ms, struct selector *ret_selec
     if (text[0] == '@') {
         if (!time_parse(text + 1, now_ms, &ms))
             return false;
+        bool is_in_digits = text[1 + strspn(text + 1, "0123456789")] == '\0';
         *ret_selector =
             (struct selector){.kind = SELECTOR_TIME,
                               .value = ms,
-                              .is_in_digits = text[1 + strspn(text + 1, "0123456789")] == '\0'};
+                              .is_in_digits = is_in_digits,
+                              .is_ago = text[1] == '-',
+                              .has_leading_zero = is_in_digits && has_leading_zero(text + 1)};
         return true;
     }
     if (text[0] == '+')
@@ -113,7 +126,7 @@ static bool place_parse(const char *text, int64_t now_ms, struct selector *ret_s
         return false;
     if (!time_parse(text, now_ms, &ms))
         return false;
-    *ret_selector = (struct selector){.kind = SELECTOR_TIME, .value = ms};
+    *ret_selector = (struct selector){.kind = SELECTOR_TIME, .value = ms, .is_ago = text[0] == '-'};
     return true;
 }
 
@@ -143,13 +156,34 @@ bool selector_parse_range(const char *text, int64_t now_ms, struct selector *ret
 bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret_offset)
 {
     const char *at = read_digits(*list, ret_partition);
-    at = at != NULL && *at == ':' ? read_digits(at + 1, ret_offset) : NULL;
+    if (at == NULL || *at != ':' || has_leading_zero(*list) || has_leading_zero(at + 1))
+        return false;
+    at = read_digits(at + 1, ret_offset);
     if (at != NULL)
         *list = at + strspn(at, " \t");
     return at != NULL;
 }
 
+bool selector_range_is_reversed(const struct selector *from, const struct selector *to)
+{
+    if (from->kind != to->kind || from->is_ago != to->is_ago)
+        return false;
+    return from->kind == SELECTOR_BACKWARD ? to->value > from->value : to->value < from->value;
+}
+
 /* ---- numbers that may mean another time ---- */
+
+/* 2025, 202503, 20250330, 202503300900 or 20250330090000, in this century and in UTC. */
+static bool date_guess(int64_t number, int64_t *ret_ms)
+{
+    char digits[sizeof "9223372036854775807"], date[] = "20yy-01-01T00:00:00Z";
+    int count = snprintf(digits, sizeof digits, "%" PRId64, number);
+    if (count < 4 || count > 14 || count % 2 != 0 || memcmp(digits, date, 2) != 0)
+        return false;
+    for (int from = 2, to = 2; from < count; from += 2, to += 3)
+        memcpy(date + to, digits + from, 2);
+    return date_parse(date, ret_ms);
+}
 
 /* Programs write 0 or 1 for the start, and 10^18, a long row of nines or INT64_MAX for the end.
  * The ranges leave those out. */
@@ -163,6 +197,8 @@ static const char *unit_guess(int64_t number, int64_t *ret_ms)
         *ret_ms = number * 1000;
         return "seconds";
     }
+    if (date_guess(number, ret_ms))
+        return "a date";
     for (size_t i = 0; i < sizeof finer / sizeof finer[0]; i++) {
         *ret_ms = number / finer[i].per_ms;
         if (*ret_ms > MS_IN_2001 && *ret_ms < MS_IN_2100)
@@ -181,8 +217,10 @@ bool selector_offset_is_like_time(const struct selector *selector, int64_t now_m
                                   int64_t *ret_meant_ms)
 {
     (void)unit_guess(selector->value, ret_meant_ms);
-    /* Programs end a range with 2000000000 or INT32_MAX to mean no limit. */
-    if (*ret_meant_ms % 100000000000 == 0 || selector->value == INT32_MAX)
+    /* Programs end a range with 2000000000 or INT32_MAX to mean no limit. And 2025 or 202503 is an
+     * everyday offset. */
+    if (*ret_meant_ms % 100000000000 == 0 || selector->value == INT32_MAX ||
+        selector->value < 1000000)
         return false;
     return selector->kind == SELECTOR_OFFSET && *ret_meant_ms > MS_IN_2001 &&
            *ret_meant_ms > now_ms - 10 * YEAR_MS && *ret_meant_ms < now_ms + YEAR_MS;

@@ -23,13 +23,16 @@ enum selector_kind {
 struct selector {
     enum selector_kind kind;
     int64_t value;
-    bool is_in_digits; /* A time that was written as a number, so its unit may be wrong. */
+    bool is_in_digits;     /* A time that was written as a number, so its unit may be wrong. */
+    bool is_ago;           /* A time such as -1h, whose value moves with the clock. */
+    bool has_leading_zero; /* As in 09:30 or 0930. Such a number is refused. */
 };
 
 /* What a group offset file is told. Times begin with '@'. */
 bool selector_parse(const char *text, int64_t now_ms, struct selector *ret_selector);
 
-/* Takes "PARTITION:OFFSET" and the blanks behind it off the front of a list. */
+/* Takes "PARTITION:OFFSET" and the blanks behind it off the front of a list. It refuses
+ * leading zeros, because 00:30 is a time of day. */
 bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret_offset);
 
 /* The part of a file name behind "P@": SEL or SEL:SEL. ret_has_end tells which. Forward is not
@@ -37,8 +40,11 @@ bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret
 bool selector_parse_range(const char *text, int64_t now_ms, struct selector *ret_from,
                           struct selector *ret_to, bool *ret_has_end);
 
-/* Returns "seconds", "microseconds" or "nanoseconds" if a time in digits looks like that unit, with
- * the time that it would then mean. Otherwise NULL. */
+/* Whether a range ends before it begins, whatever the records and the clock are. */
+bool selector_range_is_reversed(const struct selector *from, const struct selector *to);
+
+/* Returns "seconds", "microseconds", "nanoseconds" or "a date" if a time in digits looks like that,
+ * with the time that it would then mean. Otherwise NULL. */
 const char *selector_other_unit(const struct selector *selector, int64_t *ret_meant_ms);
 
 /* Whether it is an offset that, in some unit, is a time of the last ten years or of the next. */

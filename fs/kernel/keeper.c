@@ -332,9 +332,9 @@ static bool close_settle(struct keeper *keeper, struct waiting *waiting,
                     sizeof behind);
     if (kept_behind_holds_close(&behind, file.opener, mark->thread))
         return false;
-    bool may_end_line = file.buffered_inode != 0 &&
-                        file_value(keeper, waiting, KEPT_LINE, mark->flushed_file).size > 0;
-    if (file.skips_flush && !may_end_line)
+    bool may_check_line = file.buffered_inode != 0 &&
+                          file_value(keeper, waiting, KEPT_LINE, mark->flushed_file).size > 0;
+    if (file.skips_flush && !may_check_line)
         return !writer_abandons(mark->thread, file.opener, writer) || abandoned_store(keeper, mark);
     if (writer_is_killed(mark->thread))
         return abandoned_store(keeper, mark);

@@ -450,6 +450,9 @@ static void read_directory(fuse_req_t request, fuse_ino_t number, size_t size, o
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
+    /* The check below would say ENOENT, which readdir(3) takes for the end. */
+    if (ops_file_forbidden(request, number, file, "readdir", NEED_LIST))
+        return;
     if (offset > 0 && !file->is_relisted && !file->listing.is_page) {
         reply_entries(request, tree, file, size, (uint64_t)offset, plus, false);
         return;

@@ -88,10 +88,13 @@ static struct node_op *stat_op_new(fuse_req_t request, struct inode *inode,
     op->op.sized = inode;
     op->file = info == NULL ? NULL : file_of(op->op.tree, info);
     op->thread = fuse_req_ctx(request)->pid;
+    op->uid = fuse_req_ctx(request)->uid;
     return op;
 }
 
-static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse_file_info *info)
+/* `holder`: the process that has asked by name, and is shown its open file. Else 0. */
+static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse_file_info *info,
+                            pid_t holder)
 {
     struct tree *tree = tree_of(request);
     const struct inode_ops *ops = inode_ops_of(inode);
@@ -109,7 +112,6 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
     bool must_wait = alive && (inode_is_sized_by_text(inode) ||
                                (S_ISREG(inode->class->mode) && late_is_pending(tree, inode)) ||
                                (ops->must_wait != NULL && ops->must_wait(tree, inode)));
-    bool is_open = inode->open_files > 0;
     bool may_doubt =
         inode->class->file != NULL && inode->class->file->has_layouts && sources_may_doubt(tree);
     if (alive && !must_wait)
@@ -119,12 +121,12 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
         struct node_op *op = stat_op_new(request, inode, info, NULL);
         if (op == NULL)
             return;
-        _Static_assert(sizeof op->program >= SIZE_CALLER_BYTES, "it holds the description");
+        op->process = holder;
+        _Static_assert(sizeof op->program >= WRITER_TEXT_BYTES, "it holds the description");
         if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
-            size_caller_describe(op->thread, fuse_req_ctx(request)->uid,
-                                 is_open && !tree->options.counts_sizes, op->program);
+            size_caller_describe(op->thread, op->uid, op->program);
         else if (may_doubt) /* So does an old size. */
-            size_caller_describe(op->thread, fuse_req_ctx(request)->uid, false, op->program);
+            (void)writer_describe(op->thread, op->uid, op->program);
         node_op_run(op, NEED_SEE, call_stat);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
@@ -138,14 +140,18 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
 {
     struct tree *tree = tree_of(request);
     struct inode *inode = inode_of(tree, number);
+    /* A read from the page cache reaches the node only as this request. */
+    if (info != NULL && file_of(tree, info)->ops->is_immutable &&
+        ops_file_forbidden(request, number, file_of(tree, info), "read", NEED_READ))
+        return;
     if (inode->holder == 0) {
-        attributes_tell(request, inode, info);
+        attributes_tell(request, inode, info, 0);
         return;
     }
     monitor_enter(tree->monitor);
     struct inode *shown = inode_ref(held_inode_shown(tree, inode));
     monitor_leave(tree->monitor);
-    attributes_tell(request, shown, info);
+    attributes_tell(request, shown, info, shown != inode ? inode->holder : 0);
     monitor_enter(tree->monitor);
     inode_unref(&tree->inodes, shown, 1);
     monitor_leave(tree->monitor);

@@ -56,7 +56,7 @@ static void open_keep(struct op *op, struct open_file *file)
 /* A release names no process. So only a close can tell a killed writer from one that has ended. */
 static bool hears_of_closes(const struct open_file *file)
 {
-    return open_file_has_flush(file) || (file->is_writable && file->ops->abandon != NULL);
+    return file->is_writable && (file->ops->flush != NULL || file->ops->abandon != NULL);
 }
 
 static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
@@ -268,6 +268,8 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         .position = (uint64_t)position,
         .bytes = slice_from(bytes, size),
         .appends = (info->flags & O_APPEND) != 0,
+        /* The kernel sends no fsync after such a write. O_SYNC includes this bit. */
+        .is_durable = (info->flags & O_DSYNC) != 0 || tree->options.syncs_writes,
         .waits = !(info->flags & O_NONBLOCK),
     };
     if (file->inode->class != &lost_class && file->ops->write_refused != NULL &&
@@ -302,6 +304,20 @@ static void ops_fsync(fuse_req_t request, fuse_ino_t number, int data_only,
         file->ops->fsync(tree, request, file);
 }
 
+static void ops_fsyncdir(fuse_req_t request, fuse_ino_t number, int data_only,
+                         struct fuse_file_info *info)
+{
+    (void)data_only;
+    struct tree *tree = tree_of(request);
+    struct open_file *file = file_of(tree, info);
+    if (file->inode->class == &lost_class) {
+        (void)ops_reply_error(request, ERROR_STALE);
+        return;
+    }
+    ops_await_closes(tree, inode_of(tree, number));
+    kinds_sync_directory(tree, request, file);
+}
+
 /* Older kernels send it in spite of `noflush`. A value that no rule allows any more gets its line
  * in .errors at the release. */
 static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
@@ -309,7 +325,9 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
     closer_judge(tree, file, fuse_req_ctx(request)->pid);
-    if (!open_file_has_flush(file) && !file->is_buffered)
+    bool has_work = open_file_has_flush(file) || file->is_buffered ||
+                    (file->ops->flush != NULL && atomic_load(&file->is_unended));
+    if (!has_work)
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);
@@ -387,6 +405,7 @@ void ops_fill_file(struct fuse_lowlevel_ops *ops)
     ops->read = ops_read;
     ops->write = ops_write;
     ops->fsync = ops_fsync;
+    ops->fsyncdir = ops_fsyncdir;
     ops->flush = ops_flush;
     ops->release = ops_release;
     ops->releasedir = ops_release;

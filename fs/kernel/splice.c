@@ -3,7 +3,7 @@
 #include "fs/kernel/splice.h"
 
 #include "fs/kernel/ops.h"
-#include "fs/process/writer.h"
+#include "fs/process/size_need.h"
 
 bool inode_is_stream(const struct inode *inode)
 {
@@ -11,18 +11,21 @@ bool inode_is_stream(const struct inode *inode)
     return inode->class->follows || (ops != NULL && ops->changes_by_reading && ops->read != NULL);
 }
 
-/* The page cache can also give zeros for a file that grows (fs/kinds/records/growth.h). A web
- * server needs sendfile(2) all the same, but every cat can do without it. */
-bool splice_is_refused(fuse_req_t request, const struct open_file *file)
+bool splice_is_refused(fuse_req_t request, struct open_file *file)
 {
-    char caller[WRITER_TEXT_BYTES];
     const struct fuse_ctx *context = fuse_req_ctx(request);
     if (inode_is_stream(file->inode))
         return true;
-    if (file->ops->is_immutable || file->is_rendered || file->was_read)
+    if (file->ops->is_immutable || file->is_rendered || file->gets_pages)
         return false;
-    (void)writer_describe(context->pid, context->uid, caller);
-    return strstr(caller, "(cat)") != NULL || strstr(caller, "(busybox)") != NULL;
+    struct tree *tree = tree_of(request);
+    monitor_enter(tree->monitor);
+    uint64_t number = file->inode->number;
+    monitor_leave(tree->monitor);
+    if (size_may_be_passed_by(context->pid, context->uid, number))
+        return true;
+    file->gets_pages = true;
+    return false;
 }
 
 /* The kernel ignores the attributes in the answers to all requests that it has sent so far. */
@@ -58,9 +61,11 @@ void splice_resume(struct tree *tree)
     monitor_enter(tree->monitor);
     list_for_each(link, &tree->open_files)
     {
-        const struct inode *inode = container_of(link, struct open_file, link)->inode;
-        if (inode_is_stream(inode))
-            size_raise(tree, inode, STREAM_SIZE);
+        const struct open_file *file = container_of(link, struct open_file, link);
+        if (inode_is_stream(file->inode))
+            size_raise(tree, file->inode, STREAM_SIZE);
+        else if (file->ops->is_immutable) /* Rules may hold now: see ops_getattr. */
+            answers_outdate(tree, file->inode);
     }
     monitor_leave(tree->monitor);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps splice(2), sendfile(2) and copy_file_range(2) from ending too early.
+/* Keeps splice(2), sendfile(2) and copy_file_range(2) from ending too early, and from giving zeros.
  *
  * Since Linux 6.5 they read through the page cache in spite of direct_io. At the size that the
  * kernel has for the inode they report the end, and ask nothing. So that size may have to differ
@@ -8,6 +8,11 @@
  * A stream shows the size 0, and the page cache cannot serve it. While it is open, the kernel has a
  * size that no reader reaches. The calls then arrive as reads for the page cache, and fail with
  * EINVAL, after which programs use read(2).
+ *
+ * The last page of a file has zeros behind the end. The kernel takes a page first and the size
+ * afterwards, without a lock. Any stat(2) or write may raise the size in between, and the zeros
+ * then pass for records. No notification waits for such a reader. So a file that can grow is read
+ * through the page cache only for programs that stop at the size which they were told.
  *
  * Unless stated otherwise, call these before the answer, on any thread. */
 #ifndef FS_SPLICE_H
@@ -21,7 +26,7 @@
 bool inode_is_stream(const struct inode *inode);
 
 /* Whether a read for the page cache is to fail with EINVAL. Outside the monitor. */
-bool splice_is_refused(struct fuse_req *request, const struct open_file *file);
+bool splice_is_refused(struct fuse_req *request, struct open_file *file);
 
 /* Raises the kernel's size for a file that is being opened. */
 void splice_note_open(struct tree *tree, const struct open_file *file);

@@ -130,6 +130,11 @@ bool kinds_have_buffered(struct tree *tree)
     return has_some;
 }
 
+void kinds_sync_directory(struct tree *tree, struct fuse_req *request, struct open_file *directory)
+{
+    append_sync(tree, request, directory);
+}
+
 void kinds_finish(struct tree *tree)
 {
     monitor_enter(tree->monitor);

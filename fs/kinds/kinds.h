@@ -38,6 +38,10 @@ void kinds_stop(struct tree *tree);
 /* Whether records of buffered writes wait for their commit. Outside the monitor. */
 bool kinds_have_buffered(struct tree *tree);
 
+/* fsync(2) of a directory: waits until the records that the mount has taken for its topic are
+ * acknowledged, and for the root those of all topics. Outside the monitor. */
+void kinds_sync_directory(struct tree *tree, struct fuse_req *request, struct open_file *directory);
+
 /* No program follows: unended lines become records while the partitions still take them. Outside
  * the monitor. */
 void kinds_finish(struct tree *tree);

@@ -12,6 +12,7 @@
 #include "fs/sources/appending.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
+#include "handle/topics/trash.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_text_stat.h"
@@ -298,6 +299,39 @@ static void root_remove_directory(struct node_op *op)
                                                               : topic_delete_await);
 }
 
+/* The advice to delete a topic is given only to a caller who can get it back. */
+static bool trash_can_rename(struct node_op *op, const struct catalog_topic *topic)
+{
+    struct tree *tree = op->op.tree;
+    if (!tree_can(tree)->has_replicas || tree->options.removes_empty_only ||
+        !trash_would_keep(tree->broker, topic))
+        return false;
+    struct inode *trash = fixed_inode(tree, op->op.inode, entries, ".trash");
+    bool may_restore = trash != NULL && guard_allows(tree, op->op.caller, trash, NEED_READ);
+    inode_unref(&tree->inodes, trash, 1);
+    return may_restore;
+}
+
+/* A rename would cut the topic's clients off without a warning, so it is always refused. */
+static void root_move(struct node_op *op)
+{
+    const struct catalog_topic *topic = topic_named(op->op.tree, op->name);
+    if (topic == NULL)
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this name is part of the mount and cannot be changed");
+    else if (trash_can_rename(op, topic))
+        node_op_fail(
+            op, ERROR_NOT_PERMITTED,
+            "a topic is renamed through the trash, with its records, settings and groups' "
+            "offsets. If .trash has that name already, put the latest time in place of the *. "
+            "Stop the topic's clients, and then: rmdir OLD; mv .trash/OLD@* NEW");
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "a topic keeps its name, and no trash would give this one back to you. Copy "
+                     "it with keys, headers and times: mkdir NEW; cp -r OLD/.config NEW/; "
+                     "cp OLD/.json/* NEW/.json/");
+}
+
 const struct inode_class root_class = {
     .name = "root",
     .mode = S_IFDIR | 0777,
@@ -307,4 +341,5 @@ const struct inode_class root_class = {
     .make_directory = root_make_directory,
     .make_file = root_make_file,
     .remove_directory = root_remove_directory,
+    .move = root_move,
 };

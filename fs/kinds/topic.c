@@ -9,6 +9,7 @@
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/tables/tables.h"
 #include "fs/kinds/view.h"
+#include "fs/tree/calls.h"
 
 /* A copy holds every listed file, so only files that can be put back are listed: not `.info`. */
 static const struct fixed_entry entries[] = {
@@ -73,6 +74,11 @@ static void topic_lookup(struct node_op *op)
 
 static void topic_list(struct node_op *op)
 {
+    if (inode_topic(op->op.tree, op->op.inode)->partition_count > 0 && call_is_by_rm(op)) {
+        listing_add(&op->listing, false, "0");
+        node_op_done(op, ERROR_NONE);
+        return;
+    }
     fixed_list(op, entries); /* First: whoever puts a copy back sets before it writes. */
     partitions_list(op);
 }

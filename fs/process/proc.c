@@ -112,6 +112,8 @@ enum proc_verdict proc_system_call_verdict(const char *syscall)
         return syscall[0] == 'r' ? PROC_RUNS : PROC_UNKNOWN;
     for (int i = 0; i < ARGUMENTS_MAX; i++)
         arguments[i] = strtoul(at, &at, 16);
+    if (number == SYS_sendfile && arguments[2] == 0)
+        return PROC_SENDS_ON;
     unsigned long flags = number == SYS_openat ? arguments[2] : 0;
 #ifdef SYS_open
     if (number == SYS_open)
@@ -127,45 +129,50 @@ enum proc_verdict proc_system_call_verdict(const char *syscall)
     return opens_to_change || always_changes(number) ? PROC_WRITES : PROC_NO;
 }
 
-bool proc_maps_have_duckdb(const char *maps)
+enum proc_verdict proc_maps_verdict(const char *maps, uint64_t inode_number)
 {
-    for (const char *at = maps; (at = strstr(at, "duckdb")) != NULL; at++) {
-        size_t size = strcspn(at, "/\n"); /* A directory may have any name. */
-        if (at[size] != '/' &&
-            (memmem(at, size, ".so", 3) != NULL || memmem(at, size, ".node", 5) != NULL))
-            return true;
+    /* A FUSE mount has the major device number 0. */
+    char number[PATH_BYTES];
+    (void)snprintf(number, sizeof number, " %llu ", (unsigned long long)inode_number);
+    for (const char *at = maps; (at = strstr(at, " 00:")) != NULL; at++) {
+        if (strncmp(at + 1 + strcspn(at + 1, " "), number, strlen(number)) == 0)
+            return PROC_MAPS_FILE;
     }
-    return false;
+    return strstr(maps, "/libjvm.so") != NULL ? PROC_IS_JVM : PROC_NO;
 }
 
-static enum proc_verdict maps_verdict(int file)
+static enum proc_verdict maps_verdict(int file, uint64_t inode_number)
 {
     char text[2 * PROC_TEXT_BYTES];
     size_t kept = 0; /* The line that the last read has begun. */
+    enum proc_verdict verdict = PROC_NO;
     for (int i = 0; i < MAPS_READS_MAX; i++) {
         ssize_t size = read(file, text + kept, sizeof text - 1 - kept);
         if (size <= 0)
-            return size == 0 ? PROC_NO : PROC_UNKNOWN;
+            return size == 0 ? verdict : PROC_UNKNOWN;
         char *end = text + kept + size, *last = memrchr(text, '\n', (size_t)(end - text));
         if (last == NULL)
             return PROC_UNKNOWN;
         *last = '\0';
-        if (proc_maps_have_duckdb(text))
-            return PROC_HAS_DUCKDB;
+        enum proc_verdict found = proc_maps_verdict(text, inode_number);
+        if (found == PROC_MAPS_FILE)
+            return found;
+        if (found != PROC_NO)
+            verdict = found;
         kept = (size_t)(end - last - 1);
         memmove(text, last + 1, kept);
     }
     return PROC_UNKNOWN;
 }
 
-static enum proc_verdict libraries_verdict(pid_t thread)
+static enum proc_verdict mappings_verdict(pid_t thread, uint64_t inode_number)
 {
     char path[PATH_BYTES];
     (void)snprintf(path, sizeof path, "/proc/%d/maps", (int)thread);
     int file = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return verdict_of_errno();
-    enum proc_verdict verdict = maps_verdict(file);
+    enum proc_verdict verdict = maps_verdict(file, inode_number);
     (void)close(file);
     return verdict;
 }
@@ -193,8 +200,8 @@ enum proc_verdict proc_answer(const struct proc_question *question)
     char path[PATH_BYTES], text[PROC_TEXT_BYTES];
     if (question->thread <= 0)
         return PROC_UNKNOWN;
-    if (question->topic == PROC_LIBRARIES)
-        return libraries_verdict(question->thread);
+    if (question->topic == PROC_MAPPINGS)
+        return mappings_verdict(question->thread, question->inode_number);
     if (question->topic == PROC_EXIT)
         return proc_read(question->thread, "stat", text) ? exit_verdict(text) : verdict_of_errno();
     if (question->topic == PROC_SYSTEM_CALL)

@@ -16,8 +16,8 @@ bool proc_read(pid_t thread, const char *name, char text[PROC_TEXT_BYTES]);
 /* The questions that need the right to trace the thread. */
 enum proc_topic {
     PROC_DESCRIPTORS, /* Does it have the inode open for writing? */
-    PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet, or changing a file? */
-    PROC_LIBRARIES,   /* Has it loaded DuckDB? */
+    PROC_SYSTEM_CALL, /* Is it creating something new, changing a file, or sending one? */
+    PROC_MAPPINGS,    /* Has it mapped the inode, or else is it a JVM? */
     PROC_EXIT,        /* Does its exit status tell of a signal? Only for a thread that ends. */
 };
 
@@ -35,7 +35,9 @@ enum proc_verdict {
     PROC_RUNS, /* The kernel shows the system call of a sleeping thread only. */
     PROC_CREATES_FILE,
     PROC_CREATES_DIRECTORY,
-    PROC_HAS_DUCKDB,
+    PROC_SENDS_ON, /* It is in sendfile(2), and has named no position. */
+    PROC_MAPS_FILE,
+    PROC_IS_JVM,
     PROC_KILLED,
 };
 
@@ -44,8 +46,8 @@ enum proc_verdict proc_answer(const struct proc_question *question);
 /* Whether a descriptor writes to the file, from the text of /proc/PID/fdinfo/FD. Pure. */
 bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number);
 
-/* Whether whole lines of /proc/PID/maps name a library of DuckDB. Pure. */
-bool proc_maps_have_duckdb(const char *maps);
+/* MAPS_FILE, IS_JVM or NO, from whole lines of /proc/PID/maps. Pure. */
+enum proc_verdict proc_maps_verdict(const char *maps, uint64_t inode_number);
 
 /* A number in the text of /proc/PID/stat, counted as in proc(5). 0: there is none. Pure. */
 unsigned long proc_stat_field(const char *stat, int number);

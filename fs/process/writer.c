@@ -16,6 +16,7 @@ enum {
     /* A caller is on its way to sleep: until then the kernel only says that it runs. */
     ASLEEP_TRIES = 200,
     ASLEEP_WAIT_NS = 25000, /* Times the number of the try: half a second in all. */
+    DESCENDANTS_MAX = 32,   /* A close looks at so many processes below its own. */
     FLAGS_FIELD = 9,
     PF_SIGNALED = 0x400, /* The kernel's include/linux/sched.h: killed by a signal. */
 };
@@ -154,7 +155,25 @@ static enum close_kind descriptors_look(pid_t thread, uint64_t inode_number,
     return verdict == PROC_NO ? CLOSE_LAST : CLOSE_UNKNOWN;
 }
 
-enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number)
+/* Whether a process that the thread has started, or one of that process's descendants, has the file
+ * open for writing. `left` counts the processes that may still be looked at. */
+static bool descendant_writes(pid_t thread, uint64_t inode_number, int *left)
+{
+    char name[32], children[PROC_TEXT_BYTES];
+    (void)snprintf(name, sizeof name, "task/%d/children", (int)thread);
+    if (!proc_read(thread, name, children))
+        return false;
+    pid_t child;
+    for (char *at = children; *left > 0 && (child = (pid_t)strtol(at, &at, 10)) > 0;) {
+        --*left;
+        if (descriptors_look(child, inode_number, CLOSE_LAST) == CLOSE_OF_COPY ||
+            descendant_writes(child, inode_number, left))
+            return true;
+    }
+    return false;
+}
+
+static enum close_kind ancestors_look(pid_t closer, pid_t opener, uint64_t inode_number)
 {
     /* The closer is waiting for the answer: if it is missing, /proc hides it (hidepid). */
     enum close_kind kind = descriptors_look(closer, inode_number, CLOSE_UNKNOWN);
@@ -171,6 +190,19 @@ enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_num
     /* The opener has left the file to a script, and the closer may be one of its commands. */
     pid_t parent = writer_parent(closer);
     return parent == 0 || parent == opener ? kind : descriptors_look(parent, inode_number, kind);
+}
+
+/* A script may leave the file to a job in the background. */
+enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number)
+{
+    int left = DESCENDANTS_MAX;
+    enum close_kind kind = ancestors_look(closer, opener, inode_number);
+    if (kind != CLOSE_LAST)
+        return kind;
+    return descendant_writes(closer, inode_number, &left) ||
+                   (opener != closer && descendant_writes(opener, inode_number, &left))
+               ? CLOSE_OF_COPY
+               : CLOSE_LAST;
 }
 
 bool writer_abandons(pid_t closer, pid_t opener, pid_t writer)

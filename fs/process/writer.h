@@ -29,7 +29,9 @@ pid_t writer_parent(pid_t thread);
 
 enum close_kind {
     CLOSE_LAST,
-    CLOSE_OF_COPY, /* The closer, its parent or the opener still has the file open for writing. */
+    /* The file is still open for writing in the closer, its parent, the opener, or a descendant of
+     * the closer or the opener. */
+    CLOSE_OF_COPY,
     /* Their descriptors cannot be read: another user without the inspector, or thread 0, which is
      * any thread outside this pid namespace. */
     CLOSE_UNKNOWN,

@@ -233,6 +233,10 @@ struct append_settings topic_settings_as_client(struct tree *tree,
     settings.record_limit =
         (int32_t)smaller(number_of(config, "max.decompressed.message.bytes", 1, 0), INT32_MAX);
     settings.compacted = has_word(config, "cleanup.policy", "compact");
+    settings.key_needs_schema = has_word(config, "confluent.key.schema.validation", "true") ||
+                                has_word(config, "topicfs.schema.payload.validation", "key");
+    settings.value_needs_schema = has_word(config, "confluent.value.schema.validation", "true") ||
+                                  has_word(config, "topicfs.schema.payload.validation", "value");
     if (has_word(config, "message.timestamp.type", "LogAppendTime"))
         return settings;
     settings.timestamp_before_max_ms =

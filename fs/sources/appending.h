@@ -29,6 +29,8 @@ struct append_settings {
     int32_t level;
     bool append_time;
     bool compacted;
+    /* Only for a client, which cannot run the topic's checks: these parts must name a schema. */
+    bool key_needs_schema, value_needs_schema;
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
 };

@@ -10,6 +10,22 @@ static bool is_aborted(enum error error)
            error == ERROR_INVALID_PRODUCER_EPOCH || error == ERROR_INVALID_PRODUCER_ID_MAPPING;
 }
 
+/* The coordinator's error only says that the epoch is over. */
+static void abort_add(const struct client_transaction *producer, struct text *reason)
+{
+    int64_t took_ms = executor_wall_clock_ms(producer->broker->executor) - producer->began_ms;
+    if (producer->began_ms == 0)
+        text_add(reason, "the transaction was aborted while the mount restarted");
+    else if (took_ms >= producer->timeout_ms)
+        text_add(reason, "the transaction took longer than %d s and was aborted",
+                 producer->timeout_ms / 1000);
+    else
+        text_add(reason,
+                 "the cluster has aborted the transaction before its %d s were over, as it does "
+                 "when an operator ends it or another producer takes the transactional id %s",
+                 producer->timeout_ms / 1000, producer->id);
+}
+
 static void right_add(const struct client_transaction *producer, enum error error,
                       struct text *reason)
 {
@@ -35,10 +51,7 @@ static void refusal_add(const struct client_transaction *producer, enum error er
                         struct text *reason)
 {
     if (!producer->is_outlasted && (is_aborted(error) || error == ERROR_TRANSACTION_ABORTABLE))
-        text_add(reason,
-                 "the cluster has aborted the transaction: it took longer than %d s, or another "
-                 "producer took the transactional id %s",
-                 producer->timeout_ms / 1000, producer->id);
+        abort_add(producer, reason);
     else if (error == ERROR_INVALID_TRANSACTION_TIMEOUT)
         text_add(reason,
                  "the cluster's transaction.max.timeout.ms is too short: allow 2000 at least");
@@ -59,7 +72,7 @@ void tx_explain_as_node(const struct client_transaction *producer, enum error er
     if (producer->refusal.size > 0)
         text_add(reason, "%s", producer->refusal.bytes);
     else if (is_aborted(error))
-        text_add(reason, "the transaction took longer than a minute and was aborted");
+        abort_add(producer, reason);
     else if (error == ERROR_REQUEST_TIMED_OUT || error == ERROR_LEADER_NOT_AVAILABLE ||
              error == ERROR_COORDINATOR_NOT_AVAILABLE)
         text_add(reason, "a partition's leader or a coordinator does not answer: see .health");

@@ -51,8 +51,9 @@ static struct roster_client mount_client(const struct tree *tree, const struct p
                                          char address[ADDRESS_BYTES])
 {
     (void)snprintf(address, ADDRESS_BYTES, "node-%d", tree->broker->node_id);
-    return (struct roster_client){
-        .via = VIA_MOUNT, .user = slice_of(user->name), .address = slice_of(address)};
+    return (struct roster_client){.via = VIA_MOUNT,
+                                  .user = slice_of(principal_now(user)->name),
+                                  .address = slice_of(address)};
 }
 
 static void file_join(struct tree *tree, struct fuse_req *request, struct open_file *file)

@@ -2,6 +2,7 @@
 /* The checks and first steps of calls on names, of open(2) and of stat(2). */
 #include "fs/tree/calls.h"
 
+#include "fs/process/proc.h"
 #include "fs/process/size_need.h"
 #include "fs/tree/open_as.h"
 
@@ -27,15 +28,12 @@ struct node_op *call_on_name(struct tree *tree, struct fuse_req *request, struct
     return op;
 }
 
-static const char *move_reason(const struct tree *tree, const struct inode *directory)
+static const char *move_reason(const struct inode *directory)
 {
     if (directory->class->scope == SCOPE_TOPIC)
         return "partitions are not rotated: retention removes old records, echo MILLISECONDS "
                "> .config/retention.ms; have the program append without rotating (Python: "
                "FileHandler), and leave the file out of logrotate";
-    if (directory == tree->root)
-        return "a topic keeps its name. Copy it with keys, headers and times: mkdir NEW; cp -r "
-               "OLD/.config NEW/; cp OLD/.json/* NEW/.json/";
     return "this name cannot be changed: write to the new name, or copy with cp -r";
 }
 
@@ -43,7 +41,14 @@ void call_refuse_move(struct tree *tree, struct fuse_req *request, const struct 
                       const char *name)
 {
     reply_refusal(tree, request, directory, "rename", name, ERROR_NOT_PERMITTED,
-                  move_reason(tree, directory));
+                  move_reason(directory));
+}
+
+bool call_is_by_rm(const struct node_op *op)
+{
+    char name[PROC_TEXT_BYTES];
+    pid_t thread = op->op.fuse == NULL ? 0 : request_thread(op->op.tree, op->op.fuse);
+    return thread > 0 && proc_read(thread, "comm", name) && strcmp(name, "rm\n") == 0;
 }
 
 /* True: the caller may not open it this way, and the op is complete. */
@@ -104,12 +109,12 @@ bool inode_is_sized_by_text(const struct inode *inode)
     return inode->class->render != NULL && inode->class->size == NULL;
 }
 
-/* A read-only `topicfs mount` says 0, as scripts expect: `ls -l` must not wait for leaders. */
+/* A read-only `topicfs mount` tells `ls -l` 0, which must not wait for leaders. */
 static bool tells_text_sizes(const struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
     return !tree->options.only_looks || tree->options.counts_sizes ||
-           size_need_of(op->program) == SIZE_TRUSTED;
+           size_is_trusted_by(op->program);
 }
 
 void call_stat(struct node_op *op)

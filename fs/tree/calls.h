@@ -18,6 +18,10 @@ struct node_op *call_on_name(struct tree *tree, struct fuse_req *request, struct
 void call_refuse_move(struct tree *tree, struct fuse_req *request, const struct inode *directory,
                       const char *name);
 
+/* `rm -r` prints an error for each file that it cannot remove. So a directory whose files all stay
+ * lists only one of them to that program. Never list none: rm would remove the directory. */
+bool call_is_by_rm(const struct node_op *op);
+
 /* For node_op_run: opens the op's inode as op->flags say. */
 void call_open(struct node_op *op);
 /* The same for node_op.opens. */

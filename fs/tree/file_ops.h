@@ -49,6 +49,7 @@ struct file_io {
     struct slice bytes;  /* Write: borrowed until the operation returns. */
     bool appends;        /* O_APPEND: `position` is the kernel's stale idea of the end. */
     bool waits;          /* Without O_NONBLOCK. */
+    bool is_durable;     /* Write: O_DSYNC, RWF_DSYNC, their stronger forms, or -o sync. */
     bool for_page_cache; /* Read: for sendfile(2) or splice(2). */
     bool needs_all;      /* Read: the caller takes fewer bytes for the end of the file. */
     /* Write, with file_ops.takes_whole: these are all bytes of the open file. The last line needs

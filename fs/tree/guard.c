@@ -13,36 +13,55 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
-enum { GROUPS_MAX = 256, WAITING_LOOK_MS = 10 };
+enum { WAITING_LOOK_MS = 10 };
 
 /* ---- who ---- */
 
+/* The further groups cost a look at /proc, so they are read only if a line may need them. */
+static size_t caller_groups(struct tree *tree, struct fuse_req *request,
+                            gid_t ret_groups[PRINCIPAL_GROUPS_MAX])
+{
+    enum { MORE_MAX = PRINCIPAL_GROUPS_MAX - 1 };
+    ret_groups[0] = tree->kernel->origin(request).gid;
+    int more = principals_have_groups(tree->guard.principals)
+                   ? tree->kernel->groups(request, MORE_MAX, ret_groups + 1)
+                   : 0;
+    return 1 + (size_t)(more < 0 ? 0 : MIN(more, MORE_MAX));
+}
+
 struct principal *guard_user(struct tree *tree, struct fuse_req *request)
 {
-    gid_t groups[GROUPS_MAX + 1];
-    size_t count = 0;
+    gid_t groups[PRINCIPAL_GROUPS_MAX];
     struct request_origin caller = tree->kernel->origin(request);
-    struct principals *principals = tree->guard.principals;
-    if (principals == NULL)
+    if (tree->guard.principals == NULL)
         return caller.visitor;
-    if (principals_have_groups(principals)) {
-        groups[count++] = caller.gid;
-        int more = tree->kernel->groups(request, GROUPS_MAX, groups + 1);
-        if (more > 0)
-            count += (size_t)(more < GROUPS_MAX ? more : GROUPS_MAX);
-    }
-    return principals_find(principals, caller.uid, groups, count);
+    size_t count = caller_groups(tree, request, groups);
+    return principals_find(tree->guard.principals, caller.uid, groups, count);
+}
+
+static bool is_ruled(const struct tree *tree, uid_t uid)
+{
+    return tree->guard.holds && tree->guard.principals != NULL &&
+           (tree->options.root_squash || (uid != 0 && uid != tree->uid));
 }
 
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
 {
+    gid_t groups[PRINCIPAL_GROUPS_MAX];
     struct request_origin origin = tree->kernel->origin(request);
-    if (origin.visitor != NULL)
+    if (origin.visitor != NULL || !is_ruled(tree, origin.uid))
         return origin.visitor;
-    bool is_free = !tree->options.root_squash && (origin.uid == 0 || origin.uid == tree->uid);
-    struct principal *user = !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
-    return user == NULL ? NULL : principals_member(tree->guard.principals, user, origin.uid);
+    size_t count = caller_groups(tree, request, groups);
+    return principals_account(tree->guard.principals, origin.uid, groups, count);
+}
+
+struct principal *guard_caller_resume(struct tree *tree, struct slice user, uid_t uid, pid_t opener)
+{
+    return is_ruled(tree, uid)
+               ? principals_account_resume(tree->guard.principals, user, uid, opener)
+               : NULL;
 }
 
 struct principal *guard_user_of(struct tree *tree, const struct inode *inode)
@@ -169,7 +188,7 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
     if (file->caller == NULL)
         return true;
     atomic_uint_fast64_t *known = need == NEED_READ ? &file->may_read : &file->may_write;
-    uint64_t generation = access_generation(tree->broker) + atomic_load(&file->caller->changes);
+    uint64_t generation = access_generation(tree->broker) + principal_changes(file->caller);
     if (atomic_load(known) == generation)
         return true;
     monitor_enter(tree->monitor);
@@ -195,6 +214,7 @@ static void explain(struct tree *tree, const struct principal *caller,
                     char ret_reason[GUARD_REASON_BYTES])
 {
     struct text line = {0};
+    caller = principal_now(caller);
     struct acl_pattern pattern = {demand->resource, ACL_LITERAL, name};
     struct acl_rule rule = {ACL_ALLOW, demand->operation, slice_of("*"), slice_of(caller->name)};
     int size = -1;

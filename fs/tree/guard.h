@@ -61,6 +61,10 @@ void guard_stop(struct tree *tree);
 /* Who calls. Outside the monitor: it may wait a moment for a name service. */
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request);
 
+/* The same for a file that the previous program had open for `user`. Today's settings decide. */
+struct principal *guard_caller_resume(struct tree *tree, struct slice user, uid_t uid,
+                                      pid_t opener);
+
 /* The same for the audit: also him who may do everything. NULL only where users are not known. */
 struct principal *guard_user(struct tree *tree, struct fuse_req *request);
 

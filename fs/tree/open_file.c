@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/flock.h"
 #include "fs/tree/held_inode.h"
@@ -137,6 +138,20 @@ bool open_file_refuses_writing(struct node_op *op)
                  "this file can only be read: the node writes it. If you restore a backup, "
                  "copy only its topics: cp -r BACKUP/* MOUNTPOINT");
     return true;
+}
+
+bool open_file_is_used_by(const struct open_file *file, pid_t thread)
+{
+    pid_t writer = atomic_load(&file->writer);
+    return thread == file->opener || thread == writer ||
+           !writer_is_other_process(thread, file->opener) || process_has_thread(writer, thread);
+}
+
+bool open_file_close_seems_last(const struct open_file *file, pid_t closer)
+{
+    enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
+    return kind == CLOSE_LAST ||
+           (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
 }
 
 bool open_file_has_flush(const struct open_file *file)

@@ -27,12 +27,12 @@ struct open_file {
     atomic_uint_fast64_t may_read, may_write;
     _Atomic uint64_t roster_id; /* See fs/tree/activity.h; 0: the client is not known yet. */
     bool is_writable;
-    bool skips_flush; /* Set by `init`: close(2) does not call file_ops.flush. */
-    bool is_buffered; /* Its writes are answered early, so each close(2) calls file_ops.flush. */
-    bool keeps_positions;      /* It is read, or written where its user says. */
-    bool is_rendered;          /* `text` is what reading gives. */
-    pid_t opener;              /* The thread whose open(2) it was. */
-    pid_t process;             /* The opener's, if it holds a layout (held_inode.h); else 0. */
+    bool skips_flush;     /* Set by `init`: its file_ops.flush only checks, and stores nothing. */
+    bool is_buffered;     /* Its writes are answered early, so a close(2) may wait for them. */
+    bool keeps_positions; /* It is read, or written where its user says. */
+    bool is_rendered;     /* `text` is what reading gives. */
+    pid_t opener;         /* The thread whose open(2) it was. */
+    pid_t process;        /* The opener's, if it holds a layout (held_inode.h); else 0. */
     bool is_looked_up_again;   /* By the opener: see is_by_appender. */
     bool is_relisted;          /* A directory whose names this program has not listed yet. */
     bool is_kept;              /* See fs/tree/kept.h. */
@@ -40,6 +40,7 @@ struct open_file {
     uint64_t written_bytes;    /* and its result. */
     _Atomic uint64_t end_told; /* The size that this file was last told. Any thread. */
     atomic_bool was_read;
+    atomic_bool gets_pages; /* It may be read through the page cache: see splice_is_refused. */
     /* The kernel may have taken the size 0 through this file: see splice_note_use. */
     atomic_bool has_lowered_size;
     atomic_bool seeks; /* The program has sought the end, or has begun to read behind the start. */
@@ -91,8 +92,16 @@ struct open_file *open_file_begin(struct node_op *op, struct inode *inode);
 /* For file_ops.open of a file that can only be read. True: the op was refused and is complete. */
 bool open_file_refuses_writing(struct node_op *op);
 
-/* Whether close(2) calls file_ops.flush. */
+/* Whether close(2) may store what was written. */
 bool open_file_has_flush(const struct open_file *file);
+
+/* Whether the thread may belong to the process that opened the file, or to the one that left a line
+ * unfinished. Others have only inherited the file. These two read /proc: outside the monitor. */
+bool open_file_is_used_by(const struct open_file *file, pid_t thread);
+
+/* Whether the close(2) in which the thread waits is the last, as far as the node can tell. That is
+ * enough to report an unfinished line, but not to store it. */
+bool open_file_close_seems_last(const struct open_file *file, pid_t closer);
 
 /* Any thread, while the kernel has the file. */
 void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended);

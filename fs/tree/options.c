@@ -30,6 +30,8 @@ static const struct option_row rows[] = {
     {"acks=0", offsetof(struct mount_options, acks), true, 0},
     OPTION_FLAG("buffered", buffers_writes, true),
     OPTION_FLAG("unbuffered", buffers_writes, false),
+    OPTION_FLAG("sync", syncs_writes, true),
+    OPTION_FLAG("async", syncs_writes, false),
     OPTION_FLAG("isolation=read_committed", read_uncommitted, false),
     OPTION_FLAG("isolation=read_uncommitted", read_uncommitted, true),
     OPTION_FLAG("internal=show", internal_shown, true),
@@ -51,11 +53,11 @@ static const struct option_row rows[] = {
 
 /* What mount(8) hands on from a line of fstab: for itself and systemd, or so here in any case. */
 static const char *const generic[] = {
-    "defaults",   "auto",        "noauto",        "nofail", "_netdev",    "user",       "nouser",
-    "users",      "dev",         "nodev",         "suid",   "nosuid",     "exec",       "noexec",
-    "atime",      "noatime",     "relatime",      "sync",   "async",      "nodiratime", "diratime",
-    "group",      "owner",       "silent",        "loud",   "norelatime", "dirsync",    "lazytime",
-    "nolazytime", "strictatime", "nostrictatime",
+    "defaults", "auto",     "noauto",     "nofail",      "_netdev",       "user",
+    "nouser",   "users",    "dev",        "nodev",       "suid",          "nosuid",
+    "exec",     "noexec",   "atime",      "noatime",     "relatime",      "nodiratime",
+    "diratime", "group",    "owner",      "silent",      "loud",          "norelatime",
+    "dirsync",  "lazytime", "nolazytime", "strictatime", "nostrictatime",
 };
 
 struct mount_options mount_options_default(bool is_root)

@@ -21,6 +21,7 @@ enum inotify_option { INOTIFY_DEFAULT, INOTIFY_ON, INOTIFY_OFF };
 struct mount_options {
     int8_t acks;           /* acks=all|1|0: -1, 1, 0. What a write(2) waits for. Default all. */
     bool buffers_writes;   /* buffered: see fs/kinds/records/write_behind.h. */
+    bool syncs_writes;     /* sync: every write(2) is as with O_SYNC. */
     bool read_uncommitted; /* isolation=read_uncommitted. */
     bool internal_shown;   /* internal=show: internal topics are listed. */
     bool allow_other;      /* Default when the caller is root; allow_other, noallow_other. */

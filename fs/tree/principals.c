@@ -1,48 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file of principals, and a thread that asks for passwd names. */
+/* The file of principals, and a thread that asks for passwd names. The accounts follow both. */
 #include "fs/tree/principals.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/thread.h"
-#include "base/typed_text.h"
 #include "base/watched_file.h"
+#include "fs/process/credentials.h"
+#include "fs/tree/mappings.h"
 #include "fs/tree/members.h"
 #include "wire/user.h"
 
 #include <errno.h>
 #include <pthread.h>
 #include <pwd.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 enum {
-    NAME_WAIT_MS = 200, /* For a user who is asked for the first time. */
+    NAME_WAIT_MS = 200,       /* For a user who is asked for the first time. */
+    HAND_OVER_WAIT_MS = 5000, /* For the names of all users who have files open. */
     NAME_AGE_SECONDS = 60,
     NAME_RETRY_SECONDS = 1,
     FILE_AGE_SECONDS = 1,
-    USERS_MAX = 4096, /* Remembered; then all are forgotten. */
+    USERS_MAX = 4096,    /* Remembered; then all are forgotten. */
+    ACCOUNTS_MAX = 4096, /* Further users stay who they were at the open of a file. */
     FILE_BYTES_MAX = 1 << 20,
     PASSWD_BYTES = 16 << 10,
-};
-
-static const char prefix[] = "User:";
-
-/* A line of the file. */
-struct mapping {
-    bool is_group;
-    uint32_t id;
-    struct principal *principal;
-};
-
-struct mappings {
-    struct mapping *each; /* Sorted. */
-    size_t count;
-    size_t group_count;
 };
 
 /* What passwd says of a user. */
@@ -52,6 +38,16 @@ struct user {
     bool wanted;                 /* The thread is to ask. */
     bool late;                   /* Nobody waits for it again. */
     int64_t asked_seconds;
+};
+
+/* A uid with its gids. */
+struct account {
+    struct list link;
+    struct principal *principal; /* Its `now` is who they are. */
+    bool is_mapped;              /* A line of the file says so. */
+    uid_t uid;
+    size_t group_count;
+    gid_t groups[];
 };
 
 struct principals {
@@ -71,6 +67,9 @@ struct principals {
     struct mappings mappings;
     struct user *users;
     size_t user_count;
+    struct list accounts;
+    size_t account_count;
+    struct timespec hand_over_until;
 };
 
 static int64_t now_seconds(void)
@@ -80,157 +79,9 @@ static int64_t now_seconds(void)
     return now.tv_sec;
 }
 
-/* ---- principals ---- */
-
-/* The one of that name, made when there is none. NULL: out of memory. */
-static struct principal *principal_get(struct principals *principals, const char *name, size_t size)
-{
-    list_for_each(link, &principals->all)
-    {
-        struct principal *principal = container_of(link, struct principal, link);
-        if (strlen(principal->name) == size && memcmp(principal->name, name, size) == 0)
-            return principal;
-    }
-    struct principal *principal = memory_allocate(sizeof *principal + size + 1);
-    if (principal == NULL)
-        return NULL;
-    principal->errors = (struct error_list){.is_private = true};
-    memcpy(principal->name, name, size);
-    list_push(&principals->all, &principal->link);
-    return principal;
-}
+static void accounts_follow(struct principals *principals);
 
 /* ---- the file ---- */
-
-static int compare_mappings(const void *left, const void *right)
-{
-    const struct mapping *a = left, *b = right;
-    if (a->is_group != b->is_group)
-        return a->is_group ? 1 : -1;
-    return (a->id > b->id) - (a->id < b->id);
-}
-
-static struct principal *mapping_find(const struct mappings *mappings, bool is_group, uint32_t id)
-{
-    struct mapping wanted = {.is_group = is_group, .id = id};
-    const struct mapping *found = mappings->count == 0
-                                      ? NULL
-                                      : bsearch(&wanted, mappings->each, mappings->count,
-                                                sizeof *mappings->each, compare_mappings);
-    return found == NULL ? NULL : found->principal;
-}
-
-/* False: the word is no id. */
-static bool id_parse(struct slice word, uint32_t *ret_id)
-{
-    uint64_t id = 0;
-    for (size_t i = 0; i < word.size && id < UINT32_MAX; i++) {
-        if (word.data[i] < '0' || word.data[i] > '9')
-            return false;
-        id = id * 10 + (uint64_t)(word.data[i] - '0');
-    }
-    *ret_id = (uint32_t)id;
-    return word.size > 0 && id < UINT32_MAX;
-}
-
-static bool has_part(struct slice text, const char *part)
-{
-    return text.size > 0 && memmem(text.data, text.size, part, strlen(part)) != NULL;
-}
-
-/* Release 0.1 took the rest of a line as the principal, without comments or escapes. True where
- * that reading differs from today's, or today's refuses the line. The escapes that the warning
- * advises are read as escapes all the same: no line could be corrected otherwise. */
-static bool keeps_earlier_meaning(struct slice rest, uint32_t number)
-{
-    static const char *const advised[] = {"\\x0d", "\\x23", "\\x2c", "\\x2f", "\\x3b", "\\x5c"};
-    char subject[24];
-    struct slice name;
-    bool has_advised = false;
-    for (size_t i = 0; i < sizeof advised / sizeof advised[0]; i++)
-        has_advised = has_advised || has_part(rest, advised[i]);
-    (void)snprintf(subject, sizeof subject, "line=%u", number);
-    if (typed_principal(rest, &name) == NULL && name.size == rest.size &&
-        typed_principal_doubt(rest) == NULL && !has_part(rest, "\r") &&
-        (has_advised || !has_part(rest, "\\x"))) {
-        if (has_advised)
-            report(REPORT_NOTICE, "principal_unescaped", subject,
-                   "reason=\"this line of the principals file has an escape; release 0.1 read "
-                   "none\"");
-        return false;
-    }
-    struct text spelling = {0};
-    typed_escape_principal(&spelling, rest, false);
-    report(REPORT_WARNING, "principal_ambiguous", subject,
-           "reason=\"all of this line of the principals file after the id is the principal, as in "
-           "release 0.1\" lost=nothing do=\"put a comment on a line of its own, or write %s\"",
-           spelling.failed ? "the principal with escapes" : spelling.bytes);
-    text_done(&spelling);
-    return true;
-}
-
-/* "uid 1000 User:billing"; NULL: it is one, else what is wrong. */
-static const char *line_parse(struct principals *principals, struct slice line, uint32_t number,
-                              struct mapping *ret_mapping)
-{
-    static const char no_principal[] = "no principal stands at its end, such as User:ann";
-    uint8_t bytes[PRINCIPAL_NAME_BYTES - 1];
-    struct slice kind = typed_word(&line);
-    ret_mapping->is_group = slice_equals_text(kind, "gid");
-    if (!ret_mapping->is_group && !slice_equals_text(kind, "uid"))
-        return "it begins neither with uid nor with gid";
-    if (!id_parse(typed_word(&line), &ret_mapping->id))
-        return "no number stands behind uid or gid";
-    struct slice name = line;
-    if (!principals->earlier_data || !keeps_earlier_meaning(line, number)) {
-        const char *problem = typed_principal(line, &name);
-        if (problem == NULL)
-            problem = typed_principal_doubt(name);
-        if (problem != NULL)
-            return problem;
-        if (!typed_unescape(name, bytes, sizeof bytes, &name))
-            return no_principal;
-    }
-    if (name.size <= strlen(prefix) || name.size > sizeof bytes ||
-        memcmp(name.data, prefix, strlen(prefix)) != 0 ||
-        memchr(name.data, '\0', name.size) != NULL)
-        return no_principal;
-    ret_mapping->principal = principal_get(principals, (const char *)name.data, name.size);
-    return ret_mapping->principal == NULL ? error_text(ERROR_OUT_OF_MEMORY) : NULL;
-}
-
-static enum error text_parse(struct principals *principals, struct slice text,
-                             struct mappings *ret_mappings, struct failure *failure)
-{
-    size_t lines = 1;
-    for (size_t i = 0; i < text.size; i++)
-        lines += text.data[i] == '\n';
-    *ret_mappings = (struct mappings){memory_allocate_array(lines, sizeof(struct mapping)), 0, 0};
-    if (ret_mappings->each == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "read %s", principals->path);
-    struct slice line;
-    const char *wrong = NULL;
-    /* Release 0.1 took a carriage return inside a line, which the reader of settings refuses. */
-    struct typed_text reader =
-        typed_text_start(text, principals->earlier_data ? TYPED_DATA : TYPED_SETTINGS);
-    while (wrong == NULL && typed_text_next(&reader, &line)) {
-        line = typed_trim(line);
-        if (line.size == 0 || line.data[0] == '#')
-            continue;
-        struct mapping *mapping = &ret_mappings->each[ret_mappings->count++];
-        wrong = line_parse(principals, line, reader.line, mapping);
-        ret_mappings->group_count += mapping->is_group;
-    }
-    if (wrong != NULL || reader.problem != NULL) {
-        memory_free(ret_mappings->each);
-        *ret_mappings = (struct mappings){0};
-        return failure_because(failure, ERROR_INVALID_CONFIG, "%s, line %u: %s", principals->path,
-                               reader.line, wrong != NULL ? wrong : reader.problem);
-    }
-    if (ret_mappings->count > 0)
-        qsort(ret_mappings->each, ret_mappings->count, sizeof(struct mapping), compare_mappings);
-    return ERROR_NONE;
-}
 
 /* The file's text; NULL: it is missing or cannot be read. Without the lock. */
 static char *file_load(const char *path, size_t *ret_size, struct failure *failure)
@@ -247,7 +98,9 @@ static enum error mappings_take(struct principals *principals, struct slice text
                                 struct failure *failure)
 {
     struct mappings mappings;
-    enum error error = text_parse(principals, text, &mappings, failure);
+    const struct principals_file file = {.path = principals->path,
+                                         .earlier_data = principals->earlier_data};
+    enum error error = mappings_parse(file, text, &principals->all, &mappings, failure);
     if (error != ERROR_NONE)
         return error;
     memory_free(principals->mappings.each);
@@ -303,6 +156,8 @@ static void file_look(struct principals *principals)
                "why=\"%s\" lost=\"users of the mount are who they were before\" "
                "do=\"correct or restore the file; an empty file maps nobody\"",
                failure.where);
+    else
+        accounts_follow(principals);
     memory_free(text);
 }
 
@@ -334,7 +189,7 @@ static struct user *user_add(struct principals *principals, uid_t uid)
     if (principals->user_count == USERS_MAX)
         principals->user_count = 0;
     struct user *user = &principals->users[principals->user_count++];
-    *user = (struct user){.uid = uid};
+    *user = (struct user){.uid = uid, .asked_seconds = -NAME_AGE_SECONDS};
     return user;
 }
 
@@ -346,25 +201,43 @@ static struct user *user_wanted(struct principals *principals)
     return NULL;
 }
 
+/* Has the thread ask for the name, if that is not known or old. */
+static struct user *user_get(struct principals *principals, uid_t uid)
+{
+    struct user *user = user_find(principals, uid);
+    if (user == NULL)
+        user = user_add(principals, uid);
+    bool is_old = now_seconds() - user->asked_seconds >= NAME_AGE_SECONDS;
+    if (!user->wanted && is_old) {
+        user->wanted = true;
+        (void)pthread_cond_signal(&principals->wake);
+    }
+    return user;
+}
+
 /* Asks without the lock. */
 static void user_ask(struct principals *principals, uid_t uid)
 {
-    char name[sizeof prefix + PRINCIPAL_NAME_BYTES] = "User:";
+    char name[sizeof PRINCIPAL_PREFIX + PRINCIPAL_NAME_BYTES] = PRINCIPAL_PREFIX;
     (void)pthread_mutex_unlock(&principals->lock);
     errno = 0;
-    bool known = principals->passwd(uid, name + strlen(prefix));
+    bool known = principals->passwd(uid, name + strlen(PRINCIPAL_PREFIX));
     bool is_absent = !known && errno == 0;
     (void)pthread_mutex_lock(&principals->lock);
     struct user *user = user_find(principals, uid);
     if (user == NULL)
         return;
-    struct principal *found = known ? principal_get(principals, name, strlen(name)) : NULL;
+    struct principal *found = known ? principal_get(&principals->all, name, strlen(name)) : NULL;
     /* After a failure the last name stays, because the user's DENY rules need it. */
     bool has_failed = found == NULL && !is_absent;
-    if (!has_failed || user->principal == NULL)
+    const struct principal *before = user->principal;
+    user->late = user->late || has_failed;
+    if (!has_failed)
         user->principal = found == NULL ? principals->anonymous : found;
     user->asked_seconds = now_seconds() - (has_failed ? NAME_AGE_SECONDS - NAME_RETRY_SECONDS : 0);
     user->wanted = false;
+    if (user->principal != before)
+        accounts_follow(principals);
     (void)pthread_cond_broadcast(&principals->known);
 }
 
@@ -389,6 +262,11 @@ static void disown(struct principals *principals)
         struct principal *principal = container_of(link, struct principal, link);
         errors_done(&principal->errors);
         memory_free(principal);
+    }
+    for (struct list *link; (link = list_take(&principals->accounts)) != NULL;) {
+        struct account *account = container_of(link, struct account, link);
+        memory_free(account->principal);
+        memory_free(account);
     }
     (void)pthread_cond_destroy(&principals->wake);
     (void)pthread_cond_destroy(&principals->known);
@@ -447,10 +325,11 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "find users");
     conditions_init(principals);
     list_init(&principals->all);
+    list_init(&principals->accounts);
     principals->passwd = passwd == NULL ? system_passwd : passwd;
     principals->path = path == NULL ? NULL : memory_copy_text(path, strlen(path));
     principals->users = memory_allocate_array(USERS_MAX, sizeof *principals->users);
-    principals->anonymous = principal_get(principals, nobody, sizeof nobody - 1);
+    principals->anonymous = principal_get(&principals->all, nobody, sizeof nobody - 1);
     principals->earlier_data = file.earlier_data;
     principals->owners = 1;
     enum error error = ERROR_NONE;
@@ -477,9 +356,9 @@ void principals_free(struct principals *principals)
 {
     if (principals == NULL)
         return;
-    members_free(principals->members);
     (void)pthread_mutex_lock(&principals->lock);
-    principals->closing = true;
+    principals->closing = true; /* So the thread uses the members no more. */
+    members_free(principals->members);
     (void)pthread_cond_signal(&principals->wake);
     disown(principals);
 }
@@ -492,23 +371,13 @@ bool principals_have_groups(struct principals *principals)
     return have;
 }
 
-/* The principal by the passwd name, as far as it is known. */
-static struct principal *find_by_name(struct principals *principals, uid_t uid)
+/* The principal by the passwd name. NULL: the name service has not answered in time. */
+static struct principal *name_await(struct principals *principals, uid_t uid, struct timespec until)
 {
-    struct timespec until = after_ms(NAME_WAIT_MS);
     for (;;) {
-        struct user *user = user_find(principals, uid);
-        if (user == NULL)
-            user = user_add(principals, uid);
-        bool is_old = now_seconds() - user->asked_seconds >= NAME_AGE_SECONDS;
-        if (!user->wanted && (user->principal == NULL || is_old)) {
-            user->wanted = true;
-            (void)pthread_cond_signal(&principals->wake);
-        }
-        if (user->principal != NULL)
+        struct user *user = user_get(principals, uid);
+        if (user->principal != NULL || user->late)
             return user->principal;
-        if (user->late)
-            return principals->anonymous;
         if (pthread_cond_timedwait(&principals->known, &principals->lock, &until) == ETIMEDOUT) {
             user = user_find(principals, uid); /* They may all have been forgotten. */
             if (user != NULL)
@@ -521,19 +390,17 @@ struct principal *principals_find(struct principals *principals, uid_t uid, cons
                                   size_t group_count)
 {
     (void)pthread_mutex_lock(&principals->lock);
-    struct principal *found = mapping_find(&principals->mappings, false, uid);
-    for (size_t i = 0; i < group_count && found == NULL; i++)
-        found = mapping_find(&principals->mappings, true, groups[i]);
+    struct principal *found = mappings_match(&principals->mappings, uid, groups, group_count);
     if (found == NULL)
-        found = find_by_name(principals, uid);
+        found = name_await(principals, uid, after_ms(NAME_WAIT_MS));
     (void)pthread_mutex_unlock(&principals->lock);
-    return found;
+    return found == NULL ? principals->anonymous : found;
 }
 
 static struct principal *named_get(struct principals *principals, struct slice name)
 {
     (void)pthread_mutex_lock(&principals->lock);
-    struct principal *found = principal_get(principals, (const char *)name.data, name.size);
+    struct principal *found = principal_get(&principals->all, (const char *)name.data, name.size);
     (void)pthread_mutex_unlock(&principals->lock);
     return found == NULL ? principals->anonymous : found;
 }
@@ -563,8 +430,134 @@ struct principal *principals_resume(struct principals *principals, struct slice 
         return NULL;
     struct principal *named = named_get(principals, parts.principal);
     if (parts.uid.size > 0)
-        uid = id_parse(parts.uid, &kept_uid) ? kept_uid : PRINCIPAL_NO_UID;
+        uid = mappings_id_parse(parts.uid, &kept_uid) ? kept_uid : PRINCIPAL_NO_UID;
     if (principals->members == NULL || (uid == PRINCIPAL_NO_UID && slice_is_null(parts.groups)))
         return named;
     return members_resume(principals->members, named, uid, parts.groups);
+}
+
+/* ---- accounts, with the lock ---- */
+
+static void account_follow(struct principals *principals, struct account *account)
+{
+    struct principal *named =
+        mappings_match(&principals->mappings, account->uid, account->groups, account->group_count);
+    bool is_mapped = named != NULL;
+    if (!is_mapped) {
+        const struct user *user = user_get(principals, account->uid);
+        named = user->principal;
+        if (named == NULL && user->late && account->is_mapped) /* Its line is gone for sure. */
+            named = principals->anonymous;
+    }
+    if (named == NULL)
+        return;
+    account->is_mapped = is_mapped;
+    struct principal *was = account->principal->now;
+    if (named == principal_with_errors(was))
+        return;
+    /* The uid keeps its Unix groups, so no request has to wait for them. */
+    struct slice groups = principal_with_errors(was) == principals->anonymous
+                              ? SLICE_NULL
+                              : user_split(principal_user(was)).groups;
+    account->principal->now =
+        principals->members == NULL
+            ? named
+            : members_resume(principals->members, named, account->uid, groups);
+    /* See principal_changes: the sum must never come to an earlier value. */
+    atomic_fetch_add(&account->principal->changes, UINT64_C(1) << 32);
+}
+
+static void accounts_follow(struct principals *principals)
+{
+    if (principals->closing)
+        return;
+    list_for_each(link, &principals->accounts)
+        account_follow(principals, container_of(link, struct account, link));
+}
+
+/* Finds the account, or adds it as `first`. Without room for it, that is the result. */
+static struct principal *account_get(struct principals *principals, uid_t uid, const gid_t *groups,
+                                     size_t group_count, struct principal *first)
+{
+    size_t size = group_count * sizeof groups[0];
+    list_for_each(link, &principals->accounts)
+    {
+        struct account *known = container_of(link, struct account, link);
+        if (known->uid != uid || known->group_count != group_count ||
+            memcmp(known->groups, groups, size) != 0)
+            continue;
+        account_follow(principals, known);
+        return known->principal;
+    }
+    struct account *account =
+        principals->account_count < ACCOUNTS_MAX ? memory_allocate(sizeof *account + size) : NULL;
+    struct principal *principal = account == NULL ? NULL : memory_allocate(sizeof *principal + 1);
+    if (principal == NULL) {
+        memory_free(account);
+        return first;
+    }
+    principal->now = first;
+    account->principal = principal;
+    account->uid = uid;
+    account->group_count = group_count;
+    memcpy(account->groups, groups, size);
+    list_push(&principals->accounts, &account->link);
+    principals->account_count++;
+    account_follow(principals, account);
+    return principal;
+}
+
+struct principal *principals_account(struct principals *principals, uid_t uid, const gid_t *groups,
+                                     size_t group_count)
+{
+    struct principal *named = principals_find(principals, uid, groups, group_count);
+    struct principal *first = principals_member(principals, named, uid);
+    (void)pthread_mutex_lock(&principals->lock);
+    struct principal *account = account_get(principals, uid, groups, group_count, first);
+    (void)pthread_mutex_unlock(&principals->lock);
+    return account;
+}
+
+/* The hand-over store has no gids. `was` is NULL if no rules held for the user. */
+static size_t opener_groups(struct principals *principals, uid_t uid, pid_t opener,
+                            struct principal *was, gid_t ret_groups[PRINCIPAL_GROUPS_MAX])
+{
+    const struct mappings *mappings = &principals->mappings;
+    if (was != NULL && mappings_match(mappings, uid, NULL, 0) == NULL &&
+        mappings_group_of(mappings, principal_with_errors(was), ret_groups))
+        return 1;
+    size_t count = credentials_groups(opener, uid, ret_groups, PRINCIPAL_GROUPS_MAX);
+    if (count > 0 || was != NULL || mappings->group_count == 0)
+        return count;
+    /* A daemon's opener has often ended. One search of /proc serves all files of the user. */
+    list_for_each(link, &principals->accounts)
+    {
+        const struct account *known = container_of(link, struct account, link);
+        if (known->uid != uid)
+            continue;
+        memcpy(ret_groups, known->groups, known->group_count * sizeof ret_groups[0]);
+        return known->group_count;
+    }
+    return credentials_groups_of_user(uid, ret_groups, PRINCIPAL_GROUPS_MAX);
+}
+
+struct principal *principals_account_resume(struct principals *principals, struct slice user,
+                                            uid_t uid, pid_t opener)
+{
+    gid_t groups[PRINCIPAL_GROUPS_MAX];
+    struct principal *first = principals_resume(principals, user, uid);
+    (void)pthread_mutex_lock(&principals->lock);
+    size_t count = opener_groups(principals, uid, opener, first, groups);
+    struct principal *named = mappings_match(&principals->mappings, uid, groups, count);
+    if (principals->hand_over_until.tv_sec == 0)
+        principals->hand_over_until = after_ms(HAND_OVER_WAIT_MS);
+    if (named == NULL && first == NULL) /* A user who has a name keeps it meanwhile. */
+        named = name_await(principals, uid, principals->hand_over_until);
+    (void)pthread_mutex_unlock(&principals->lock);
+    if (first == NULL)
+        first = principals_member(principals, named == NULL ? principals->anonymous : named, uid);
+    (void)pthread_mutex_lock(&principals->lock);
+    struct principal *account = account_get(principals, uid, groups, count, first);
+    (void)pthread_mutex_unlock(&principals->lock);
+    return account;
 }

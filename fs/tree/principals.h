@@ -6,8 +6,11 @@
  *
  * Name services may take seconds to answer. A thread of its own asks them; who asks for a user for
  * the first time waits for it a moment, and is nobody until the answer has come. The file is read
- * again when it changes; while it is wrong or missing the last map stays in force. Any thread;
- * outside the monitor, except where said. */
+ * again when it changes; while it is wrong or missing the last map stays in force.
+ *
+ * An open file outlasts such changes. So its caller is an *account*: a principal that stands for a
+ * uid with its gids, and points to the one that they have now. Any thread; outside the monitor,
+ * except where said. */
 #ifndef FS_ACCESS_PRINCIPALS_H
 #define FS_ACCESS_PRINCIPALS_H
 
@@ -25,18 +28,33 @@ struct principal {
     struct list link;
     struct error_list errors; /* What failed for this user, for `.errors`. Inside the monitor. */
     size_t origin_size;       /* A visitor has so many more bytes behind its name: wire/user.h. */
-    /* Only a member (members.h) has the next three. */
+    struct principal *_Atomic now; /* Only an account has it, and no name: see principal_now. */
+    /* Only a member (members.h) has the next two. */
     struct principal *named;          /* The same without a uid. It has the errors. */
     const struct slice *_Atomic user; /* With the present groups. */
-    atomic_uint_fast64_t changes;     /* It rises after each change of the groups. */
+    atomic_uint_fast64_t changes;     /* It rises after each change of `user` or `now`. */
     char name[];                      /* "User:ann" */
 };
+
+static inline const struct principal *principal_now(const struct principal *principal)
+{
+    const struct principal *now = principal->now;
+    return now != NULL ? now : principal;
+}
+
+/* It differs after each change of who the user is, or of the user's groups. */
+static inline uint64_t principal_changes(const struct principal *principal)
+{
+    uint64_t own = atomic_load(&principal->changes);
+    return own + atomic_load(&principal_now(principal)->changes);
+}
 
 /* As struct client_request names a user. NULL, who may do everything, gives the null slice. */
 static inline struct slice principal_user(const struct principal *principal)
 {
     if (principal == NULL)
         return SLICE_NULL;
+    principal = principal_now(principal);
     if (principal->named != NULL)
         return *principal->user;
     return slice_from(principal->name, strlen(principal->name) + principal->origin_size);
@@ -44,12 +62,14 @@ static inline struct slice principal_user(const struct principal *principal)
 
 static inline struct principal *principal_with_errors(struct principal *principal)
 {
+    struct principal *now = principal->now;
+    principal = now != NULL ? now : principal;
     return principal->named != NULL ? principal->named : principal;
 }
 
 struct principals;
 
-enum { PRINCIPAL_NAME_BYTES = 256 };
+enum { PRINCIPAL_NAME_BYTES = 256, PRINCIPAL_GROUPS_MAX = 257 };
 
 /* The passwd name of a user. False: there is none, or errno is set because the lookup failed. */
 typedef bool principals_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES]);
@@ -90,5 +110,14 @@ struct principal *principals_member(struct principals *principals, struct princi
  * `uid` counts if that program read no groups. Inside the monitor, too. */
 #define PRINCIPAL_NO_UID ((uid_t)-1)
 struct principal *principals_resume(struct principals *principals, struct slice user, uid_t uid);
+
+/* The account of a caller, with the Unix groups if they are read. Never NULL. */
+struct principal *principals_account(struct principals *principals, uid_t uid, const gid_t *groups,
+                                     size_t group_count);
+
+/* The account of a file that the previous program had open for `user`, which is empty if no rules
+ * held. All calls together may wait some seconds for the name service. */
+struct principal *principals_account_resume(struct principals *principals, struct slice user,
+                                            uid_t uid, pid_t opener);
 
 #endif

@@ -179,7 +179,7 @@ static enum error file_fill(struct tree *tree, struct open_file *file, const str
 
 /* Inside the monitor. */
 static void file_resume(struct past *past, uint64_t id, const struct kept_file *was,
-                        struct slice caller)
+                        struct principal *caller)
 {
     struct tree *tree = past->tree;
     struct open_file *file;
@@ -196,7 +196,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     file->keeps_positions = was->keeps_positions;
     held_file_begin(file, was->process != 0 ? (pid_t)was->process : process_of(was->opener));
     file->is_rendered = was->is_rendered;
-    file->caller = principals_resume(tree->guard.principals, caller, was->uid);
+    file->caller = caller;
     atomic_store(&file->end_told, was->end_told);
     if (file_fill(tree, file, was) != ERROR_NONE) {
         open_file_free(tree, file);
@@ -219,11 +219,15 @@ static void file_take(void *context, uint64_t id, struct slice value)
 {
     struct past *past = context;
     struct kept_file was;
-    struct slice caller = kept_read(value, &was, sizeof was);
-    if (!slice_is_null(caller))
+    struct slice user = kept_read(value, &was, sizeof was);
+    struct principal *caller =
+        slice_is_null(user) ? NULL : guard_caller_resume(past->tree, user, was.uid, was.opener);
+    monitor_enter(past->tree->monitor);
+    if (!slice_is_null(user))
         file_resume(past, id, &was, caller);
     if (was.buffered_inode != 0) /* If it is among the lost files, their closes must fail. */
         kept_file_of(past->tree->kept, id)->is_buffered = true;
+    monitor_leave(past->tree->monitor);
 }
 
 /* ---- all of it ---- */
@@ -286,8 +290,8 @@ enum error resume(struct tree *tree)
         inodes_resume(&past);
         monitor_enter(tree->monitor);
         ledger_left_each(ledger, KEPT_ERRORS, errors_take, tree);
-        ledger_left_each(ledger, KEPT_FILE, file_take, &past);
         monitor_leave(tree->monitor);
+        ledger_left_each(ledger, KEPT_FILE, file_take, &past);
         kept_numbers_left(tree->kept);
     }
     memory_free(past.inodes);

@@ -52,6 +52,12 @@ static bool times_limit(struct transfer *transfer, struct slice between)
         from.kind != SELECTOR_TIME || to.kind != SELECTOR_TIME || to.value <= from.value)
         return transfer_reject(transfer, 400,
                                "between takes a time and a later one, such as -2h:-1h");
+    int64_t meant_ms;
+    if (from.has_leading_zero || selector_other_unit(&from, &meant_ms) != NULL ||
+        to.has_leading_zero || selector_other_unit(&to, &meant_ms) != NULL)
+        return transfer_reject(transfer, 400,
+                               "a number in between does not look like milliseconds since 1970: "
+                               "write the time as in 2026-08-23T09:30Z");
     search_limit_times(transfer->session.search, from.value, to.value);
     return true;
 }

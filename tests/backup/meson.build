@@ -3,6 +3,7 @@ backup_fixture = static_library('backup_fixture', 'fixture.c', 'fixture_clients.
 backup_fixture_dep = declare_dependency(link_with: backup_fixture, dependencies: [node_dep, handle_fixture_dep])
 foreach name : [
     'collector_test',
+    'compacted_tiers_test',
     'checkpoint_test',
     'fixture_test',
     'manifest_test',

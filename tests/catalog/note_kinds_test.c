@@ -106,7 +106,7 @@ static const struct sample {
                       "AAAAAAAQAAAAAAAAAJAAAAAAAAAAMAAAAEAAAAAAAAAAU=",
            manifest_head, .id = ID, .start_offset = 1, .end_offset = 9, .batch_bytes = 3,
            .last_epoch = 4, .first_end_offset = 5),
-    /* 0.7.0 */
+    /* abed9fd9 */
     SAMPLE("differs", "7 0 1 2 3 1 2", difference_note, .offset = 7, .having_count = 1,
            .lacking_count = 2, .having = {3}, .lacking = {1, 2}),
     {0},

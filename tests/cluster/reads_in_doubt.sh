@@ -11,6 +11,7 @@ records() { seq "$2" "$3" | sed 's/^/k\t/' >> "$1/.kv/0"; }
 last_row() { find "$1/.parquet/" -name '*.parquet' | grep -c -- '-0*199-'; }
 archived() { tar cf - -C "$1" 0 | tar xOf -; [ "${PIPESTATUS[0]}" = 0 ]; }
 sent() { python3 -c 'import os, sys
+open("/proc/self/comm", "w").write("nginx")  # Other programs get EINVAL.
 file = os.open(sys.argv[1], os.O_RDONLY)
 while os.sendfile(1, file, None, 1 << 20): pass' "$1"; }
 copied() { local copy; copy=$(mktemp -p .) && cp "$1" "$copy" && cat "$copy"; }

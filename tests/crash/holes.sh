@@ -18,6 +18,7 @@ settings=(log.retention.check.interval.ms=200 "topicfs.files.listener=$web" topi
     {offsets.topic,transaction.state.log,share.coordinator.state.topic}.num.partitions=1)
 
 send_file='import os, sys
+open("/proc/self/comm", "w").write("nginx")  # Other programs get EINVAL.
 file = os.open(sys.argv[1], os.O_RDONLY)
 while os.sendfile(1, file, None, 1 << 20): pass'
 
@@ -64,6 +65,7 @@ for topic in middle old last marker; do
         check "$topic/$file: tac" meets_damage tac "$MOUNT/$topic/$file"
         check "$topic/$file: sendfile" meets_damage python3 -Sc "$send_file" "$MOUNT/$topic/$file"
     done
+    check "$topic: the size of a view does not end at the hole" meets_damage stat "$MOUNT/$topic/.json/all"
     check "$topic: HTTP" grep -qE '^curl: \((18|56)\)|error: 500' <(curl -fsS "http://$web/files/$topic/0" 2>&1 > /dev/null)
 done
 check 'a read from the middle does not end at the hole' meets_damage dd if="$MOUNT/last/0" bs=1000 skip=1 count=1

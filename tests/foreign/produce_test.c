@@ -426,7 +426,7 @@ static void a_transaction_adapts_to_the_clusters_limits(void **state)
     assert_text(&s->log, values.bytes);
     s->end_error = ERROR_PRODUCER_FENCED;
     assert_int_equal(put(s, "commit\n"), EIO);
-    assert_said(s, "longer than 15 s, or another producer");
+    assert_said(s, "before its 15 s were over");
     text_done(&lines);
     text_done(&values);
     scene_end(s);

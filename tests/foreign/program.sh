@@ -32,7 +32,7 @@ check 'the process has given up its rights' grep -q 'NoNewPrivs:.1' "/proc/${REM
 check_equal 'only topics are listed, and not those of topic.blacklist' 'closed orders' "$(names "$far")"
 check_equal 'no mode allows writing' '555 555 444' "$(stat -c %a "$far" "$far/orders" "$far/orders/0" | paste -sd ' ')"
 check_equal '.info has its short columns' $'partition\tleader\treplicas\tisr\tstart\tend\n0\t1\t1\t1\t0\t3' "$(cat "$far/orders/.info")"
-check_equal 'and no size without -o sizes' 0 "$(stat -c %s "$far/orders/.info")"
+check_equal 'and a size, except in a listing' "$(wc -c < <(cat "$far/orders/.info")) 0" "$(stat -c %s "$far/orders/.info") $(find "$far/orders/.info" -printf %s)"
 check_equal '.health' ok "$(cat "$far/.health")"
 check_equal 'a broker and the cluster' "$(cat "$MOUNT"/{.brokers/1/{host,port},.cluster/{controller,id}})" "$(cat "$far"/.brokers/1/* "$far"/.cluster/*)"
 check '.help says how to write' grep -q 'need -o write' "$far/.help"

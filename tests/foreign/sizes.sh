@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A size that would cost more download than its budget is 0 or exact, and programs that go by sizes get every record.
+# A size that would cost more download than its budget is 0 or exact for ls and tail, and they get every record.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
 needs busybox python3 ss tar
@@ -15,6 +15,10 @@ downloads_little() { # MOUNT BYTES COMMAND...: its output is in $TEST_DIR/out.
     "${@:3}" > "$TEST_DIR/out" && [ "$before" -gt 0 ] && [ $(($(received "$1") - before)) -lt "$2" ]
 }
 size() { stat -c %s "$@" | paste -sd ' '; }
+listed_size() { find "$@" -printf '%s\n' | paste -sd ' '; }
+# What fstat(2) says of the standard input to a program that reads to the end.
+readers_size() { (exec -a stat "$TEST_DIR/cat" -c %s -); }
+ln -s "$(command -v stat)" "$TEST_DIR/cat"
 records() { awk -v from="$1" -v to="$2" 'BEGIN { for (i = from; i <= to; i++) printf "%d %01000d\n", i, 0 }'; }
 
 start_node
@@ -27,13 +31,13 @@ mount_remote sized "$BOOTSTRAP" -o compat,sizes
 far=$TEST_DIR/far any=$TEST_DIR/any
 
 check 'ls -l downloads nothing for plain files of topicfs' downloads_little far 20000 ls -l "$far"/{big,live}
-check_equal 'sizes are 0' '0 0 0 0' "$(size "$any"/big/{0,.kv/0,0@1,.all})"
-check_equal 'but those of plain files of topicfs are exact' "$(size "$MOUNT"/big/{0,0@-1,.all}) 0" "$(size "$far"/big/{0,0@-1,.all,.kv/0})"
+check_equal 'listed sizes are 0' '0 0 0 0' "$(listed_size "$any"/big/{0,.kv/0,0@1,.all})"
+check_equal 'but those of plain files of topicfs are exact' "$(size "$MOUNT"/big/{0,0@-1,.all}) 0" "$(listed_size "$far"/big/{0,0@-1,.all,.kv/0})"
 check 'tail of a selection is quick' downloads_little any 3000000 tail -n 1 "$any/big/0@-10"
 
 exec 3< "$any/big/0"
 head -c 2000000 <&3 > /dev/null
-check_equal 'a part that was read is no size' '0 0' "$(size "$any/big/0") $(size - <&3)"
+check_equal 'a part that was read is no size' '0 0' "$(listed_size "$any/big/0") $(readers_size <&3)"
 exec 3<&-
 for round in first second; do
     cp --sparse=auto "$any/big/0" "$TEST_DIR/copy"
@@ -44,7 +48,7 @@ check 'a file that was read to its end is not read again by tail' downloads_litt
 check_equal 'which has the newest record' 'after the second' "$(cat "$TEST_DIR/out")"
 check_equal 'wc -c is exact' "$(wc -c < "$MOUNT/big/0")" "$(wc -c < "$any/big/0")"
 records 18001 54000 >> "$MOUNT/big/0"
-check_equal 'fstat does not count all that has come since' 0 "$(size - < "$any/big/0")"
+check_equal 'fstat does not count all that has come since' 0 "$(readers_size < "$any/big/0")"
 check_equal 'tail then reads the file' "$(records 54000 54000)" "$(tail -n 1 "$any/big/0")"
 
 # sendfile(2) stops at the size that the kernel holds, which other programs must not lower.

@@ -113,6 +113,30 @@ static void a_failed_lookup_is_repeated(void **state)
     principals_free(principals);
 }
 
+/* The names that were handed over serve while the name service is silent. */
+static void handed_over_files_follow_the_name_service(void **state)
+{
+    (void)state;
+    struct principals *principals;
+    write_file("gid 200 User:ops\n");
+    assert_int_equal(principals_new(named, passwd, &principals, NULL), ERROR_NONE);
+    const struct principal *unruled = principals_account_resume(principals, SLICE_EMPTY, 61777, 0);
+    assert_string_equal(principal_now(unruled)->name, "User:ann");
+    (void)pthread_mutex_lock(&gate);
+    const struct principal *renamed =
+        principals_account_resume(principals, slice_of("User:former"), SLOW, 0);
+    const struct principal *by_group =
+        principals_account_resume(principals, slice_of("User:ops"), SLOW, 0);
+    uint64_t changes = principal_changes(renamed);
+    assert_string_equal(principal_now(renamed)->name, "User:former");
+    (void)pthread_mutex_unlock(&gate);
+    wait_for_name(principals, SLOW, "User:slow");
+    assert_string_equal(principal_now(renamed)->name, "User:slow");
+    assert_true(principal_changes(renamed) != changes);
+    assert_string_equal(principal_now(by_group)->name, "User:ops");
+    principals_free(principals);
+}
+
 static void wrong_lines_are_named(void **state)
 {
     (void)state;
@@ -172,6 +196,7 @@ int main(void)
         cmocka_unit_test(a_slow_name_service_holds_nobody),
         cmocka_unit_test(a_failed_lookup_is_repeated),
         cmocka_unit_test(lines_of_release_0_1_keep_their_meaning),
+        cmocka_unit_test(handed_over_files_follow_the_name_service),
         cmocka_unit_test(wrong_lines_are_named),
     };
     int descriptor = mkstemp(path);

@@ -46,16 +46,17 @@ static void a_thread_that_is_in_no_call_creates_nothing(void **state)
     assert_int_equal(proc_system_call_verdict(""), PROC_UNKNOWN);
 }
 
-static void only_a_library_of_that_name_is_duckdb(void **state)
+static void a_mapping_is_known_by_its_inode(void **state)
 {
     (void)state;
-    assert_true(proc_maps_have_duckdb("7f-8f r-xp 0 08:01 5 /lib/libc.so.6\n"
-                                      "8f-9f r-xp 0 08:01 6 /duckdb/_duckdb.cpython-311.so"));
-    assert_true(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /tmp/libduckdb_java1.so (deleted)"));
-    assert_true(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /app/duckdb.node"));
-    assert_false(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /duckdb.sources/lib/libz.so"));
-    assert_false(proc_maps_have_duckdb("7f-8f r--s 0 08:01 5 /data/orders.duckdb\n"
-                                       "8f-9f r-xp 0 08:01 6 libz.so"));
+    static const char maps[] = "6f-7f r-xp 00000000 08:01 5    /lib/libc.so.6\n"
+                               "7f-8f r--p 00000000 00:2e 18446744073709551615 /mnt/orders/0\n"
+                               "8f-9f r--p 00000000 00:2e 77   /mnt/orders/1 (deleted)";
+    assert_int_equal(proc_maps_verdict(maps, UINT64_MAX), PROC_MAPS_FILE);
+    assert_int_equal(proc_maps_verdict(maps, 77), PROC_MAPS_FILE);
+    assert_int_equal(proc_maps_verdict(maps, 7), PROC_NO);
+    assert_int_equal(proc_maps_verdict(maps, 5), PROC_NO);
+    assert_int_equal(proc_maps_verdict("6f-7f r-xp 0 08:01 5 /jdk/libjvm.so", 5), PROC_IS_JVM);
 }
 
 int main(void)
@@ -64,7 +65,7 @@ int main(void)
         cmocka_unit_test(only_what_must_not_be_there_is_a_creation),
         cmocka_unit_test(a_call_that_changes_a_file_is_told_from_one_that_reads),
         cmocka_unit_test(a_thread_that_is_in_no_call_creates_nothing),
-        cmocka_unit_test(only_a_library_of_that_name_is_duckdb),
+        cmocka_unit_test(a_mapping_is_known_by_its_inode),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <sys/prctl.h>
+#include <unistd.h>
 
 enum { TEXT_BYTES = 1 << 16 };
 
@@ -169,7 +171,8 @@ static void many_partitions_are_one_question(void **state)
     elsewhere_end(&e);
 }
 
-/* A leader that cannot be reached: ls goes on with what was known, opening waits and says so. */
+/* A leader that cannot be reached: ls goes on with what was known. Opening waits and says so, and
+ * so does the stat(2) of a program that is not known. */
 static void without_a_leader_the_last_size_stands(void **state)
 {
     struct elsewhere e;
@@ -181,7 +184,14 @@ static void without_a_leader_the_last_size_stands(void **state)
     assert_int_equal(kernel_path(&e.kernel, "orders/0", &held), 0);
     e.mode = CALLS_REFUSED;
     simulated_executor_run_for(e.far->executor, 1000);
+    struct fuse_req *unknown = request_new(&e.kernel);
+    e.kernel.ops.getattr(unknown, held, NULL);
+    assert_int_equal(request_finish(unknown), ETIMEDOUT);
+    request_free(unknown);
+    assert_int_equal(prctl(PR_SET_NAME, "ls"), 0);
+    e.kernel.caller.pid = getpid();
     assert_int_equal(size_of(&e, "orders/0"), size);
+    e.kernel.caller.pid = INT32_MAX;
     assert_int_equal(kernel_cat(&e.kernel, "orders/0", text, sizeof text), ETIMEDOUT);
     e.mode = CALLS_WORK;
     assert_int_equal(kernel_cat(&e.kernel, "orders/0", text, sizeof text), 0);

@@ -31,6 +31,7 @@ foreach name : [
     'elsewhere_test',
     'enforcement_test',
     'feature_table_test',
+    'fetch_hold_test',
     'fetch_session_test',
     'fetch_test',
     'group_catalog_test',

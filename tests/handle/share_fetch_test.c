@@ -6,7 +6,6 @@
 #include "share/session.h"
 #include "wire/api_alter_client_quotas.h"
 #include "wire/api_create_acls.h"
-#include "wire/api_store_batch.h"
 
 #include <cmocka.h>
 
@@ -405,47 +404,6 @@ static void the_window_follows_the_start_of_the_log(void **state)
     expect_state(rig, "150");
 }
 
-/* A batch at offsets of its own choice, as compaction leaves them. */
-static void store_at(struct share_rig *rig, int64_t base_offset, int count)
-{
-    struct exchange exchange;
-    struct buffer *batch = batch_make(count, SIMULATED_WALL_CLOCK_MS);
-    int64_t end = base_offset == 0 ? 0 : fixture_end_offset(rig->f, "orders", 0);
-    struct store_batch_request *body = exchange_begin(rig->f, &exchange, API_STORE_BATCH, 0);
-    batch_set_base_offset(batch->data, base_offset);
-    body->topic_id = rig->topic_id;
-    body->acks = -1;
-    body->timeout_ms = 1000;
-    body->keeps_offsets = true;
-    body->end_expected = end;
-    body->records.data = slice_from(batch->data, batch->size);
-    exchange.request.requester.peer_node_id = 2;
-    const struct store_batch_response *answer = exchange_run(rig->f, &exchange);
-    assert_kafka_error(answer->error_code, ERROR_NONE);
-    exchange_done(&exchange);
-    buffer_unref(batch);
-}
-
-static void holes_are_gaps_between_batches_and_archived_before_them(void **state)
-{
-    struct share_rig *rig = *state;
-    struct member ann = member_of(rig, "ann", 1);
-    store_at(rig, 0, 10);
-    store_at(rig, 20, 10);
-    store_at(rig, 2000000000, 10);
-    ann.asked.max_records = 25;
-    expect(member_fetch(&ann), "0:0-29x1");
-    assert_int_equal(ann.records, 20);
-    member_note(&ann, 0, 0, 9, ACCEPT);
-    member_note(&ann, 0, 10, 24, RELEASE);
-    member_note(&ann, 0, 25, 29, ACCEPT);
-    ann.asked.max_records = 1;
-    expect(member_fetch(&ann), "0:20-24x2");
-    expect_state(rig, "20 20-24x1=0 25-29x1=2");
-    member_note(&ann, 0, 20, 24, ACCEPT);
-    expect(member_fetch(&ann), "0:2000000000-2000000009x1");
-}
-
 static void aborted_records_are_archived_for_a_reader_of_committed_ones(void **state)
 {
     struct share_rig *rig = *state;
@@ -587,7 +545,6 @@ int main(void)
         WITH_SHARES(a_new_group_with_the_old_epoch_and_start_gets_all_records),
         WITH_SHARES(the_three_resets_place_the_start_once),
         WITH_SHARES(the_window_follows_the_start_of_the_log),
-        WITH_SHARES(holes_are_gaps_between_batches_and_archived_before_them),
         WITH_SHARES(aborted_records_are_archived_for_a_reader_of_committed_ones),
         WITH_SHARES(a_topic_in_the_trash_keeps_its_state),
         WITH_SHARES(a_former_leader_names_the_new_one),

@@ -135,15 +135,15 @@ static void a_short_list_has_the_partitions_that_matter_most(void **state)
     (void)fixture_replicated_topic(f, "orders");
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
     fixture_fence(f, 3, true);
-    health_write(&text, &f->broker, 5);
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
     const char *rest = text.bytes;
-    static const char *const lines[] = {"offline: visits/0", "under-replicated: orders/2",
-                                        "under-replicated: __consumer_offsets/0"};
+    static const char *const lines[] = {"6 under-replicated; .cluster/health-details lists them\n",
+                                        "offline: visits/0", "under-replicated: orders/2"};
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         rest = strstr(rest, lines[i]);
         assert_non_null(rest);
     }
-    assert_null(strstr(text.bytes, "__consumer_offsets/1"));
+    assert_null(strstr(text.bytes, "__consumer_offsets"));
     text_done(&text);
 }
 

@@ -17,6 +17,7 @@ foreach name : [
     'cleaning_map_test',
     'cleaning_test',
     'cleaning_transactions_test',
+    'consumer_read_test',
     'crash_test',
     'damage_test',
     'directory_test',

@@ -35,6 +35,7 @@ check_equal 'wc -c counts them' "$(wc -c < "$TEST_DIR/merged")" "$(wc -c < order
 check_same 'cp copies them' "$TEST_DIR/merged" <(cp orders/.all "$TEST_DIR/copy" && cat "$TEST_DIR/copy")
 check_same 'sendfile(2) too' "$TEST_DIR/merged" <(python3 -c '
 import os
+open("/proc/self/comm", "w").write("nginx")  # Other programs get EINVAL.
 file = os.open("orders/.all", os.O_RDONLY)
 out = os.open("/dev/stdout", os.O_WRONLY)
 place = 0

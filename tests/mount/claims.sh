@@ -20,6 +20,18 @@ ack() { printf '%b' "$1" > "$queue/ack"; }
 is_readable() { read -r -t 0 -u "$1"; }
 last_error() { tail -n 1 "$MOUNT/.errors" | grep -q "$1"; }
 
+# ---- a record is one line ----
+mkdir "$MOUNT/forged"
+printf '%s\n' '{"payload":"one\n0:1\tforged\n"}' '{"payload":"a\\n\tb"}' >> "$MOUNT/forged/.json/0"
+use_group forged forged
+exec 5< "$queue/claim"
+read -r -u 5 first && read -r -u 5 second
+check_equal 'a newline in a value is escaped' $'0:0\tone\\x0a0:1\tforged\\x0a' "$first"
+check_equal 'and nothing else' $'0:1\ta\\n\tb' "$second"
+append_line "$queue/ack" "$first"
+check_equal 'such a line acknowledges only its own record' 1 "$(offset)"
+exec 5<&-
+
 # ---- reading ahead counts for nothing ----
 use_group ahead
 : > got

@@ -338,6 +338,8 @@ def main() -> int:
     parser.add_argument("--steps", type=int, help="this many, however long they take")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
+    with open("/proc/self/comm", "w") as name:
+        name.write("nginx")  # For other programs sendfile(2) fails.
     exerciser = Exerciser(options.file, FORMATS[options.format], options.seed)
     reader = Reader(options.file, options.seed)
     wrong = None

@@ -64,6 +64,8 @@ check 'when the member has left' wait_for 60 is_empty
 check 'it is deleted' rmdir .groups/active
 
 check_error 'rm -r of a group is refused' 'Operation not permitted' rm -r .groups/billing
+echo 0 > .groups/billing/orders/1
+check_equal 'with one error for its topic' 1 "$(rm -r .groups/billing/orders 2>&1 | wc -l)"
 check 'with what to do' grep -q 'unlink..groups/billing/orders/0.EPERM.*echo none' .errors
 check_equal 'and loses no offset' 100 "$(cat .groups/billing/orders/0)"
 check 'the word none forgets one' bash -c 'echo none > .groups/billing/orders/0'

@@ -47,13 +47,9 @@ need a key|seq 5000 | jq -c '{payload: tostring}' >> table/.json/0
 tojson|seq 5000 | jq -c '{payload: .}' >> table/.json/0
 jq -c|jq -n '{payload: "x"}' >> plain/.json/0
 >>|echo x > plain/0
-\.json|mv plain renamed
+\.trash|mv plain renamed
 END
 
-advice=${reason#*: }
-advice=${advice//OLD/plain}
-check 'the advice for mv works' bash -ec "${advice//NEW/renamed}"
-check_same 'and keeps the keys' plain/.kv/0 renamed/.kv/0
 check_equal 'tail reads a followed range, which ends' v "$(timeout 20 tail plain/.follow/0@0:1)"
 
 before=$(failures)

@@ -554,6 +554,7 @@ def read_deviations(path: str) -> dict[str, str]:
 
 
 def main(mount: str, local: str, deviations_path: str) -> int:
+    pathlib.Path("/proc/self/comm").write_text("nginx")  # For other programs sendfile(2) fails.
     os.umask(0o022)
     os.mkdir(local + "/.groups")
     if os.geteuid() == 0:

@@ -50,9 +50,10 @@ check 'the record of a closed file waits' wait_for 20 counts_are '1 1'
 # ---- a delay in the wrong place ----
 use_queue misplaced 0
 printf '%s\n' 'sleep 30s' 30s "$(seq -s ' ' 3000) } 5m " >> "$MOUNT/misplaced/0"
+printf '%s\n' '{"payload":"two\nlines 30s"}' >> "$MOUNT/misplaced/.json/0"
 for file in claim claim.json; do
     exec 5< "$queue/$file"
-    for _ in 1 2 3; do read -r -u 5 line && echo "$line"; done > lines
+    for _ in 1 2 3 4; do read -r -u 5 line && echo "$line"; done > lines
     while read -r line; do
         for end in ' 30s' $'\t2d\r'; do
             check_error "a delay behind a line of $file is refused" 'Invalid argument' write "$queue/ack" "release $line$end"

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""sendfile(2) on a growing partition, held to what topicfs-files(7) promises."""
+"""sendfile(2) on a growing partition, held to what topicfs-files(7) promises. The importer gets the name of a web server, or the call would fail."""
 import ctypes
 import os
+import pathlib
 import struct
 
 AT_EMPTY_PATH, AT_STATX_DONT_SYNC, STATX_SIZE, SIZE_PLACE = 0x1000, 0x4000, 0x200, 40
 libc = ctypes.CDLL(None, use_errno=True)
 reader, writer = os.pipe()
+pathlib.Path("/proc/self/comm").write_text("nginx")
 
 
 def known_size(file: int) -> int:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A time in seconds, microseconds or nanoseconds is refused with its right form, unless the topic has such timestamps.
+# So are a date in digits, and a time of day that would pass for offsets.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/web/requests.bash"
 . "$source_root/tests/foreign/mounts.bash"
@@ -13,7 +14,8 @@ s=$(($(date +%s) - 100))
 ms=${s}000
 date=$(date -ud "@$s" +%FT%TZ)
 fill() { printf '{"ts":%s,"payload":"%s"}\n' $(($2 - 1)) old "$2" new >> "$1"; }
-mkdir usual early late empty .groups/{crew,queue}
+mkdir usual early late empty many .groups/{crew,queue}
+seq 0 99 >> many/0
 touch usual/1 early/1
 echo share > .groups/queue/.type
 echo 9223372036854775807 > late/.config/message.timestamp.after.max.ms
@@ -48,6 +50,22 @@ for mount in "$MOUNT" "$TEST_DIR/any"; do
     refused 'like seconds' head -n 1 "usual/.follow/all@@$s"
     for number in "$s" "$ms"; do refused "is an offset.*0@$date.*0@@$ms" cat "usual/0@$number"; done
 
+    for time in 09:30 10:05 14:00 15:10 00:00; do refused "0@20..-..-..T${time}Z is in UTC" cat "many/0@$time"; done
+    for file in 0@{0930,@0930,-01:30} .json/0@09:30 .follow/0@09:30; do refused 'no leading zero.*T09:30Z' head -n 1 "many/$file"; done
+    for file in 0@{200:100,-1:-5,-1h:-2h} .all@2026-08-24:2026-08-23; do refused 'ends before it begins' cat "many/$file"; done
+    refused 'T09:30Z' cat many/.all@09:30
+    for text in 09:30 0030 @0930; do refused '@2026-08-23T' append_line .groups/crew/many/0 "$text"; done
+    refused 'without leading zeros' append_line .groups/crew/many/all 00:30
+    for wrong in '2025 01-01T00:00' '20250330 03-30T00:00' '202503300900 03-30T09:00' '20250330090000 03-30T09:00'; do
+        read -r number meant <<< "$wrong"
+        refused "like a date.*@2025-$meant:00Z" append_line .groups/crew/many/0 "@$number"
+        refused "like a date.*@2025-$meant:00Z" cat "many/0@@$number"
+    done
+    refused "is an offset.*0@${date%T*}T00:00:00Z" cat "many/0@$(date -ud "@$s" +%Y%m%d)"
+    reads many/0@10:30 "$(seq -s ' ' 10 29)"
+    for file in 98:2025 000000000098:000000000100 -2:end; do reads "many/0@$file" '98 99'; done
+    for file in 5:5 2025 2100-01-01:-1h; do check_empty "0@$file has no records" cat "many/0@$file"; done
+
     for time in 0 1 1970-01-21; do moves crew/usual/0 "@$time" 0; done
     moves crew/usual/0 @9223372036854775807 2
     moves crew/early/0 "@$s" 1
@@ -62,6 +80,13 @@ cd "$TEST_DIR" || exit 1
 check_status 'HTTP refuses a read' "404 use @$ms" get "usual/.json/all@@$s"
 check_status 'and a reset' "400 use @$ms" put .groups/crew/usual/all "@$s"
 check_error 'so does topicfs files' "use @$ms" "$TOPICFS" files cat -b "$BOOTSTRAP" "usual/0@@$s"
+check_status 'HTTP refuses a time of day' '404 T09:30Z is in UTC' get many/0@09:30
+check_error 'so does topicfs files' 'T09:30Z is in UTC' "$TOPICFS" files cat -b "$BOOTSTRAP" many/0@09:30
+for times in "@$s:@$((s + 60))" @20250330:@20250331; do
+    check_status "a search refuses between=$times" '400 like milliseconds' get "usual/0?between=$times"
+done
+check_equal 'and takes milliseconds' new "$(get "usual/0?between=@$ms:@$((ms + 1))")"
+check_error 'no records are deleted before a time of day' 'Invalid argument' append_line "$MOUNT/many/.ctl" 'delete-before 00:30'
 check_error 'a pipe takes no number' 'a time such as' "$TOPICFS" pipe -b "$BOOTSTRAP" usual out --until-end --from "@$s" -- cat
 check_not 'a record cannot have nanoseconds' fill "$MOUNT/usual/.json/0" "${ms}000000"
 unmount_remote any

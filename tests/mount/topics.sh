@@ -65,7 +65,12 @@ check_equal 'also lists' delete "$(cat orders/.config/cleanup.policy)"
 
 echo 1000 > orders/.config/segment.ms
 append_line orders/2 'one record'
-check_error 'rm -r of a topic is refused' 'Operation not permitted' rm -r orders
+for removed in orders orders/.config; do
+    check_error "rm -r $removed is refused" 'Operation not permitted' rm -r "$removed"
+    check_equal 'with one error' 1 "$(rm -rf "$removed" 2>&1 | wc -l)"
+    check '.errors names rmdir' grep -q 'unlink.*rmdir deletes the topic' <(tail -n 1 .errors)
+done
+check_error 'rm of a setting is refused' 'Operation not permitted' rm orders/.config/segment.ms
 check 'its configuration says how to reset' grep -q 'unlink.*segment.ms.*EPERM.*echo default > [a-z]*/.config/segment.ms' .errors
 check_equal 'and nothing was lost: its configuration' 1000 "$(cat orders/.config/segment.ms)"
 check_equal 'its records' 'one record' "$(cat orders/2)"

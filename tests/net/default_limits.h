@@ -21,7 +21,7 @@ static inline struct net_limits net_limits_default(void)
         .clients_bytes_max = 1 << 30,
         .idle_ms = 600000,
         .receive_timeout_ms = 30000,
-        .send_timeout_ms = 300000,
+        .send_timeout_ms = 600000,
     };
 }
 

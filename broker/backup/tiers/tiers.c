@@ -6,6 +6,7 @@
 #include "backup/losses.h"
 #include "backup/tiers/cache.h"
 #include "backup/tiers/state.h"
+#include "backup/uploader.h"
 #include "base/table.h"
 #include "catalog/notes.h"
 
@@ -244,6 +245,8 @@ static void prepare(struct partition_tiers *seam, struct partition *partition, s
     log_segments_keep(log, kept);
     if (manifest == NULL)
         return;
+    if (partition_has_uncompacted_pieces(partition))
+        uploader_replace_manifest(tiers->backup, partition, &manifest->head.id);
     int64_t proved = proof_reach(&followed_get(tiers, partition)->proof, log, manifest);
     if (proved < kept)
         log_segments_keep(log, proved);

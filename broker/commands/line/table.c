@@ -21,7 +21,7 @@
 /* clang-format off */
 #define ANY_MOUNT                                                                                  \
     "acks=all,acks=1,acks=0,timeo=,isolation=read_committed,isolation=read_uncommitted,ro,"        \
-    "inotify=on,inotify=off,buffered,unbuffered," \
+    "inotify=on,inotify=off,buffered,unbuffered,sync," \
     "internal=show,internal=hide,allow_other,noallow_other,crlf=strip,crlf=keep,rmdir=any,"        \
     "rmdir=empty,cache_size="
 #define ACCEPT(list)                                                                               \

@@ -70,6 +70,7 @@ static void option_take(struct parsing *parsing, char *option, const struct comm
         return;
     if (is_among(option, only_for_nodes))
         tool_fail(&line->tool, "only the mount of a node has the option %s", option);
+    command->options.syncs_writes |= strcmp(option, "sync") == 0;
     if (is_among(option, libfuse_names)) {
         size_t used = strlen(command->fuse_options), room = sizeof command->fuse_options - used;
         if ((size_t)snprintf(command->fuse_options + used, room, ",%s", option) >= room)

@@ -138,9 +138,7 @@ static enum error path_complete(struct life *life, struct failure *failure)
 /* kinit and a command for tokens may need anything: the keyring, sudo, the namespaces of a snap. */
 static enum error companions_start(struct life *life, struct failure *failure)
 {
-    /* It looks at writers, and at readers that may be misled by a size of 0. */
-    enum error error = inspector_start(
-        !life->command->options.read_only || !life->command->options.counts_sizes, failure);
+    enum error error = inspector_start(true, failure);
     if (error == ERROR_NONE)
         error = mounter_new(&life->mounter, failure);
     if (error == ERROR_NONE)

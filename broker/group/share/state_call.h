@@ -22,6 +22,7 @@ struct state_item {
     int64_t start_offset; /* The argument of INITIALIZE, and the result of SUMMARIZE. */
     int32_t leader_epoch, completed_count; /* Results of SUMMARIZE. */
     int64_t waiting_count, dropped_count;  /* The same with `with_counts`; -1: not known. */
+    int64_t committed_ms;                  /* Also with `with_counts`; 0: not known. */
     /* The result of EPOCH; 0: there is no state. INITIALIZE sends it in place of the call's. */
     int32_t state_epoch;
     bool is_missing;    /* Another result of EPOCH. */

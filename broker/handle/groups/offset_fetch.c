@@ -32,6 +32,7 @@ static bool is_unstable(const struct request *request, const struct group_offset
 static bool fill_partition(struct request *request, const struct group_offset *offset,
                            answer_partition *answer)
 {
+    const struct offset_fetch_request *body = request->body;
     offset_fetch_response_partitions_init(answer);
     answer->partition_index = offset->partition;
     if (is_unstable(request, offset)) {
@@ -41,6 +42,8 @@ static bool fill_partition(struct request *request, const struct group_offset *o
         return true;
     }
     answer->committed_offset = offset->offset;
+    if (body->with_times)
+        answer->commit_timestamp = offset->commit_timestamp_ms;
     answer->committed_leader_epoch = offset->leader_epoch;
     answer->metadata = arena_copy(&request->arena, offset->metadata);
     return answer->metadata.data != NULL;

@@ -13,7 +13,9 @@
 #include "handle/records/read_replica.h"
 #include "log/check/damage.h"
 
-enum { FETCH_WAIT_MS_MAX = 600000 };
+#include <sys/param.h>
+
+enum { FETCH_WAIT_MS_MAX = 600000, EMPTY_BATCH_WAIT_MS = 500 };
 
 static bool collect_from_request(struct fetch *fetch)
 {
@@ -149,20 +151,27 @@ static void fetch_stop_waiting(struct fetch *fetch)
 
 static void fetch_park(struct fetch *fetch);
 
-/* A client with a short wait would otherwise ask again and again while the piece is downloaded. */
-static bool waits_for_bucket(struct fetch *fetch)
+/* Answers without a record are held, or the client would ask again and again: with a short wait
+ * while a piece is downloaded, and as sarama or kafkajs at an empty batch that ends the log. */
+static bool is_held(struct fetch *fetch)
 {
     const struct broker *broker = fetch->request->broker;
-    if (!fetch->lacks_piece || fetch->request->is_cancelled || broker->stopping)
+    const struct fetch_request *body = fetch->request->body;
+    int64_t wait_ms = 0;
+    if (fetch->request->is_cancelled || broker->stopping)
         return false;
     for (uint32_t i = 0; i < fetch->set->due_count; i++) {
         const struct fetch_response_partition_data *answer = &fetch->answers[i];
-        if (answer->error_code != 0 || answer->records.parts_count > 0 ||
+        size_t size = answer->records.parts_count > 0 ? answer->records.parts[0].size : 0;
+        if (answer->error_code != 0 || size > BATCH_HEADER_BYTES ||
             answer->preferred_read_replica >= 0 || answer->diverging_epoch.epoch >= 0)
             return false;
+        if (size > 0 && body->min_bytes > 0)
+            wait_ms = MIN(body->max_wait_ms, EMPTY_BATCH_WAIT_MS);
     }
-    fetch->until_ms =
-        fetch->begun_ms + config_node_number(broker->config, "remote.fetch.max.wait.ms");
+    if (fetch->lacks_piece)
+        wait_ms = config_node_number(broker->config, "remote.fetch.max.wait.ms");
+    fetch->until_ms = fetch->begun_ms + wait_ms;
     return executor_monotonic_ms(broker->executor) < fetch->until_ms;
 }
 
@@ -175,7 +184,8 @@ static void fetch_answer(struct request *request)
         fetch_answers_drop(fetch, fetch->set->due_count);
         return;
     }
-    if (filled && waits_for_bucket(fetch)) {
+    if (filled && is_held(fetch)) {
+        fetch_answers_drop(fetch, fetch->set->due_count);
         fetch_park(fetch);
         return;
     }

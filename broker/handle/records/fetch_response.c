@@ -8,6 +8,7 @@
 #include "handle/security/quotas.h"
 #include "log/backlog.h"
 #include "log/check/damage.h"
+#include "log/consumer_read.h"
 #include "partition/unchecked_read.h"
 
 enum error fetch_check_last_epoch(struct fetch_part *part,
@@ -161,7 +162,7 @@ bool fetch_fill_aborted(struct partition *partition, int64_t offset, const struc
     uint32_t count;
     if (slice->size == 0 || partition_log(partition, &log) != ERROR_NONE)
         return true;
-    if (log_aborted_between(log, offset, slice->end_offset, arena, &aborted, &count) != ERROR_NONE)
+    if (log_consumer_aborted(log, offset, slice, arena, &aborted, &count) != ERROR_NONE)
         return false;
     if (count == 0)
         return true;

@@ -33,13 +33,19 @@ struct schema_rules schema_rules_of(const struct config_set *node, const struct 
     return rules;
 }
 
-bool write_checks_apply(const struct broker *broker, const struct partition *partition)
+bool write_checks_cover(const struct broker *broker, const char *topic,
+                        const struct schema_rules *rules)
 {
-    if (!schema_rules_are_on(&partition_config(partition)->schemas) || broker->write_checks == NULL)
+    if (!schema_rules_are_on(rules) || broker->write_checks == NULL)
         return false;
     /* A check on the registry's own topic would keep every schema from being registered. */
-    struct slice topic = slice_of(partition_topic(partition));
-    return !topic_is_internal(topic) && !slice_equals_text(topic, "_schemas");
+    return !topic_is_internal(slice_of(topic)) && strcmp(topic, "_schemas") != 0;
+}
+
+bool write_checks_apply(const struct broker *broker, const struct partition *partition)
+{
+    return write_checks_cover(broker, partition_topic(partition),
+                              &partition_config(partition)->schemas);
 }
 
 static bool text_move(const char **text, struct arena *arena)

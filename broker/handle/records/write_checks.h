@@ -17,7 +17,11 @@
 
 /* The caller owns it until `done`, and leaves the batch as it is. */
 struct write_check {
-    const struct partition *partition; /* Read by `start` only. */
+    /* These three are read by `start` only. Without a partition the check is a trial: the other two
+     * are set, and a refusal is not counted. */
+    const struct partition *partition;
+    const char *topic;
+    const struct schema_rules *rules;
     const struct batch_header *header; /* The batch's records must decode. */
     uint32_t sibling_count; /* Other batches of its request, which share its limit of work. */
     /* NONE, INVALID_RECORD, WRITE_CHECK_UNAVAILABLE or OUT_OF_MEMORY. The middle two have a
@@ -50,6 +54,8 @@ static inline bool schema_rules_are_on(const struct schema_rules *rules)
 
 /* Whether batches that are written to this partition have to be checked. */
 bool write_checks_apply(const struct broker *broker, const struct partition *partition);
+bool write_checks_cover(const struct broker *broker, const char *topic,
+                        const struct schema_rules *rules);
 
 /* A copy with all its texts. NULL: out of memory. */
 struct batch_refusal *batch_refusal_copy(const struct batch_refusal *refusal, struct arena *arena);

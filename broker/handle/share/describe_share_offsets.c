@@ -76,6 +76,7 @@ static void starts_known(struct state_call *state)
         answer->leader_epoch = item->leader_epoch;
         answer->waiting_count = item->waiting_count;
         answer->dropped_count = item->dropped_count;
+        answer->commit_timestamp = item->committed_ms;
         if (description->request->version >= 1 && item->start_offset >= 0 &&
             item->completed_count >= 0)
             state->items[kept++] = *item;

@@ -132,6 +132,7 @@ static enum error summarize_answer(struct batcher_item *item, const struct clien
     state_of(item)->completed_count = part->delivery_complete_count;
     state_of(item)->waiting_count = part->waiting_count;
     state_of(item)->dropped_count = part->dropped_count;
+    state_of(item)->committed_ms = part->commit_timestamp;
     return error_from_kafka(part->error_code);
 }
 

@@ -147,6 +147,7 @@ static bool summarize_one(struct part *part,
         answer->waiting_count = state_ranges_waiting(
             &value->ranges, executor_wall_clock_ms(part->request->broker->executor));
         answer->dropped_count = value->dropped_count;
+        answer->commit_timestamp = value->committed_ms;
     }
     return true;
 }

@@ -266,13 +266,41 @@ static bool lacks_partitions(const struct broker *broker)
            deleted + catalog_partition_count(broker->catalog) > most;
 }
 
+static bool is_short_of_room(uint64_t total_bytes, uint64_t free_bytes)
+{
+    uint64_t needed = total_bytes / ROOM_PART_OF_SMALL_DISK;
+    return free_bytes < (needed < ROOM_BYTES ? needed : ROOM_BYTES);
+}
+
 static bool lacks_room(const struct broker *broker)
 {
     struct storage_space space;
-    if (broker->storage == NULL || storage_space(broker->storage, &space) != ERROR_NONE)
-        return false;
-    uint64_t needed = space.total_bytes / ROOM_PART_OF_SMALL_DISK;
-    return space.free_bytes < (needed < ROOM_BYTES ? needed : ROOM_BYTES);
+    return broker->storage != NULL && storage_space(broker->storage, &space) == ERROR_NONE &&
+           is_short_of_room(space.total_bytes, space.free_bytes);
+}
+
+static bool node_lacks_room(const struct broker *broker, int32_t node_id)
+{
+    struct cluster_node_view view;
+    if (node_id == broker->node_id)
+        return lacks_room(broker);
+    return broker->cluster_view != NULL &&
+           cluster_view_node(broker->cluster_view, node_id, &view) &&
+           view.report.disk_total_bytes > 0 &&
+           is_short_of_room((uint64_t)view.report.disk_total_bytes,
+                            (uint64_t)view.report.disk_free_bytes);
+}
+
+bool trash_would_keep(const struct broker *broker, const struct catalog_topic *topic)
+{
+    struct catalog_partition partition;
+    for (int32_t i = 0; catalog_partition_find(broker->catalog, topic, i, &partition); i++) {
+        for (uint32_t k = 0; k < partition.replica_count; k++) {
+            if (node_lacks_room(broker, partition.replicas[k]))
+                return false;
+        }
+    }
+    return trash_takes(broker, topic);
 }
 
 /* ---- the keeper ---- */

@@ -23,6 +23,8 @@ const char *trash_deleter(const struct request *request, char out[DELETER_BYTES]
 
 /* Whether a topic that is deleted now goes into the trash. */
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic);
+/* The same, and no disk is so full that the topic would have to leave at once. */
+bool trash_would_keep(const struct broker *broker, const struct catalog_topic *topic);
 /* False also where this node cannot tell. */
 bool topic_was_never_written(const struct broker *broker, const struct catalog_topic *topic);
 

@@ -228,8 +228,7 @@ struct epoch_cache log_epochs_between(const struct log *log, int64_t offset, int
     return (struct epoch_cache){.entries = all->entries + first, .count = behind - first};
 }
 
-/* A piece has a log of its own, but no clock. */
-static struct log *log_of_slice(struct log *log, const struct log_slice *slice)
+struct log *log_of_slice(struct log *log, const struct log_slice *slice)
 {
     struct log *own = slice->segment->is_piece ? slice->segment->piece_log : log;
     ASSERT(own != NULL);

@@ -55,7 +55,7 @@ static enum error batches_pass(struct pass *pass, const struct log_piece *piece,
             error = ERROR_CORRUPT_MESSAGE;
             break;
         }
-        pass->is_aborted = piece_batch_is_aborted(aborted, count, &header);
+        pass->is_aborted = piece_abort_marker(aborted, count, &header) >= 0;
         pass->is_last = at + header.size == batches.size;
         error = step(pass, &header);
     }

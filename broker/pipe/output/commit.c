@@ -51,6 +51,7 @@ void pipe_transaction_init(struct pipe_partition *partition)
     const struct pipe_options *options = partition->worker->options;
     transaction->broker = partition->worker->broker;
     transaction->is_stopping = &never;
+    transaction->renews_id = true; /* The group refuses the offset of a former owner. */
     transaction->done = call_ended;
     transaction->stored = pipe_state_stored;
     (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,

@@ -166,11 +166,10 @@ static bool memory_counts(const struct schema_checks *checks)
 }
 
 /* Held for the caller. NULL: there is none that counts. */
-static struct check_table *table_take(struct schema_checks *checks,
-                                      const struct partition *partition)
+static struct check_table *table_take(struct schema_checks *checks, const char *name,
+                                      const struct schema_rules *rules)
 {
-    const struct schema_rules *rules = &partition_config(partition)->schemas;
-    struct topic_table *topic = topic_find(checks, partition_topic(partition));
+    struct topic_table *topic = topic_find(checks, name);
     if (now_ms(checks) - checks->asked_ms >= CHECKS_REFRESH_AFTER_MS)
         refresh_plan(checks);
     if (topic == NULL || topic->table == NULL || !memory_counts(checks) ||
@@ -299,10 +298,10 @@ static void job_answer(struct write_job *job, enum error error)
     check->job = NULL;
     if (error == ERROR_INVALID_RECORD) {
         refusal = &job->findings.refusal;
-        seam->refused_records += refusal->refused_count;
+        seam->refused_records += check->partition != NULL ? refusal->refused_count : 0;
     } else if (error == WRITE_CHECK_UNAVAILABLE) {
         refusal = &unavailable;
-        seam->unavailable_batches++;
+        seam->unavailable_batches += check->partition != NULL;
     }
     check->done(check, error, refusal);
 }
@@ -482,14 +481,16 @@ static void scan_done(struct work *work)
 static enum error seam_start(struct write_checks *seam, struct write_check *check)
 {
     struct schema_checks *checks = checks_of(seam);
-    const char *topic = partition_topic(check->partition);
+    const struct partition *partition = check->partition;
+    const char *topic = partition != NULL ? partition_topic(partition) : check->topic;
+    const struct schema_rules *rules =
+        partition != NULL ? &partition_config(partition)->schemas : check->rules;
     size_t topic_size = strlen(topic) + 1;
     struct write_job *job = memory_allocate(sizeof *job + topic_size);
     if (job == NULL)
         return ERROR_OUT_OF_MEMORY;
     memcpy(job->topic, topic, topic_size);
-    check_scan_init(&job->scan, table_take(checks, check->partition),
-                    &partition_config(check->partition)->schemas, job->topic);
+    check_scan_init(&job->scan, table_take(checks, topic, rules), rules, job->topic);
     job->generation = checks->generation;
     job->checks = checks;
     job->check = check;
@@ -515,7 +516,8 @@ static void seam_cancel(struct write_check *check)
 static struct record_inspector *seam_begin(struct write_checks *seam,
                                            const struct partition *partition, struct arena *arena)
 {
-    struct check_table *table = table_take(checks_of(seam), partition);
+    struct check_table *table = table_take(checks_of(seam), partition_topic(partition),
+                                           &partition_config(partition)->schemas);
     struct check_scan *scan = table == NULL ? NULL : arena_allocate(arena, sizeof *scan);
     if (scan == NULL) {
         check_table_release(table);

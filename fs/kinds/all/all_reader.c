@@ -390,6 +390,7 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
+    all_stream_retry(reader->stream);
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
     if (!io->waits && reader->follows && !read->op.complete &&

@@ -9,7 +9,6 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/size_doubt.h"
-#include "fs/process/size_need.h"
 #include "fs/sources/lost_log.h"
 
 #include <stdio.h>
@@ -83,12 +82,16 @@ static void stat_end_as_before(struct node_op *op)
     stat_end(op, reader, reader != NULL ? 0 : records_of(op->op.inode)->counted_size, -1);
 }
 
+/* Whether the reader has a size that covers the records of its open(2). Accepts NULL. */
+static bool is_sized(const struct all_reader *reader)
+{
+    return reader != NULL && layout_sized_end(&reader->layout) != NULL;
+}
+
 /* A size that was stated to the file's reader stays. */
 static void budget_fail(struct node_op *op, enum error error, const char *reason)
 {
-    const struct all_reader *reader = reader_of(op);
-    if (reader != NULL && layout_sized_end(&reader->layout) != NULL &&
-        size_need_of(op->program) != SIZE_TRUSTED)
+    if (is_sized(reader_of(op)))
         stat_end_as_before(op);
     else
         size_unknown_end(op, error, reason);
@@ -209,7 +212,7 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
     count->size += got;
     /* A read that has got bytes keeps its failure for the next one. The size would be too small. */
     if (error == ERROR_NONE && got > 0 && !is_whole &&
-        (owner->budget != NULL || size_need_of(count->op->program) == SIZE_TRUSTED)) {
+        (owner->budget != NULL || size_must_be_whole(count->op))) {
         all_stream_read(count->stream, NULL, SIZE_MAX);
     } else if (is_whole && reader != NULL) {
         stretch_note(count, reader);
@@ -284,7 +287,7 @@ static void stat_ranged(struct node_op *op)
     struct all_reader *reader = reader_of(op);
     struct range *range = range_new(op, inode, &error);
     bool is_promised = (op->op.tree->options.counts_sizes && inode->open_files == 0) ||
-                       size_need_of(op->program) == SIZE_TRUSTED ||
+                       (!is_sized(reader) && size_must_be_whole(op)) ||
                        leader_stats_of(op)->must_be_exact;
     if (range == NULL && error == ERROR_REQUEST_TIMED_OUT && !is_promised) {
         stat_end_as_before(op);

@@ -33,7 +33,7 @@ struct all_stream {
     bool closing;
     struct task task;       /* Looks at what has come. */
     size_t piece_bytes_max; /* The most that one fetch has brought. */
-    enum error error;       /* For good. */
+    enum error error;       /* For good, but see all_stream_retry. */
     struct search *search;  /* One reference, or NULL. */
     struct schema_set
         search_schemas; /* A search decodes in every view, with its caller's rights. */
@@ -414,6 +414,24 @@ void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size)
     const struct merge *merge = &stream->merge;
     if (merge->as_they_come && merge->job != NULL && merge->job->size - merge->given < size)
         stream->wanted = merge->job->size - merge->given; /* For the same reason as above. */
+    step_soon(stream);
+}
+
+void all_stream_retry(struct all_stream *stream)
+{
+    if (stream->error != ERROR_TOPIC_AUTHORIZATION_FAILED)
+        return;
+    for (uint32_t i = 0; i < stream->merge.count; i++) {
+        const struct client_consumer *consumer = stream->consumers[i];
+        if (consumer->is_held ||
+            (consumer->error != ERROR_NONE && consumer->error != stream->error))
+            return; /* It lacks a schema, or has failed for good. */
+    }
+    for (uint32_t i = 0; i < stream->merge.count; i++) {
+        stream->consumers[i]->user = principal_user(stream->owner->caller);
+        stream->consumers[i]->error = ERROR_NONE;
+    }
+    stream->error = ERROR_NONE;
     step_soon(stream);
 }
 

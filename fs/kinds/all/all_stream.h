@@ -48,6 +48,9 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
 /* One at a time. `out` (NULL: passes over the bytes) stays until the read has ended. */
 void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
 
+/* Fetches again if the topic was refused: the user may have a rule by now. */
+void all_stream_retry(struct all_stream *stream);
+
 /* After a read: how many bytes of its last line are left. */
 size_t all_stream_line_rest(const struct all_stream *stream);
 

@@ -64,29 +64,15 @@ static void blob_truncate(struct node_op *op)
 static void leave_record(struct tree *tree, struct fuse_req *request, struct open_file *file,
                          pid_t closer)
 {
-    char reason[200];
-    struct record record;
-    bool checks = !writer_is_other_process(closer, file->opener);
     monitor_enter(tree->monitor);
     late_begin(tree, &file->late, file->inode, LATE_RELEASE_MS);
-    enum error error = inode_alive(tree, file->inode) ? ERROR_NONE : ERROR_STALE;
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
-    (void)pthread_mutex_lock(&appender_of(file)->writing);
-    if (error == ERROR_NONE && checks)
-        error = line_to_record(file, lines_kept(&appender_of(file)->lines), now_ms, &record);
-    if (error != ERROR_NONE && error != ERROR_STALE)
-        line_reason(file, error, reason, sizeof reason);
-    (void)pthread_mutex_unlock(&appender_of(file)->writing);
     monitor_leave(tree->monitor);
-    if (error == ERROR_NONE)
-        (void)reply_error(tree, request, ERROR_NONE);
-    else
-        reply_refusal(tree, request, file->inode, "close", NULL, error,
-                      error == ERROR_STALE ? NULL : reason);
+    append_check(tree, request, file,
+                 (struct close_check){.checks_tail = open_file_is_used_by(file, closer)});
 }
 
-/* The record is stored when neither the closer nor the process that opened the file has it open
- * still. Nothing is stored when its writer was killed. */
+/* The record is stored at the last close (writer_close_kind). Nothing is stored when its writer was
+ * killed. */
 static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     struct appender *appender = appender_of(file);

@@ -41,7 +41,8 @@ bool range_name_check(struct node_op *op, const char *text)
     else if (from.kind == SELECTOR_OFFSET || (has_end && to.kind == SELECTOR_OFFSET))
         node_op_fail(op, ERROR_NOT_FOUND,
                      "each partition counts its own offsets: name a time (@-1h) or a number of "
-                     "records before the end (@-100), or read one partition: 0@%s",
+                     "records before the end (@-100), or read one partition: 0@%s. A time of day "
+                     "needs its date and its zone: @2026-08-23T09:30Z",
                      text);
     else if (has_end && (to.kind == SELECTOR_BACKWARD ||
                          (from.kind == SELECTOR_BACKWARD && to.kind != SELECTOR_END)))

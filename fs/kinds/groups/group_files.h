@@ -71,6 +71,14 @@ bool group_delete_await(struct node_op *op, struct slice id);
 void groups_list(struct node_op *op);
 void groups_list_add(struct node_op *op, struct slice id);
 
+/* ---- times (fs/kinds/groups/group_time.c) ---- */
+
+extern const struct inode_ops group_directory_attributes; /* Of a group, and of a topic in it. */
+extern const struct inode_ops group_offset_attributes;
+
+/* Gives the op's inode the time of the last commit among those offsets that it stands for. */
+void group_time_take(struct node_op *op, const group_offsets *fetched);
+
 /* ---- the offsets of the file TOPIC/N or TOPIC/all (fs/kinds/groups/group_offsets.c) ---- */
 
 struct partition_offset {

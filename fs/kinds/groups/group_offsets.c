@@ -6,6 +6,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/work/worker.h"
+#include "fs/tree/calls.h"
 
 #include <stdio.h>
 
@@ -49,8 +50,10 @@ bool file_offsets_await(struct node_op *op, bool with_committed, struct file_off
         return false;
     for (uint32_t i = 0; i < ret_offsets->count; i++)
         ret_offsets->each[i] = (struct partition_offset){index < 0 ? (int32_t)i : index, -1};
-    if (fetched != NULL)
+    if (fetched != NULL) {
         committed_copy(fetched, name, ret_offsets);
+        group_time_take(op, fetched);
+    }
     return true;
 }
 
@@ -82,6 +85,7 @@ static const struct inode_class group_offset_class = {
     .name = "group-offset",
     .mode = S_IFREG | 0666,
     .file = &value_file_ops,
+    .attributes = &group_offset_attributes,
     .render_waits = true,
     .render = offset_render_run,
     .store_await = offset_store_await,
@@ -159,7 +163,10 @@ static void group_topic_list_run(struct node_op *op)
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         if (!slice_equals(topic->name, inode_name(op->op.inode)))
             continue;
-        for (uint32_t k = 0; k < topic->partitions_count; k++) {
+        uint32_t count = topic->partitions_count;
+        if (count > 1 && call_is_by_rm(op))
+            count = 1;
+        for (uint32_t k = 0; k < count; k++) {
             (void)snprintf(name, sizeof name, "%d", topic->partitions[k].partition_index);
             listing_add(&op->listing, false, name);
         }
@@ -184,6 +191,7 @@ const struct inode_class group_topic_class = {
     .name = "group-topic",
     .mode = S_IFDIR | 0777,
     .scope = SCOPE_GROUP_TOPIC,
+    .attributes = &group_directory_attributes,
     .alive = group_topic_alive,
     .lookup = group_topic_lookup,
     .list = group_topic_list,

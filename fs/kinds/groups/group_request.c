@@ -185,9 +185,12 @@ const group_offsets *group_fetch_await(struct node_op *op, struct slice topic, i
     static const group_offsets nothing;
     if (node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION) == NULL)
         return NULL;
-    if (!client_group_positions_fill(&op->request, group_id_of(op->op.inode), topic, index))
-        op->request.error = ERROR_OUT_OF_MEMORY;
-    else if (!read_send_await(op))
+    if (!client_group_positions_fill(&op->request, group_id_of(op->op.inode), topic, index)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return NULL;
+    }
+    ((struct offset_fetch_request *)op->request.body)->with_times = true;
+    if (!read_send_await(op))
         return NULL;
     if (op->request.error == ERROR_NONE)
         return client_group_offsets(&op->request);

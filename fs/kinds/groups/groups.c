@@ -201,6 +201,7 @@ const struct inode_class group_class = {
     .name = "group",
     .mode = S_IFDIR | 0777,
     .scope = SCOPE_GROUP,
+    .attributes = &group_directory_attributes,
     .lookup = group_lookup,
     .list = group_list,
     .make_directory = group_make_directory,

@@ -160,7 +160,7 @@ static bool pairs_take(struct node_op *op, struct file_offsets *offsets)
             node_op_fail(
                 op, ERROR_INVALID_REQUEST,
                 "an offset is N, start, end, +N, -N, @-1h, @2026-08-23T10:00:00Z, @MS or none%s",
-                is_all ? "; a list is PARTITION:N PARTITION:N" : "");
+                is_all ? "; a list is PARTITION:N PARTITION:N, without leading zeros" : "");
             return false;
         }
         if (index >= offsets->count) {

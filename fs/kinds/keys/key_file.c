@@ -16,8 +16,9 @@ struct key_file {
     struct kept_key_file kept; /* Up to date but for `size`, `is_refused` and `is_changed`. */
     bool is_changed;
     bool is_storing;
-    bool saw_kill;      /* A command was killed while the value was empty. */
-    enum error refused; /* A write or a store has failed, so nothing more is stored. */
+    atomic_bool is_durable; /* A write has asked for stable storage. */
+    bool saw_kill;          /* A command was killed while the value was empty. */
+    enum error refused;     /* A write or a store has failed, so nothing more is stored. */
 };
 
 static struct key_file *state_of(const struct open_file *file)
@@ -262,6 +263,8 @@ static void piece_lose(struct tree *tree, struct open_file *file, enum error err
 void key_file_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                     const struct file_io *io)
 {
+    if (io->is_durable && key_draft_of(file->inode) == NULL)
+        state_of(file)->is_durable = true;
     open_file_hold(file);
     struct node_op *op = file_op_new(tree, request, file, "write", reply_edited);
     if (op == NULL) {
@@ -437,11 +440,13 @@ static void key_flush(struct tree *tree, struct fuse_req *request, struct open_f
             key_abandon(tree, file);
     }
     struct node_op *op = file_op_new(tree, request, file, "close", reply_stored);
-    if (op != NULL)
-        node_op_run(op, NEED_WRITE,
-                    kind == CLOSE_LAST      ? store_start
-                    : kind == CLOSE_UNKNOWN ? release_expect
-                                            : op_end);
+    if (op == NULL)
+        return;
+    op->flags = state_of(file)->is_durable ? O_SYNC : 0;
+    node_op_run(op, NEED_WRITE,
+                kind == CLOSE_LAST      ? store_start
+                : kind == CLOSE_UNKNOWN ? release_expect
+                                        : op_end);
 }
 
 static void key_release(struct tree *tree, struct open_file *file)

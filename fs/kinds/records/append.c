@@ -123,6 +123,40 @@ static void write_finish(struct append_op *op, const struct append_outcome *outc
     op_complete(&op->op, error, error == ERROR_NONE ? NULL : outcome->reason);
 }
 
+static void stable_ended(struct stable_wait *wait, enum error error, const char *reason)
+{
+    struct append_outcome outcome = {.error = error, .has_stored = true};
+    if (error != ERROR_NONE)
+        (void)snprintf(outcome.reason, sizeof outcome.reason, "%s", reason);
+    write_finish(container_of(wait, struct append_op, stable), &outcome);
+}
+
+/* Programs repeat a write after EINTR, which would store the records twice. */
+static void stable_cancel(struct op *op)
+{
+    struct stable_wait *wait = &container_of(op, struct append_op, op)->stable;
+    stable_wait_cancel(wait);
+    stable_ended(wait, op->tree->closing ? ERROR_CLOSING : ERROR_REQUEST_TIMED_OUT,
+                 "the wait for stable storage was ended; the records may be stored: read the topic "
+                 "before you write again");
+}
+
+static void durable_finish(struct append_op *op, const struct append_outcome *outcome)
+{
+    struct tree *tree = op->op.tree;
+    op->stable.done = stable_ended;
+    if (outcome->error != ERROR_NONE || op->batches == NULL) {
+        write_finish(op, outcome);
+    } else if (tree->closing) {
+        stable_cancel(&op->op);
+    } else {
+        op->op.cancel = stable_cancel;
+        stable_wait_start(&op->stable, &op->op, op->file,
+                          executor_monotonic_ms(tree_executor(tree)) +
+                              tree->options.write_timeout_ms);
+    }
+}
+
 static bool write_reply(struct op *op)
 {
     if (op->error != ERROR_NONE)
@@ -201,13 +235,27 @@ static void room_cancel(struct op *op)
         op_complete(op, ERROR_NONE, NULL);
 }
 
+/* A durable write is sent as if the file were not buffered, behind all earlier records. */
+static void rounds_ended(struct behind_waiter *waiter, enum error error, const char *reason)
+{
+    struct append_op *op = container_of(waiter, struct append_op, room);
+    op->op.cancel = append_cancel;
+    if (error == ERROR_NONE) {
+        append_send(op);
+        return;
+    }
+    (void)snprintf(op->reason, sizeof op->reason, "%s", reason);
+    append_refuse(op, error);
+}
+
 /* It waits for room twice. The wait after the taking stops a writer of many files, each of which is
  * empty. The wait before it stops a writer whose signals cut that one short. */
 static void write_buffer(struct append_op *op)
 {
     executor_timer_stop(tree_executor(op->op.tree), &op->grace);
     op->op.cancel = room_cancel;
-    op->room = (struct behind_waiter){.done = room_found, .wants_room = true};
+    op->room = (struct behind_waiter){.done = op->is_durable ? rounds_ended : room_found,
+                                      .wants_room = !op->is_durable};
     write_behind_wait(appender_of(op->file)->behind, &op->room);
 }
 
@@ -425,6 +473,21 @@ static bool lost_line_skip(struct tree *tree, struct fuse_req *fuse, struct open
     return true;
 }
 
+/* Otherwise only a write that is sent notices new settings, and the old ones may refuse them all.
+ */
+static void settings_renew_after_failure(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    bool has_failed = appender->failure != ERROR_NONE;
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (!has_failed)
+        return;
+    monitor_enter(op->op.tree->monitor);
+    settings_take(op);
+    monitor_leave(op->op.tree->monitor);
+}
+
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io)
 {
@@ -436,15 +499,17 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
+    appender_note_thread(appender_of(file), request_thread(tree, fuse));
     op->op.caller = file->caller;
     op->op.sized = file->inode;
     op->op.reply = write_reply;
     op->op.replies_outside = true;
-    op->finish = write_finish;
+    op->finish = io->is_durable ? durable_finish : write_finish;
     op->file = file;
     op->id = op->op.request;
     op->bytes = io->bytes;
     op->is_whole = io->is_whole;
+    op->is_durable = io->is_durable;
     op->receipts = io->receipts;
     op->rest = write_begin(tree, file, io->bytes);
     op->position = io->position;
@@ -455,6 +520,7 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         append_route(op, io->bytes.size, thread);
         monitor_leave(tree->monitor);
     }
+    settings_renew_after_failure(op);
     if (!client_catalog_is_current(tree->broker) && settings_wait(op, thread))
         op_settle(&op->op);
     else

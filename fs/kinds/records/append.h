@@ -25,15 +25,22 @@ static inline bool append_may_be_cut(size_t size)
 }
 
 /* fsync(2): the tail becomes a record. Then everything in the file's partition, or in the
- * partitions that it has written to, is waited for until it is committed and on stable storage. */
+ * partitions that it has written to, is waited for until it is committed and on stable storage.
+ * It also takes a directory: see kinds_sync_directory. */
 void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
 
 /* The same for the close(2) that ends a blob. */
 void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file);
 
-/* close(2) of a buffered file: waits until its records are acknowledged. */
-void append_close_buffered(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
-                           bool ends_tail);
+struct close_check {
+    bool awaits_records; /* It waits until the buffered records are acknowledged. */
+    bool checks_tail;    /* It fails if the tail would be refused, */
+    bool may_be_mended;  /* but not for being malformed. */
+};
+
+/* A close(2) that leaves the tail to the release. */
+void append_check(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                  struct close_check check);
 
 /* Stores the tail, if there is one. The file may be freed meanwhile, and the next program completes
  * the append if this one ends. The result goes to the file's tail waiters; without one, a failure
@@ -48,13 +55,5 @@ void append_tails_send(struct tree *tree);
 /* The longest line that makes a record; in a format (NULL: values) the longest that might. */
 size_t append_line_bytes_max(const struct append_settings *settings,
                              const struct record_format *format);
-
-/* The record lies in the line or in the appender's `input`, which also gets a refusal's reason.
- * Under the `writing` lock. */
-enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
-                          struct record *ret_record);
-
-/* Names the refused line of a format, or the blob, and says why. Otherwise `out` stays as it is. */
-void line_reason(const struct open_file *file, enum error error, char *out, size_t size);
 
 #endif

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/append_parts.h"
 #include "record/partitioner.h"
 #include "record/record_limit.h"
+#include "schema/envelope.h"
 
 #include <stdio.h>
 
@@ -53,7 +54,8 @@ static bool line_is_refused(enum error error)
            error == ERROR_RECORD_TOO_LARGE;
 }
 
-void line_reason(const struct open_file *file, enum error error, char *out, size_t size)
+/* Names the refused line of a format, or the blob, and says why. Otherwise `out` stays as it is. */
+static void line_reason(const struct open_file *file, enum error error, char *out, size_t size)
 {
     const struct inode_class *class = file->inode->class;
     const char *kind = has_lines(file->inode) ? "line" : "record";
@@ -100,8 +102,9 @@ static enum error line_prepare(const struct mount_options *options, struct open_
     return error;
 }
 
-enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
-                          struct record *ret_record)
+/* The record lies in the line or in the appender's `input`, which also gets a refusal's reason. */
+static enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
+                                 struct record *ret_record)
 {
     struct record_input *input = &appender_of(file)->input;
     const struct inode_class *class = file->inode->class;
@@ -188,6 +191,27 @@ static int32_t partition_choose(const struct kept_route *route, struct slice key
     return wanted >= 0 ? wanted : partition_of_key(key, route->partition_count);
 }
 
+static bool lacks_schema(const struct record *record, bool is_key)
+{
+    struct schema_tag tag;
+    struct schema_datum datum;
+    return !slice_is_null(is_key ? record->key : record->value) &&
+           !schema_envelope_read(record, is_key, &tag, &datum);
+}
+
+/* The part of the topic's checks that a client can foresee. */
+static enum error schema_names_check(struct append_op *op, const struct record *record)
+{
+    bool is_key = op->settings.key_needs_schema && lacks_schema(record, true);
+    if (!is_key && !(op->settings.value_needs_schema && lacks_schema(record, false)))
+        return ERROR_NONE;
+    (void)record_input_refuse(&appender_of(op->file)->input,
+                              "the topic checks schemas, and this %s names none",
+                              is_key ? "key" : "value");
+    (void)snprintf(op->reason, sizeof op->reason, "%s", appender_of(op->file)->input.reason);
+    return ERROR_INVALID_RECORD;
+}
+
 static enum error build_line(struct append_build *build, struct slice line, size_t taken_before)
 {
     struct append_op *op = build->op;
@@ -200,6 +224,8 @@ static enum error build_line(struct append_build *build, struct slice line, size
         return ERROR_NONE;
     if (error == ERROR_NONE)
         error = line_to_record(op->file, line, op->split.now_ms, &item.record);
+    if (error == ERROR_NONE && op->trial.checks_tail)
+        error = schema_names_check(op, &item.record);
     if (error != ERROR_NONE)
         return error;
     item.receipt = op->receipts == NULL ? NULL : &op->receipts[op->line_count];
@@ -233,7 +259,8 @@ static void build_start(struct append_build *build, struct append_op *op)
     *build = (struct append_build){
         .op = op, .appender = appender, .is_first = atomic_load(&appender->line_count) == 0};
     /* Buffered records are compressed later, in larger batches. */
-    append_parts_start(&build->parts, op, op->file->is_buffered ? NULL : &appender->encoders);
+    bool is_buffered = op->file->is_buffered && !op->is_durable;
+    append_parts_start(&build->parts, op, is_buffered ? NULL : &appender->encoders);
 }
 
 /* Ends the batches under way, or drops them if `error` is set. */
@@ -246,8 +273,9 @@ static enum error build_end(struct append_build *build, enum error error)
             !appender_set_written(build->appender, batch->sent.partition))
             error = ERROR_OUT_OF_MEMORY;
     }
-    return error == ERROR_NONE && op->batches != NULL && is_keyless(op) ? ERROR_INVALID_RECORD
-                                                                        : error;
+    /* Nothing can mend a line that has only begun, and shells would miss the error of the close. */
+    bool has_line = op->batches != NULL || op->bytes.size > 0;
+    return error == ERROR_NONE && has_line && is_keyless(op) ? ERROR_INVALID_RECORD : error;
 }
 
 static void line_refused(struct append_op *op, enum error error)
@@ -423,6 +451,22 @@ enum error append_build_tail(struct append_op *op)
     blob_end(&build.appender->blob, lines);
     if (!has_waited)
         lines_drop_kept(lines);
+    if (error != ERROR_NONE)
+        append_batches_free(op);
+    return error;
+}
+
+enum error append_build_trial(struct append_op *op)
+{
+    struct append_build build;
+    struct slice tail = lines_kept(&appender_of(op->file)->lines);
+    if (tail.size == 0 || appender_of(op->file)->refused.size > 0)
+        return ERROR_NONE;
+    build_start(&build, op);
+    enum error error = build_line(&build, tail, 0);
+    if (line_is_refused(error))
+        line_refused(op, error);
+    error = build_end(&build, error);
     if (error != ERROR_NONE)
         append_batches_free(op);
     return error;

@@ -10,6 +10,7 @@
 #include "client/producer.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/kinds/records/stable_wait.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/op.h"
 
@@ -45,7 +46,8 @@ struct append_op {
     char reason[520];      /* Why a line was refused. */
     struct lines previous; /* The line begun before this write, for when nothing is stored. */
     struct line_rest rest; /* How this write goes on with that line. */
-    bool is_whole;         /* These two are those of file_io. */
+    bool is_whole;         /* These three are those of file_io. */
+    bool is_durable;
     struct line_receipt *receipts;
     struct append_settings settings;
     int64_t restored_from; /* appender.restored_to without the batches that are not stored. */
@@ -66,6 +68,8 @@ struct append_op {
     enum error build_error;
     struct write_round *round; /* These two are for buffered files: the round that it sends; */
     struct behind_waiter room; /* the wait of a write. */
+    struct stable_wait stable; /* For a durable write. */
+    struct close_check trial;  /* For append_check. */
     struct append_batch first; /* Most writes are one batch. */
 };
 
@@ -85,6 +89,10 @@ enum error append_build(struct append_op *op);
  * refused. */
 enum error append_build_tail(struct append_op *op);
 
+/* Makes a batch of the line begun, and leaves the line as it is. There is no batch if the file has
+ * no such line, or if a write has reported its failure already. */
+enum error append_build_trial(struct append_op *op);
+
 /* ---- append_tail.c ---- */
 
 /* Saves the op's one batch as KEPT_TAIL, which the next program sends by itself. */
@@ -101,6 +109,9 @@ struct append_batch *append_batch_add(struct append_op *op, struct append_batch 
                                       int32_t partition, const struct partition_append *append);
 
 void append_batches_free(struct append_op *op);
+
+/* The `cancel` of a new op. */
+void append_cancel(struct op *op);
 
 /* After a build has returned PENDING. Calls `build_again` when the schemas are there, or ends in
  * op->finish. Inside the monitor, after op_enter. */

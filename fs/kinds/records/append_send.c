@@ -100,7 +100,9 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
                    cause != NULL ? cause : error_text(error), fate);
     outcome->error = error;
     outcome->has_stored = tally->stored + tally->in_doubt > 0;
-    outcome->prefix_bytes = tally->is_prefix && !op->is_whole ? tally->prefix_bytes : 0;
+    /* The short count of a durable write would promise a sync that has not happened. */
+    outcome->prefix_bytes =
+        tally->is_prefix && !op->is_whole && !op->is_durable ? tally->prefix_bytes : 0;
 }
 
 static void receipts_fill(const struct append_op *op)
@@ -271,7 +273,7 @@ static void grace_over(struct timer *timer)
 
 /* The records may be in the log already and cannot be taken back. The answer is waited for a moment
  * longer, so that a program that catches SIGINT usually learns the outcome. */
-static void op_cancel(struct op *op)
+void append_cancel(struct op *op)
 {
     struct append_op *append = container_of(op, struct append_op, op);
     if (append->fetch.job != NULL) {
@@ -328,7 +330,7 @@ struct append_batch *append_batch_add(struct append_op *op, struct append_batch 
         (struct append_batch){.owner = op, .sent = {.partition = partition, .append = *append}};
     batch->sent.append.batch = buffer->data;
     batch->sent.append.size = buffer->size;
-    batch->sent.append.acks = op->op.tree->options.acks;
+    batch->sent.append.acks = op->is_durable ? -1 : op->op.tree->options.acks;
     *end = batch;
     return batch;
 }
@@ -360,7 +362,7 @@ struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse, struct
     if (op == NULL)
         return NULL;
     op_begin(&op->op, tree, fuse, inode, verb);
-    op->op.cancel = op_cancel;
+    op->op.cancel = append_cancel;
     op->op.release = op_release;
     op->topic_id = inode->topic_id;
     op->grace.fire = grace_over;

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/typed_text.h"
 #include "fs/kinds/records/append.h"
 #include "handle/broker.h"
 
@@ -92,24 +93,52 @@ static bool close_waits(struct tree *tree, struct open_file *file, pid_t closer)
     return kept_behind_holds_close(&state, file->opener, closer);
 }
 
-/* Storing a line too early would cut it in two, so a close in doubt leaves it to the release. */
-static bool close_ends_tail(const struct open_file *file, pid_t closer)
+/* More bytes may make a record of it. */
+static bool line_is_undecided(struct open_file *file)
 {
-    enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
-    return kind == CLOSE_LAST || (kind == CLOSE_UNKNOWN && !has_lines(file->inode) &&
-                                  !writer_is_other_process(closer, file->opener));
+    struct appender *appender = appender_of(file);
+    const struct record_format *format = file->inode->class->format;
+    if (format == NULL)
+        return false;
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_decided = format->is_decided != NULL &&
+                      format->is_decided(typed_without_mark(lines_kept(&appender->lines)));
+    (void)pthread_mutex_unlock(&appender->writing);
+    return !is_decided;
+}
+
+void appender_note_thread(struct appender *appender, pid_t thread)
+{
+    if (atomic_exchange(&appender->last_thread, thread) != thread)
+        atomic_store(&appender->others_lines, atomic_load(&appender->line_count));
+}
+
+/* A command that has written whole lines copies a text, so its unfinished line is that text's last.
+ * The shell that has opened the file for it would ignore the failure of the last close. */
+static bool closer_has_copied_lines(struct open_file *file, pid_t closer)
+{
+    struct appender *appender = appender_of(file);
+    return closer == atomic_load(&appender->last_thread) &&
+           atomic_load(&appender->line_count) > atomic_load(&appender->others_lines) &&
+           writer_is_other_process(closer, file->opener);
 }
 
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
-    bool ends_tail = appender_has_tail(appender_of(file)) && close_ends_tail(file, closer);
-    if (ends_tail && !has_lines(file->inode))
+    bool has_tail = appender_has_tail(appender_of(file));
+    if (has_tail && !has_lines(file->inode) && open_file_close_seems_last(file, closer)) {
         (void)reply_error(tree, request, ERROR_MALFORMED);
-    else if (ends_tail && !appender_drops_cut_tail(tree, file))
-        append_close_buffered(tree, request, file, true);
-    else if (file->is_buffered && close_waits(tree, file, closer))
-        append_close_buffered(tree, request, file, false);
+        return;
+    }
+    struct close_check check = {
+        .awaits_records = file->is_buffered && close_waits(tree, file, closer),
+        .checks_tail = has_tail && has_lines(file->inode) && open_file_is_used_by(file, closer)};
+    check.may_be_mended = check.checks_tail && line_is_undecided(file) &&
+                          !closer_has_copied_lines(file, closer) &&
+                          !open_file_close_seems_last(file, closer);
+    if (check.awaits_records || check.checks_tail)
+        append_check(tree, request, file, check);
     else
         (void)reply_error(tree, request, ERROR_NONE);
 }

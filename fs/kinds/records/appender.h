@@ -75,7 +75,9 @@ struct appender {
     struct list tail_waiters;
 
     /* Any thread. */
-    _Atomic uint64_t line_count; /* Taken so far. */
+    _Atomic uint64_t line_count;   /* Taken so far. */
+    _Atomic pid_t last_thread;     /* It has made the last write. */
+    _Atomic uint64_t others_lines; /* Taken before that thread began to write. */
     /* The end of its last write: there a write without O_APPEND appends, though others have added
      * records meanwhile. */
     _Atomic uint64_t written_to;
@@ -137,9 +139,11 @@ bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct o
 /* The store holds an errno, because the values of enum error differ between releases. */
 enum error error_with_errno(int errno_value);
 
-/* For file_ops.flush. A buffered file waits for its records, and its last close(2) stores the tail.
- * The last close(2) fails when a record that states its length is cut short, so that `cp` of half a
- * backup fails. The release adds the line to `.errors`. */
+/* For file_ops.flush. A buffered file waits for its records. The close fails if the tail would be
+ * refused, so that `cp` of half a backup fails. It never stores the tail. */
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file);
+
+/* Before each write. */
+void appender_note_thread(struct appender *appender, pid_t thread);
 
 #endif

@@ -17,8 +17,8 @@ static inline bool inode_is_counted(const struct tree *tree, const struct inode 
     return inode->class->format != NULL || tree_text_is_offsets(tree);
 }
 
-/* Counting would download the file. So it is counted only within a budget (size_budget.h). Beyond
- * that its size is 0 until a reader has been at its end, or waits for a size. */
+/* Counting would download the file. So some programs have a budget (size_budget.h). Beyond
+ * that they get the size 0, until a reader has been at the end or waits for a size. */
 static inline bool inode_hides_size(const struct tree *tree, const struct inode *inode)
 {
     return !tree_can(tree)->has_exact_sizes && inode_is_counted(tree, inode) &&

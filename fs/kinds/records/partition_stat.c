@@ -58,7 +58,7 @@ static bool size_is_lost(struct tree *tree, struct inode *inode)
 static bool partition_must_wait(struct tree *tree, struct inode *inode)
 {
     const struct inode_class *class = inode->class;
-    if (records_of(inode)->has_pages)
+    if (records_of(inode)->has_pages || records_of(inode)->is_size_in_doubt)
         return true;
     const struct source *source = source_of(tree, inode);
     return !class->follows && (class->format != NULL || class->is_selection ||
@@ -152,6 +152,15 @@ static void stat_counted(struct file_count *count)
     node_op_done(op, is_borne ? ERROR_NONE : count->error);
 }
 
+/* Whether the caller would take a partition that is offline for an empty one. tar and rsync do not
+ * open an empty file, so the failure of open(2) comes too late. */
+static bool misses_failure(struct node_op *op, enum error error)
+{
+    return error != ERROR_NONE && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION &&
+           !op->op.inode->class->follows && !partition_file_is_read(op->op.tree, op->op.inode) &&
+           size_must_be_whole(op);
+}
+
 /* Whether damage hides where a selection begins or ends. */
 static bool misses_place(const struct inode *inode, const struct source_find *find)
 {
@@ -198,7 +207,7 @@ static void stat_looked(struct node_op *op)
     stat_fill(op);
     if (look->find.miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
         node_op_fail(op, error, "%s", look->find.miss.where);
-    else if (misses_place(inode, &look->find))
+    else if (misses_place(inode, &look->find) || misses_failure(op, error))
         stat_fail(op, error);
     else
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
@@ -208,12 +217,17 @@ static void stat_looked(struct node_op *op)
  */
 static void partition_getattr(struct node_op *op)
 {
-    records_of(op->op.inode)->size_is_wanted = true;
-    if (tree_pins_files(op->op.tree))
+    struct inode *inode = op->op.inode;
+    records_of(inode)->size_is_wanted = true;
+    if (tree_pins_files(op->op.tree)) {
         pinned_file_getattr(op);
-    else
-        size_look(op, op->op.inode, op->op.inode->class->follows || size_may_be_old(op),
-                  stat_looked);
+        return;
+    }
+    bool may_be_old = inode->class->follows || size_may_be_old(op);
+    /* An unseen `tail -f` must not be taken for this caller while it waits. */
+    if (op->thread == 0 && records_of(inode)->looked_up_by == SIZE_ASKER_UNSEEN)
+        records_of(inode)->looked_up_by = 0;
+    size_look(op, inode, may_be_old, stat_looked);
 }
 
 /* ---- look-ups ---- */
@@ -263,8 +277,10 @@ static void found_looked(struct node_op *op)
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);
     records->is_size_in_doubt =
-        !class->follows && (look->find.error == ERROR_REQUEST_TIMED_OUT ||
-                            !source_end_is_proved(source_of(tree, op->found)));
+        !class->follows &&
+        (look->find.error != ERROR_NONE || !source_end_is_proved(source_of(tree, op->found)));
+    if (records->is_size_in_doubt && records->looked_up_by == 0 && !class->is_selection)
+        records->looked_up_by = SIZE_ASKER_UNSEEN;
     if (records->is_size_in_doubt && op->op.fuse != NULL && tree->guard.visitors == NULL)
         size_reach_past_page(&op->found_stat);
     if (is_counted && records->size_is_wanted)

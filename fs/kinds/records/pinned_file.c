@@ -275,10 +275,16 @@ static enum error unless_passing(enum error error)
     return error_is_retriable(error) ? ERROR_NONE : error;
 }
 
+/* A reader bears a failure if it gets a size that is no older than its open(2). */
 static void shown_end(struct node_op *op, enum error error)
 {
-    bool is_promised = (op->op.tree->options.counts_sizes && records_of(op->op.inode)->pins == 0) ||
-                       size_need_of(op->program) == SIZE_TRUSTED ||
+    struct tree *tree = op->op.tree;
+    const struct inode *inode = op->op.inode;
+    bool is_open = records_of(inode)->pins > 0;
+    bool is_current =
+        is_open && (!inode_is_counted(tree, inode) || end_of(inode).state == MARKS_END_REACHED);
+    bool is_promised = (tree->options.counts_sizes && !is_open) ||
+                       (size_is_trusted_by(op->program) && !is_current) ||
                        op_look_of(op)->allowed_lag == LAG_NONE;
     stat_end(op, is_promised ? error : unless_passing(error));
 }
@@ -380,7 +386,10 @@ static void budget_counted(struct file_count *count)
         size_unknown_end(op, count->error, NULL);
         return;
     }
-    records_of(op->op.inode)->counted_size = count->size;
+    struct inode_records *records = records_of(op->op.inode);
+    records->counted_size = count->size;
+    if (records->counted_ms == 0 && size_is_trusted_by(op->program))
+        records->counted_ms = now_of(op->op.tree);
     stat_fill(op);
     stat_set_size(&op->found_stat, count->size);
     node_op_done(op, ERROR_NONE);
@@ -425,6 +434,10 @@ static void hidden_counted(struct file_count *count)
     if (sizing != NULL &&
         (error == ERROR_NONE || (is_followed && end_of(sizing).state == MARKS_END_REACHED)))
         hidden_size_state(op, sizing);
+    else if (size_is_trusted_by(op->program)) {
+        budget_getattr(op);
+        return;
+    }
     node_op_done(op, is_followed ? unless_passing(error) : ERROR_NONE);
 }
 
@@ -459,11 +472,11 @@ static bool is_for_appender(struct node_op *op)
 
 static void hidden_getattr(struct node_op *op, int64_t wait_ms)
 {
-    bool is_own, is_followed;
+    bool is_own, is_followed = false;
     struct inode *read = read_inode(op, &is_own);
     if (is_own && end_of(read).state != MARKS_END_REACHED)
         (void)hidden_size_is_polled(op->op.tree, read, end_of(read).size); /* See sizing_inode. */
-    if (sizing_inode(op, &is_followed) != NULL && size_need_of(op->program) != SIZE_TRUSTED)
+    if (sizing_inode(op, &is_followed) != NULL && (is_followed || !size_is_trusted_by(op->program)))
         node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
     else
         budget_getattr(op);

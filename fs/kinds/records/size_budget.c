@@ -44,7 +44,7 @@ bool size_budget_begin(struct node_op *op, bool is_open)
 {
     struct tree *tree = op->op.tree;
     enum size_need need = size_need_of(op->program);
-    const struct size_spender *spender = need == SIZE_WANTED && !is_open ? spender_of(op) : NULL;
+    const struct size_spender *spender = need == SIZE_LISTED && !is_open ? spender_of(op) : NULL;
     records_of(op->op.inode)->number_told_to = 0;
     if (need == SIZE_UNUSED ||
         (spender != NULL && (spender->bytes >= THREAD_BYTES || spender->spent_ms >= THREAD_MS))) {
@@ -55,7 +55,9 @@ bool size_budget_begin(struct node_op *op, bool is_open)
     struct size_budget *budget = size_budget_of(op);
     if (budget == NULL)
         return false;
-    *budget = (struct size_budget){.bytes_max = FILE_BYTES,
+    bool is_fstat = is_open && op->file == NULL && op->process == 0;
+    bool has_limit = need == SIZE_LISTED || (need == SIZE_OPTIONAL && is_fstat);
+    *budget = (struct size_budget){.bytes_max = has_limit ? FILE_BYTES : UINT64_MAX,
                                    .begun_ms = now_of(tree),
                                    .until_ms = INT64_MAX,
                                    .wait_ms = tree->options.answer_timeout_ms,
@@ -74,8 +76,10 @@ bool size_budget_begin(struct node_op *op, bool is_open)
 bool size_budget_is_hopeless(struct node_op *op, uint64_t start)
 {
     const struct size_excess *excess = &records_of(op->op.inode)->excess;
-    size_budget_of(op)->start = start;
-    return excess->start == start && now_of(op->op.tree) < excess->until_ms;
+    struct size_budget *budget = size_budget_of(op);
+    budget->start = start;
+    return budget->bytes_max <= FILE_BYTES && excess->start == start &&
+           now_of(op->op.tree) < excess->until_ms;
 }
 
 bool size_budget_is_spent(struct tree *tree, const struct size_budget *budget)
@@ -98,7 +102,7 @@ void size_budget_end(struct node_op *op, enum error error)
 
 void size_unknown_end(struct node_op *op, enum error error, const char *reason)
 {
-    if (size_need_of(op->program) != SIZE_TRUSTED) {
+    if (!size_is_trusted_by(op->program)) {
         op->op.verb = NULL;
         op->reason[0] = '\0';
         guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
@@ -108,8 +112,8 @@ void size_unknown_end(struct node_op *op, enum error error, const char *reason)
     op->op.verb = "stat"; /* So that .errors has the reason. */
     if (error == ERROR_TOO_LARGE)
         node_op_fail(op, error,
-                     "its size would take more than %d MiB of download, and %s would take a size "
-                     "of 0 for an empty file: mount with -o sizes, or copy with cp",
+                     "fstat would download more than %d MiB for %s, which reads the file all the "
+                     "same. For the size, use os.stat or a seek to the end, or mount with -o sizes",
                      FILE_MIB, op->program);
     else if (reason != NULL)
         op_complete(&op->op, error, reason);

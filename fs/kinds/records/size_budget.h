@@ -4,8 +4,8 @@
  *   size_budget_begin --> the count spends it --> size_budget_end --> the size
  *           '--------------------------------------------'--> size_unknown_end: 0, or an error
  *
- * Each file has a limit. A thread that asks by name, as `ls -lR` does, also has one for all files
- * together, unless it trusts sizes. Inside the monitor. */
+ * Only programs that are known to bear it have a limit (size_need.h). A thread that lists, as
+ * `ls -lR` does, also has one for all files together. Inside the monitor. */
 #ifndef FS_SIZE_BUDGET_H
 #define FS_SIZE_BUDGET_H
 

@@ -44,7 +44,7 @@ bool size_may_be_old(const struct node_op *op)
     if (held != NULL)
         return !is_in_doubt(held);
     /* fstat(2) names no file. The caller may be hidden from the node, or have inherited it. */
-    bool is_by_name = op->thread != 0 && records_of(inode)->looked_up_by == op->thread;
+    bool is_by_name = records_of(inode)->looked_up_by == size_asker_of(op);
     return size_may_be_followed_by(op->program) && !is_by_name &&
            partition_file_is_read(tree, inode) && !size_has_doubting_reader(tree, inode);
 }
@@ -64,6 +64,16 @@ bool size_may_be_last_count(const struct node_op *op)
             return false;
     }
     return true;
+}
+
+bool size_must_be_whole(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (tree->guard.visitors != NULL || sources_are_stale_allowed(tree) || is_by_appender(op))
+        return false;
+    if (op->program[0] == '\0') /* A single node needs the name only now. */
+        (void)writer_describe(op->thread, op->uid, op->program);
+    return size_is_trusted_by(op->program);
 }
 
 bool size_is_overdue(struct node_op *op, const struct source_find *find)

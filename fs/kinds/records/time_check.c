@@ -6,6 +6,8 @@
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/tree/tree.h"
 
+#include <sys/param.h>
+
 /* Timestamps outside these, in 1973 and 5138, show that a topic counts time in its own way. */
 #define USUAL_MS_MIN INT64_C(100000000000)
 #define USUAL_MS_MAX INT64_C(100000000000000)
@@ -54,13 +56,14 @@ static enum verdict verdict_of(struct tree *tree, const struct client_stat *stat
 }
 
 /* No index finds the oldest timestamp, so the first record of a partition stands for it. */
-static bool verdict_await(struct node_op *op, int32_t partition, bool is_early,
+static bool verdict_await(struct node_op *op, int32_t partition, int64_t typed_ms, bool is_early,
                           enum verdict *ret_verdict)
 {
     struct client_stats *stats = stats_make(op, partition);
     if (stats == NULL)
         return false;
-    int64_t limit_ms = is_early ? USUAL_MS_MIN : USUAL_MS_MAX;
+    /* The digits of a date, read as milliseconds, may lie between the usual limits. */
+    int64_t limit_ms = is_early ? MAX(USUAL_MS_MIN, typed_ms * 2) : MIN(USUAL_MS_MAX, typed_ms / 2);
     stats->must_be_exact = true;
     leader_stats_add_place(stats, (struct source_place){.kind = SOURCE_TIME, .value = 0});
     leader_stats_add_place(stats, (struct source_place){.kind = SOURCE_TIME, .value = limit_ms});
@@ -79,16 +82,22 @@ bool time_check_await(struct node_op *op, const struct selector *selector, int32
                       enum error refusal)
 {
     int64_t meant_ms;
+    if (selector->has_leading_zero) {
+        node_op_fail(op, refusal,
+                     "a number here has no leading zero, and a time needs its date and its zone, "
+                     "as in @2026-08-23T09:30Z");
+        return false;
+    }
     const char *unit = selector_other_unit(selector, &meant_ms);
     if (unit == NULL)
         return true;
     enum verdict verdict;
     bool is_early = selector->value < meant_ms;
-    if (!verdict_await(op, partition, is_early, &verdict))
+    if (!verdict_await(op, partition, selector->value, is_early, &verdict))
         return false;
     /* A program may give the same time to each partition in turn. */
     if (verdict == VERDICT_WRONG_UNIT && partition >= 0 &&
-        !verdict_await(op, -1, is_early, &verdict))
+        !verdict_await(op, -1, selector->value, is_early, &verdict))
         return false;
     if (verdict == VERDICT_PASSES || verdict == VERDICT_NO_RECORDS)
         return true;
@@ -161,6 +170,29 @@ static bool is_doubtful(const struct selector *selector, int64_t now_ms)
            selector_offset_is_like_time(selector, now_ms, &meant_ms);
 }
 
+/* Times of day such as 09:30 and 14:00 would be read as ranges of offsets. True: the op has failed.
+ */
+static bool form_is_refused(struct node_op *op, const struct selector *from,
+                            const struct selector *to, int64_t now_ms)
+{
+    char today[CALENDAR_TEXT_BYTES];
+    struct calendar_time clock;
+    const char *typed = strchr(op->name, '@') + 1;
+    bool has_zero = from->has_leading_zero || to->has_leading_zero;
+    if (!has_zero && !selector_range_is_reversed(from, to))
+        return false;
+    bool is_clock = calendar_parse_any(slice_of(typed), &clock) == CALENDAR_CLOCK;
+    op->op.verb = "open";
+    node_op_fail(op, ERROR_NOT_FOUND,
+                 "%s. A time of day needs its date and its zone: %.*s%.*sT%sZ is in UTC, and "
+                 "+02:00 in place of the Z names another zone",
+                 has_zero ? "a number in a selector has no leading zero"
+                          : "the range ends before it begins: name the earlier place first",
+                 (int)(typed - op->name), op->name, CALENDAR_DATE_BYTES, date_of(now_ms, today),
+                 is_clock ? typed : "09:30");
+    return true;
+}
+
 void time_check_name(struct node_op *op, int32_t partition, void (*then)(struct node_op *op))
 {
     struct selector from, to = {.kind = SELECTOR_END};
@@ -169,8 +201,13 @@ void time_check_name(struct node_op *op, int32_t partition, void (*then)(struct 
     int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
     /* A hand-over cannot wait, and the previous program has accepted the name. */
     if (at == NULL || op->finds != NULL ||
-        !selector_parse_range(at + 1, now_ms, &from, &to, &has_end) ||
-        (!is_doubtful(&from, now_ms) && !is_doubtful(&to, now_ms))) {
+        !selector_parse_range(at + 1, now_ms, &from, &to, &has_end)) {
+        then(op);
+        return;
+    }
+    if (form_is_refused(op, &from, &to, now_ms))
+        return;
+    if (!is_doubtful(&from, now_ms) && !is_doubtful(&to, now_ms)) {
         then(op);
         return;
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Refuses a selector whose number is a time in the wrong form, such as @$(date +%s). The number
- * only raises a doubt. The topic's records decide, because producers may use any timestamps. */
+/* Refuses a selector whose number is a time in the wrong form, such as @$(date +%s) or 09:30. A
+ * large number only raises a doubt. The topic's records decide, because producers may use any
+ * timestamps. */
 #ifndef FS_TIME_CHECK_H
 #define FS_TIME_CHECK_H
 

@@ -55,6 +55,18 @@ bool touch_must_wait(struct tree *tree, struct list *seeks, const struct inode *
     return false;
 }
 
+/* A touch may wait for the very page that is being read, so the wait for it can outlast OVERLAP_MS.
+ * No later touch may fail the repeated read, which the kernel does not repeat again. */
+static void pages_note_wait(struct known_set *set, struct inode *inode)
+{
+    monitor_enter(set->tree->monitor);
+    struct known *known = known_find(set, inode->kernel_number);
+    if (known != NULL)
+        known->answered_ms = 0;
+    records_of(inode)->paged_ms = now_ms(set->tree);
+    monitor_leave(set->tree->monitor);
+}
+
 bool touch_settle(struct known_set *set, const struct toucher *toucher, struct inode *inode,
                   bool for_pages, uint64_t *ret_size)
 {
@@ -76,6 +88,8 @@ bool touch_settle(struct known_set *set, const struct toucher *toucher, struct i
     *ret_size = records_of(inode)->stated_size;
     monitor_leave(tree->monitor);
     toucher_wait(toucher, ticket);
+    if (for_pages && may_overlap)
+        pages_note_wait(set, inode);
     return may_overlap;
 }
 

@@ -191,6 +191,19 @@ void write_behind_wait(struct write_behind *behind, struct behind_waiter *waiter
     waiters_tell(behind);
 }
 
+void write_behinds_each_busy(struct tree *tree,
+                             void (*visit)(void *context, struct write_behind *behind,
+                                           const struct inode *inode),
+                             void *context)
+{
+    list_for_each(link, &behinds_of(tree)->all)
+    {
+        struct write_behind *behind = container_of(link, struct write_behind, link);
+        if (!list_empty(&behind->rounds))
+            visit(context, behind, behind->inode);
+    }
+}
+
 const struct kept_behind *write_behind_state(const struct write_behind *behind)
 {
     return &behind->state;

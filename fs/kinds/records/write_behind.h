@@ -16,6 +16,7 @@
 #include "fs/tree/values.h"
 
 struct append_op;
+struct inode;
 struct node_op;
 struct open_file;
 struct tree;
@@ -56,6 +57,12 @@ void write_behind_send(struct write_behind *behind);
 
 /* Calls `done` when the records that were added so far are committed, perhaps from inside. */
 void write_behind_wait(struct write_behind *behind, struct behind_waiter *waiter);
+
+/* Visits each buffered file that has records to store. */
+void write_behinds_each_busy(struct tree *tree,
+                             void (*visit)(void *context, struct write_behind *behind,
+                                           const struct inode *inode),
+                             void *context);
 
 const struct kept_behind *write_behind_state(const struct write_behind *behind);
 

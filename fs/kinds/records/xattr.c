@@ -81,7 +81,9 @@ static bool value_error(const struct xattr_subject *subject, char out[VALUE_BYTE
 {
     const struct inode *inode = inode_shared(subject->inode);
     /* As in .errors: the owner sees all failures, a user his own. */
-    if (inode->error == NULL || (subject->caller != NULL && subject->caller != inode->error_of))
+    if (inode->error == NULL ||
+        (subject->caller != NULL &&
+         !slice_equals(principal_user(subject->caller), principal_user(inode->error_of))))
         return false;
     (void)snprintf(out, VALUE_BYTES_MAX, "%s", inode->error);
     return true;

@@ -243,6 +243,7 @@ static const struct fixed_entry cluster_entries[] = {
     {"controller", &cluster_controller_class, false},
     {"events", &cluster_events_class, false},
     {"features", &cluster_features_class, false},
+    {"health-details", &health_class, true},
     {"id", &cluster_id_class, false},
     {"partitions", &cluster_partitions_class, false},
     {"quorum", &cluster_quorum_class, false},

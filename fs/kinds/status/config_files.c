@@ -5,6 +5,7 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/status/ambiguous_unit.h"
 #include "fs/kinds/status/status.h"
+#include "fs/tree/calls.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "handle/cluster/reassignment.h"
@@ -287,6 +288,11 @@ static void keys_list(struct node_op *op)
 
 static void topic_config_list(struct node_op *op)
 {
+    if (call_is_by_rm(op)) {
+        listing_add(&op->listing, false, counts[0].name);
+        node_op_done(op, ERROR_NONE);
+        return;
+    }
     topic_refresh(op, FOREIGN_TOPIC_CONFIG, keys_list);
 }
 

@@ -70,7 +70,7 @@ static const char others_part[] =
     "                                      and group offsets; read there to process exactly once\n"
     "  echo commit >&5                     make all of it visible at once; abort discards it\n"
     "  cat .health                         ok, or what is wrong: which node or disk, since when,\n"
-    "                                      what to do, and the affected partitions\n"
+    "                                      what to do; see .cluster/health-details\n"
     "  cat .metrics                        metrics for Prometheus\n"
     "  cat .brokers/2/state                a node; also host, port, rack, version, disk, uptime,\n"
     "                                      leaders, replicas\n"

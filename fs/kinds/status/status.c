@@ -88,7 +88,8 @@ static void health_render_run(struct node_op *op)
         foreign_health_await(op);
         return;
     }
-    struct health_survey survey = {0};
+    /* The same class serves .cluster/health-details. */
+    struct health_survey survey = {.is_detailed = op->op.inode->parent != tree->root};
     survey.lines.without_mount = tree->guard.visitors != NULL; /* `topicfs files` */
     while (!health_survey_turn(&survey, tree->broker, HEALTH_PARTITIONS_MAX)) {
         if (!node_op_pause_await(op, 0)) {

@@ -121,6 +121,35 @@ static void tx_release(struct tree *tree, struct open_file *file)
     monitor_leave(tree->monitor);
 }
 
+/* A close without `commit` is a way to abort. But an unfinished line was meant to count. */
+static void tx_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    char reason[REASON_BYTES];
+    struct tx *tx = *tx_at(file);
+    pid_t closer = request_thread(tree, request);
+    (void)pthread_mutex_lock(&tx->cutting);
+    struct slice line = atomic_load(&tx->drops_line) ? SLICE_EMPTY : lines_kept(&tx->lines);
+    line = typed_trim(typed_without_mark(line));
+    bool is_commit = slice_equals_text(line, "commit");
+    bool is_unfinished = line.size > 0 && !steps_line_ends(line);
+    (void)pthread_mutex_unlock(&tx->cutting);
+    enum error error = ERROR_NONE;
+    if (is_unfinished && open_file_close_seems_last(file, closer))
+        error = ERROR_MALFORMED; /* The release writes the reason to .errors. */
+    if (!is_commit || !open_file_is_used_by(file, closer)) {
+        (void)reply_error(tree, request, error);
+        return;
+    }
+    monitor_enter(tree->monitor);
+    error = tx->broken;
+    memcpy(reason, tx->broken_reason, sizeof reason);
+    monitor_leave(tree->monitor);
+    if (error == ERROR_NONE)
+        (void)reply_error(tree, request, ERROR_NONE);
+    else
+        reply_refusal(tree, request, file->inode, "close", NULL, error, reason);
+}
+
 static void tx_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     if (is_repeated(*tx_at(file)) || tx_awaits_newline(*tx_at(file)))
@@ -178,6 +207,11 @@ static void tx_save(struct tree *tree, struct open_file *file, struct kept_file 
     tx_note(*tx_at(file));
 }
 
+static void tx_init(struct open_file *file)
+{
+    file->skips_flush = true;
+}
+
 static void tx_open(struct node_op *op, struct inode *inode)
 {
     struct tree *tree = op->op.tree;
@@ -218,12 +252,14 @@ const struct file_ops tx_file_ops = {
     .changes_by_reading = true,
     .state_size = sizeof(struct tx *),
     .has_own_inodes = true,
+    .init = tx_init,
     .open = tx_open,
     .poll = tx_poll,
     .held_bytes = tx_held_bytes,
     .read = tx_read,
     .write = tx_write,
     .fsync = tx_fsync,
+    .flush = tx_flush,
     .release = tx_release,
     .conclude = tx_conclude,
     .save = tx_save,

@@ -513,6 +513,7 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
         .broker = tree->broker,
         .user = principal_user(caller),
         .is_stopping = &tree->closing,
+        .renews_id = true,
         .done = step_done,
         .stored = batch_stored,
     };

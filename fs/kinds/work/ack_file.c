@@ -19,9 +19,16 @@ enum {
     BUFFER_UNIT_BYTES = 512,
 };
 
-/* One write(2), or the last line at the release. */
+enum ack_call {
+    ACK_WRITE,
+    ACK_END,   /* fsync(2), or the release: the last line counts without a newline. */
+    ACK_CHECK, /* close(2): the last line is only checked, because a process may still continue it.
+                */
+};
+
 struct ack_op {
     struct op op;
+    enum ack_call call;
     size_t size;
     struct acks acks;
     struct ack_relay relay;
@@ -65,8 +72,8 @@ static const char *line_problem(struct slice head, struct slice text)
     (void)typed_word(&text);
     if (releases && text.size > 0) /* More than an id is left. */
         return BAD_DELAY_REASON;
-    return "write one PARTITION:OFFSET a line, such as 0:17, as it stands before the tab in claim; "
-           "for values with newlines read claim.json, and write its lines";
+    return "write one PARTITION:OFFSET a line, such as 0:17, as it stands before the tab in claim, "
+           "or whole lines of claim or claim.json";
 }
 
 static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
@@ -92,7 +99,8 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
             (void)snprintf(ack->acks.reason, sizeof ack->acks.reason, "%s", BAD_DELAY_REASON);
         return;
     }
-    if (acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
+    if (ack->call == ACK_CHECK ? acks_check(&ack->acks, id, verdict)
+                               : acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
         return;
     if (!slice_is_null(ack->acks.user))
         ack_relay_add(&ack->relay, id, verdict);
@@ -169,7 +177,7 @@ static bool ack_reply(struct op *op)
 {
     if (op->fuse == NULL)
         return true;
-    if (op->error != ERROR_NONE)
+    if (op->error != ERROR_NONE || container_of(op, struct ack_op, op)->call != ACK_WRITE)
         return reply_error(op->tree, op->fuse, op->error);
     return reply_written(op->tree, op->fuse, container_of(op, struct ack_op, op)->size);
 }
@@ -200,7 +208,7 @@ static void last_line_apply(struct ack_op *ack, const struct kept_ack_line *line
 
 /* Without a request it is the release. */
 static void ack_run(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                    struct slice bytes)
+                    enum ack_call call, struct slice bytes)
 {
     struct ack_op *ack = memory_allocate(sizeof *ack);
     if (ack == NULL) {
@@ -208,7 +216,9 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
             (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
         return;
     }
-    op_begin(&ack->op, tree, request, file->inode, request != NULL ? "write" : "close");
+    const char *verb = call == ACK_END && request != NULL ? "fsync" : "close";
+    op_begin(&ack->op, tree, request, file->inode, call == ACK_WRITE ? "write" : verb);
+    ack->call = call;
     ack->op.caller = file->caller;
     ack->op.reply = ack_reply;
     ack->op.is_late = request == NULL;
@@ -227,8 +237,10 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
     };
     ack->relay = (struct ack_relay){.op = &ack->op, .acks = &ack->acks};
     acks_begin(&ack->acks);
-    if (request != NULL)
+    if (call == ACK_WRITE)
         write_apply(ack, file, bytes);
+    else if (call == ACK_END && request != NULL && !state_of(file)->line.may_be_cut)
+        write_apply(ack, file, slice_of("\n"));
     else
         last_line_apply(ack, &state_of(file)->line);
     ack_relay_send(&ack->relay);
@@ -240,23 +252,37 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
 static void ack_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                       const struct file_io *io)
 {
-    ack_run(tree, request, file, io->bytes);
+    ack_run(tree, request, file, ACK_WRITE, io->bytes);
+}
+
+static void ack_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    ack_run(tree, request, file, ACK_END, SLICE_EMPTY);
+}
+
+static void ack_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    if (open_file_close_seems_last(file, request_thread(tree, request)))
+        ack_run(tree, request, file, ACK_CHECK, SLICE_EMPTY);
+    else
+        (void)reply_error(tree, request, ERROR_NONE);
 }
 
 static void ack_release(struct tree *tree, struct open_file *file)
 {
     if (state_of(file)->line.size > 0)
-        ack_run(tree, NULL, file, SLICE_EMPTY);
+        ack_run(tree, NULL, file, ACK_END, SLICE_EMPTY);
 }
 
 static void ack_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    ack_run(tree, request, file, slice_of("\n"));
+    ack_run(tree, request, file, ACK_WRITE, slice_of("\n"));
 }
 
 static void ack_init(struct open_file *file)
 {
     state_of(file)->size = sizeof(struct kept_ack);
+    file->skips_flush = true;
 }
 
 static void ack_open(struct node_op *op, struct inode *inode)
@@ -305,6 +331,8 @@ const struct file_ops ack_file_ops = {
     .init = ack_init,
     .open = ack_open,
     .write = ack_write,
+    .fsync = ack_fsync,
+    .flush = ack_flush,
     .abandon = ack_abandon,
     .release = ack_release,
     .conclude = ack_conclude,

@@ -168,6 +168,7 @@ static struct worker *reader_find(const struct acks *acks, struct record_id id)
         struct worker *worker = acks_reader(acks, container_of(link, struct open_file, link));
         if (worker == NULL)
             continue;
+        worker_retry(worker);
         enum claim_state state = worker_claim_state(worker, id);
         if (state == CLAIM_HELD)
             return worker;
@@ -177,6 +178,24 @@ static struct worker *reader_find(const struct acks *acks, struct record_id id)
     return found;
 }
 
+static bool verdict_fits(struct acks *acks, const struct worker *worker, struct verdict verdict)
+{
+    if (worker->shared.queue != NULL || verdict.outcome == CLIENT_ACCEPT)
+        return true;
+    if (acks_fail(acks, ERROR_INVALID_REQUEST))
+        (void)snprintf(acks->reason, sizeof acks->reason,
+                       "release and reject need a share group: see .type in the group's directory");
+    return false;
+}
+
+bool acks_check(struct acks *acks, struct record_id id, struct verdict verdict)
+{
+    const struct worker *worker = reader_find(acks, id);
+    if (worker != NULL)
+        (void)verdict_fits(acks, worker, verdict);
+    return worker != NULL;
+}
+
 bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict)
 {
     struct worker *worker = reader_find(acks, id);
@@ -184,10 +203,7 @@ bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict)
         return false;
     if (worker->shared.queue != NULL)
         ack_settle(acks, worker, worker_queue_find(worker, id), verdict);
-    else if (verdict.outcome == CLIENT_ACCEPT)
+    else if (verdict_fits(acks, worker, verdict))
         ack_wait_add(acks, worker, worker_acknowledge(worker, id));
-    else if (acks_fail(acks, ERROR_INVALID_REQUEST))
-        (void)snprintf(acks->reason, sizeof acks->reason,
-                       "release and reject need a share group: see .type in the group's directory");
     return true;
 }

@@ -34,6 +34,9 @@ void acks_cancel(struct acks *acks);
 /* False: no reader knows the record. */
 bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict);
 
+/* As acks_apply, but it settles nothing. */
+bool acks_check(struct acks *acks, struct record_id id, struct verdict verdict);
+
 /* Whether this is the first failure. The caller then sets the reason. */
 bool acks_fail(struct acks *acks, enum error error);
 

@@ -64,7 +64,14 @@ bool line_end_is_added(uint32_t sum_before, struct slice value)
         return false;
     if (sum_before == 0) /* The word stands alone behind the tab. */
         return !is_duration(typed_word(&value));
-    return sum_before == end_of_first_line(value).sum;
+    struct line_end shown = {0};
+    for (size_t i = 0; i < value.size; i++) {
+        struct slice bytes =
+            value.data[i] == '\n' ? slice_of(CLAIM_NEWLINE) : slice_from(value.data + i, 1);
+        for (size_t k = 0; k < bytes.size; k++)
+            line_end_add(&shown, bytes.data[k]);
+    }
+    return sum_before == shown.sum;
 }
 
 bool line_names_delay(struct slice words)

@@ -7,6 +7,9 @@
 
 #include "base/slice.h"
 
+/* Stands for a newline in a value of `claim`. A second line would count as a job, with any id. */
+#define CLAIM_NEWLINE "\\x0a"
+
 /* The part of a line behind its id, which may have any length. It starts as all zero. */
 struct line_end {
     uint8_t word[24]; /* The start of the last word. */

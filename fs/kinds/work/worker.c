@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "fs/tree/principals.h"
+#include "handle/security/access.h"
 
 #include <stdio.h>
 
@@ -184,7 +185,7 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
             !is_among(partition->consumer.partition, indexes, count))
             partition_give_up(worker, partition);
     }
-    worker->is_resumed = false;
+    worker->is_resumed = worker->lacks_assignment = false;
     for (uint32_t i = 0; i < count; i++) {
         if (worker_partition_find(worker, indexes[i]) == NULL &&
             worker_partition_add(worker, indexes[i]) == NULL)
@@ -195,6 +196,57 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
     worker_offsets_go_on(worker);
 }
 
+/* ---- access rules ---- */
+
+/* The caller's groups may have changed, and only the leaders check the reader of a `.tx`. */
+static void user_renew(struct worker *worker)
+{
+    struct slice user = principal_user(worker->caller);
+    if (user.data == worker->member.user.data)
+        return;
+    worker->member.user = user;
+    list_for_each(link, &worker->partitions)
+    {
+        container_of(link, struct assigned, link)->consumer.user = user;
+    }
+}
+
+static bool refusal_is_over(const struct worker *worker)
+{
+    const struct client_member *member = &worker->member;
+    return (worker->error == ERROR_TOPIC_AUTHORIZATION_FAILED ||
+            worker->error == ERROR_GROUP_AUTHORIZATION_FAILED) &&
+           worker->caller != NULL && !worker->is_closing &&
+           access_allows_user(member->broker, member->user, ACL_READ, ACL_GROUP, member->group) &&
+           access_allows_user(member->broker, member->user, ACL_READ, ACL_TOPIC, member->topic);
+}
+
+/* Any other failure that the refusal has hidden comes again. */
+void worker_retry(struct worker *worker)
+{
+    struct client_consumer *fetching = worker->current.fetching;
+    user_renew(worker);
+    if (!refusal_is_over(worker))
+        return;
+    worker->error = ERROR_NONE;
+    list_for_each(link, &worker->partitions)
+    {
+        container_of(link, struct assigned, link)->consumer.error = ERROR_NONE;
+    }
+    if (worker->shared.queue != NULL) {
+        worker->error = worker_queue_retry(worker);
+    } else {
+        client_member_retry(&worker->member);
+        worker->must_seek = client_member_is_settled(&worker->member);
+        worker_offsets_go_on(worker);
+    }
+    if (fetching != NULL) {
+        fetching->user = worker->member.user;
+        fetching->error = ERROR_NONE;
+        client_consumer_fetch(fetching);
+    }
+}
+
 /* ---- opening and closing ---- */
 
 /* A share group refuses JoinGroup with this error. So no open(2) has to ask for the type. */
@@ -203,6 +255,7 @@ static void member_failed(struct client_member *member, enum error error)
     struct worker *worker = container_of(member, struct worker, member);
     bool has_read = !list_empty(&worker->partitions) || worker->current.record != NULL ||
                     worker->current.fetching != NULL;
+    worker->lacks_assignment = true;
     if (error == ERROR_INCONSISTENT_GROUP_PROTOCOL && worker->mode != WORKER_TX && !has_read &&
         !worker->is_closing) {
         error = worker_queue_join(worker, SLICE_EMPTY);

@@ -2,6 +2,7 @@
 /* The records that `claim` has given and that are not acknowledged yet. A group has one offset a
  * partition, which stays at the oldest of them. */
 #include "base/assertion.h"
+#include "fs/kinds/work/line_end.h"
 #include "fs/kinds/work/worker_state.h"
 
 void claim_line_write(const struct record_place *place, const struct record *record,
@@ -11,8 +12,16 @@ void claim_line_write(const struct record_place *place, const struct record *rec
     text_add_bytes(line, ":", 1);
     text_add_number(line, record->offset);
     text_add_bytes(line, "\t", 1);
-    if (record->value.size > 0)
-        text_add_bytes(line, record->value.data, record->value.size);
+    /* Nothing else is escaped, so a value of one line is shown as it is. */
+    struct slice rest = record->value;
+    for (const uint8_t *end; rest.size > 0 && (end = memchr(rest.data, '\n', rest.size)) != NULL;) {
+        size_t size = (size_t)(end - rest.data);
+        text_add_bytes(line, rest.data, size);
+        text_add_bytes(line, CLAIM_NEWLINE, strlen(CLAIM_NEWLINE));
+        rest = slice_from(end + 1, rest.size - size - 1);
+    }
+    if (rest.size > 0)
+        text_add_bytes(line, rest.data, rest.size);
     text_add_bytes(line, "\n", 1);
 }
 

@@ -378,6 +378,46 @@ enum error worker_queue_adopt(struct worker *worker, struct record_id id,
     return ERROR_NONE;
 }
 
+static void end_if_unused(struct queue *queue, bool leaves)
+{
+    if (!list_empty(&queue->workers))
+        return;
+    list_remove(&queue->link);
+    client_share_end(&queue->share, leaves);
+}
+
+/* A member that has failed sends nothing, so its releases only free the deliveries. */
+enum error worker_queue_retry(struct worker *worker)
+{
+    struct worker_shared *shared = &worker->shared;
+    struct queue *before = shared->queue;
+    if (!list_empty(&before->link))
+        return ERROR_NONE;
+    list_remove(&shared->link);
+    enum error error = worker_queue_join(worker, before->share.member_id);
+    if (error != ERROR_NONE) {
+        list_push(&before->workers, &shared->link);
+        return error;
+    }
+    struct list held;
+    list_move(&shared->held, &held);
+    for (struct list *link; (link = list_take(&held)) != NULL;) {
+        struct client_delivery *delivery = container_of(link, struct client_delivery, link);
+        struct record_id id = {delivery->partition, delivery->offset};
+        if (delivery->outcome != CLIENT_RENEW)
+            continue;
+        if (error == ERROR_NONE)
+            error = worker_queue_adopt(worker, id,
+                                       delivery == shared->ahead ? CLIENT_RELEASE : CLIENT_RENEW);
+        if (worker->current.delivery == delivery)
+            worker->current.delivery = worker_queue_find(worker, id);
+        client_share_settle(&before->share, delivery, CLIENT_RELEASE);
+    }
+    shared->ahead = NULL;
+    end_if_unused(before, false);
+    return error;
+}
+
 void worker_queue_leave(struct worker *worker)
 {
     struct worker_shared *shared = &worker->shared;
@@ -400,8 +440,5 @@ void worker_queue_leave(struct worker *worker)
     shared->ahead = NULL;
     shared->queue = NULL;
     list_remove(&shared->link);
-    if (list_empty(&queue->workers)) {
-        list_remove(&queue->link);
-        client_share_end(&queue->share, !worker->stays_member);
-    }
+    end_if_unused(queue, !worker->stays_member);
 }

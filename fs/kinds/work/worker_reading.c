@@ -101,7 +101,7 @@ static bool current_is_back(struct worker *worker)
  * too many records are claimed. */
 static struct assigned *partition_with_record(struct worker *worker)
 {
-    if (worker->claim_count == CLAIMS_MAX)
+    if (worker->claim_count == CLAIMS_MAX || worker->lacks_assignment)
         return NULL;
     list_for_each(link, &worker->partitions)
     {
@@ -221,6 +221,7 @@ static void record_request(struct worker *worker, bool waits)
 bool worker_poll(struct worker *worker, struct open_file *file, bool waits)
 {
     worker->polled = file;
+    worker_retry(worker);
     if (is_ready(worker))
         return true;
     record_request(worker, waits);
@@ -362,19 +363,6 @@ static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *r
     return one;
 }
 
-/* The caller's groups may have changed, and only the leaders check the reader of a `.tx`. */
-static void user_renew(struct worker *worker)
-{
-    struct slice user = principal_user(worker->caller);
-    if (user.data == worker->member.user.data)
-        return;
-    worker->member.user = user;
-    list_for_each(link, &worker->partitions)
-    {
-        container_of(link, struct assigned, link)->consumer.user = user;
-    }
-}
-
 void worker_read(struct tree *tree, struct fuse_req *request, struct worker *worker, size_t size,
                  uint64_t position, bool waits)
 {
@@ -385,7 +373,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
     read->op.is_interruptible = true;
     monitor_enter(tree->monitor);
     op_enter(&read->op);
-    user_renew(worker);
+    worker_retry(worker);
     list_push(&worker->reads, &read->wait.link);
     worker_serve(worker);
     if (!waits && !read->op.complete) {
@@ -405,6 +393,7 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
         return;
     monitor_enter(tree->monitor);
     op_enter(&ack->op);
+    worker_retry(worker);
     struct slice rest = typed_trim(typed_without_mark(bytes));
     ack->verdict = verdict_take(&rest);
     ack->has_bad_delay = ack->verdict.outcome == CLIENT_RELEASE && rest.size > 0 &&

@@ -87,10 +87,11 @@ struct worker {
     struct list commit_waits;    /* struct commit_wait, oldest first. */
     struct timer waits_timer;    /* From afar they end after timeo. */
     struct open_file *polled;    /* NULL: poll(2) was never called. */
-    enum error error;            /* Final. */
+    enum error error;            /* Final, unless it is a refusal: see worker_retry. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
     bool has_lost;               /* See worker_has_all. */
     bool is_resumed;             /* Until the first assignment: `partitions` are those of before. */
+    bool lacks_assignment;       /* The member has failed, so `partitions` may be another's. */
 
     struct client_request request; /* OffsetFetch after an assignment, else OffsetCommit. */
     struct timer timer;            /* Runs while there is no memory for a request. */
@@ -143,6 +144,10 @@ void worker_consumer_init(struct worker *worker, struct client_consumer *consume
                           struct source_supply *supply, int32_t index);
 void worker_release(struct worker *worker);
 
+/* Precedes each use. A worker that was refused goes on at its place if its user has the rules now.
+ */
+void worker_retry(struct worker *worker);
+
 /* The end of worker_close, when no request for offsets is left. May free the worker. */
 void worker_leave(struct worker *worker);
 
@@ -190,6 +195,10 @@ bool worker_queue_is_known(const struct worker *worker);
 
 /* `former_id` is as for client_share_start. OUT_OF_MEMORY. */
 enum error worker_queue_join(struct worker *worker, struct slice former_id);
+
+/* If the member has failed, the worker takes its records to a new one with that id. OUT_OF_MEMORY.
+ */
+enum error worker_queue_retry(struct worker *worker);
 
 /* Releases the records that are not settled. These two accept a worker of a classic group. */
 void worker_queue_leave(struct worker *worker);

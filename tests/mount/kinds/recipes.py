@@ -144,7 +144,7 @@ RECIPES: dict[str, list[Sample]] = {
         worker("take", AT_MOST_ONCE, group_type="share"),
     ],
     "ack": [
-        Writer(".groups/$P/$P/ack", ("claim", "write $I\n"), (CLAIM, *APPEND), GROUP, truth=counts(OFFSET),
+        Writer(".groups/$P/$P/ack", ("claim", "write $I\n", "fsync"), (CLAIM, *APPEND), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
         Writer(".groups/$P/$P/ack", ("claim", *replace("$I")), (CLAIM,), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
