@@ -8,5 +8,6 @@ release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt")
 . "$source_root/tests/released.sh"
 . "$source_root/tests/life/life.bash"
 
+grep -qE 'client=(java|franz-go|sarama)' "$source_root"/tests/life/stories/*.story || compiled_clients=no
 run_stories --jobs 4 "$source_root"/tests/life/stories/*.story
 finish

@@ -27,7 +27,8 @@ from .story import Line, Story, parse, text_of
 
 
 def let_happen(stage: Stage, event: Line) -> None:
-    for user in stage.users:
+    for user in list(stage.users):
+        stage.ask(user, user.expect_event)
         user.met.append(event.verb)
     EVENTS[event.verb].happen(stage, **event.options)
 

@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from random import Random
 from typing import NamedTuple
 
+from .consumers import CONSUMERS
 from .events import EVENTS
 from .meetings import DRAWN_EVENTS, Meeting, can_follow, meetings_in, possible_meetings
 from .rights import GUEST_WRITERS, LIMITED
@@ -29,9 +30,7 @@ class Plot(NamedTuple):
 
 
 def is_playable(events: list[str]) -> bool:
-    """Days that pass while a node is away are an absence too, which the last release does not stand."""
-    before = events[:events.index("upgrade")] if "upgrade" in events else []
-    return all(itertools.starmap(can_follow, itertools.combinations(events, 2))) and ("away", "days") not in itertools.combinations(before, 2)
+    return all(itertools.starmap(can_follow, itertools.combinations(events, 2)))
 
 
 def draw_plot(random: Random, counts: Counter[Meeting]) -> Plot:
@@ -53,7 +52,8 @@ def draw_plot(random: Random, counts: Counter[Meeting]) -> Plot:
 
     def worth(names: list[str]) -> int:
         gains = gains_in(names)
-        return sum(gains[kind] for kind in [*best(writer_kinds, gains, len(TOPICS)), *best(reader_kinds, gains, reader_count), "guest", "stranger"])
+        kinds = [*best(writer_kinds, gains, len(TOPICS)), *best(reader_kinds, gains, reader_count), *CONSUMERS, "guest", "stranger"]
+        return sum(gains[kind] for kind in kinds)
 
     for _ in range(random.randint(2, 6)):
         longer = [[*events[:at], name, *events[at:]] for name in DRAWN_EVENTS for at in range(len(events) + 1)]
@@ -108,6 +108,7 @@ def draw_lines(random: Random, plot: Plot) -> Story:
     # A partition keeps two copies, so one with only two replicas waits for a bad link unless a node is fenced.
     has_bad_link = any(re.match("link-|node-(?!cut)", line.options.get("fault", "")) for line in rest)
     readers = itertools.cycle(random.sample(plot.readers, len(plot.readers)))
+    consumers = dict(zip(random.sample(TOPICS, 2 * len(CONSUMERS)), itertools.cycle(CONSUMERS)))
     for number, (name, writer) in enumerate(zip(TOPICS, random.sample(plot.writers, len(TOPICS)))):
         replicas = random.sample("123", 3 if has_bad_link else random.choice([2, 2, 3])) if cluster["nodes"] == "3" else ["1"]
         topic = {"topic": name, "replicas": ",".join(replicas), "policy": inherited if number == heir else policies[number],
@@ -115,6 +116,7 @@ def draw_lines(random: Random, plot: Plot) -> Story:
         if topic["policy"] == inherited and (number == heir or random.random() < 0.7):
             topic["inherits"] = "yes"
         verbs = [writer, *extras[number:number + 1], *itertools.islice(readers, random.choice([1, 1, 2]))]
+        verbs += [consumers[name]] if name in consumers else []
         lines = [Line(verb, {"topic": name} | USERS[verb].draw(random, topic)) for verb in verbs]
         early = 1 + len(extras[number:number + 1])
         opening += [Line("create", topic), *lines[:early]]

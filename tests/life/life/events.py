@@ -75,8 +75,19 @@ def delete_records(stage: Stage, keep: str = "30") -> None:
             delete_before(stage, (topic.name, index), start)
 
 
-def compaction(stage: Stage) -> None:
-    """The cleaner is held back between these events, so that the judge can demand every other record."""
+def write_spent_segments(stage: Stage, count: int) -> None:
+    for topic in topics_of(stage, "compaction"):
+        topic.spent_segments = count
+    stage.turn()
+    for topic in stage.topics.values():
+        topic.spent_segments = 0
+
+
+def compaction(stage: Stage, empties: str = "0") -> None:
+    """It `empties` at least so many segments in a row. The cleaner is held back between these events, so that the judge can
+    demand every other record."""
+    if int(empties):
+        write_spent_segments(stage, int(empties))
     topics = topics_of(stage, "compaction")
     stage.has_loose_cleaner |= bool(stage.bad_nodes)
     for topic in topics:
@@ -109,7 +120,7 @@ def bookmarks(stage: Stage) -> list[Bookmark]:
     return [user for user in stage.users if isinstance(user, Bookmark)]
 
 
-def days(stage: Stage) -> None:
+def days(stage: Stage, empties: str = "0") -> None:
     """Two days pass. Users work and the cleaner runs, before and after the clocks jump."""
     for user in bookmarks(stage):  # The trash keeps a group for one day.
         stage.ask(user, user.undelete)
@@ -119,15 +130,19 @@ def days(stage: Stage) -> None:
         topic.ledger.allow_compaction(stage.day)
     with (stage.home / "later").open("r+b") as file:
         file.write(struct.pack("q", stage.day * DAY_MS // 1000))
+    stage.upsets += 1
+    stage.has_slept = True
     stage.turn()
-    compaction(stage)
+    stage.has_slept = False
+    compaction(stage, empties)
 
 
 def chosen(stage: Stage, node: str) -> list[Node]:
     return stage.running() if node == "each" else [stage.nodes[int(node) - 1]]
 
 
-def end(node: Node, number: signal.Signals) -> None:
+def end(stage: Stage, node: Node, number: signal.Signals) -> None:
+    stage.upsets += 1
     node.send(number)
     if (status := node.wait_for_end()) != (-number if number == signal.SIGKILL else 0):
         raise Failed(f"node {node.number} has the status {status} after {number.name}")
@@ -143,7 +158,7 @@ def start(stage: Stage, node: Node) -> None:
 
 def end_and_start(stage: Stage, node: Node, number: signal.Signals = signal.SIGUSR2) -> None:
     with stage.trying():
-        end(node, number)
+        end(stage, node, number)
         start(stage, node)
 
 
@@ -169,7 +184,7 @@ def away(stage: Stage, node: str) -> None:
     """The node stops, and its mount ends. It stays away until the line `back`."""
     for one in chosen(stage, node):
         stage.leave(one.mount)
-        end(one, signal.SIGTERM)
+        end(stage, one, signal.SIGTERM)
         one.kill()
         stage.client.informant = (stage.running() or [one])[-1]
 
@@ -195,6 +210,7 @@ def reassign(stage: Stage, change: Callable[[list[int]], list[int]], *others: Pl
         return all(stage.replicas_of(place) == nodes and stage.client.state_of(place)["LeaderId"] == nodes[0]
                    for place, nodes in wanted.items())
 
+    stage.upsets += 1
     with stage.writing():
         for (name, index), nodes in wanted.items():
             stage.administer("alter_partition_reassignments", 0,
@@ -222,11 +238,11 @@ def add_partition(stage: Stage) -> None:
         topic.ledger.partitions.append([])
 
 
-def absence(stage: Stage, node: str) -> None:
+def absence(stage: Stage, node: str, empties: str = "0") -> None:
     """The node misses tombstones and markers for longer than delete.retention.ms."""
     away(stage, node)
     stage.turn()
-    days(stage)
+    days(stage, empties)
     back(stage)
 
 
@@ -279,7 +295,9 @@ def flip(stage: Stage, node: str, when: str = "running") -> None:
         return
     for place in places_on(stage, one):
         damage.flip(one, place, 0)
+    stage.has_young_damage = True
     stage.turn()  # A reader may meet the damage first.
+    stage.has_young_damage = False
     with stage.writing():
         begin_scrub(stage)
     damage.await_repair()
@@ -437,12 +455,14 @@ def network(stage: Stage, fault: str, at: str = "other") -> None:
     if not fault.startswith("name-server"):  # These hit all nodes alike.
         stage.give_up_on([stage.nodes[number - 1] for number in ([lower, higher] if (hits, at) == ("link", "other") else [hit])])
     stage.has_fault = stage.had_fault = True
+    stage.upsets += 1
     with stage.writing():
         wire.apply(fault, hit, others)
 
 
 def heal(stage: Stage) -> None:
     if stage.cluster.wire and stage.has_fault:
+        stage.upsets += 1
         with stage.writing():
             stage.cluster.wire.heal()
         stage.count_on_all()
@@ -461,20 +481,20 @@ class Event(NamedTuple):
     needs: Options = {}  # Options of the story's first line.
     policies: tuple[str, ...] = POLICIES  # It concerns the topics with such a cleanup.policy.
     needs_all_nodes: bool = False
-    is_new: bool = False  # The last release does not stand it, so it comes after the upgrade.
 
 
 ANY_NODE = {"node": ["1", "2", "3", "each"]}
 ONE_NODE = {"node": ["1", "2", "3"]}
 ANY_END = {"by": ["restart", "kill", "stop"]}
+EMPTIES = {"empties": ["0", "12"]}  # librdkafka gives up after ten fetches without a record.
 THREE = {"nodes": "3"}
 DELETING = ("delete", "compact,delete")
 EVENTS = {
     "retention": Event(retention, {"by": ["size", "size", "age"]}, policies=DELETING),
     "delete-records": Event(delete_records, {"keep": ["0", "30", "100"]}, policies=DELETING),
-    "compaction": Event(compaction, policies=("compact", "compact,delete")),
+    "compaction": Event(compaction, EMPTIES, policies=("compact", "compact,delete")),
     "tiering": Event(tiering, needs={"backup": "yes"}, policies=("delete",)),
-    "days": Event(days),
+    "days": Event(days, EMPTIES),
     "restart": Event(restart, ANY_NODE, needs_all_nodes=True),
     "kill": Event(kill, ANY_NODE, needs_all_nodes=True),
     "stop": Event(stop, ANY_NODE, needs_all_nodes=True),
@@ -484,20 +504,19 @@ EVENTS = {
     "move": Event(move, needs=THREE, needs_all_nodes=True),
     "elect": Event(elect, needs=THREE, needs_all_nodes=True),
     "add-partition": Event(add_partition),
-    "absence": Event(absence, ONE_NODE, THREE, needs_all_nodes=True, is_new=True),
-    "scrub": Event(scrub, needs=THREE, needs_all_nodes=True, is_new=True),
-    "flip": Event(flip, ONE_NODE, THREE, needs_all_nodes=True, is_new=True),
+    "absence": Event(absence, ONE_NODE | EMPTIES, THREE, needs_all_nodes=True),
+    "scrub": Event(scrub, needs=THREE, needs_all_nodes=True),
+    "flip": Event(flip, ONE_NODE, THREE, needs_all_nodes=True),
     "lose": Event(lose, ONE_NODE | {"segments": ["oldest", "oldest", "newest"], "also": ["nothing", "list", "era"]}, THREE,
-                  needs_all_nodes=True, is_new=True),
-    "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, needs_all_nodes=True, is_new=True),
-    "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, needs_all_nodes=True, is_new=True),
-    "tidy": Event(tidy, is_new=True),
-    "rmdir": Event(rmdir, is_new=True),
-    "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True, is_new=True),  # Its key is drawn from the nodes' files.
-    "differ": Event(differ, ONE_NODE | {"key": HARMFUL_KEYS} | ANY_END, THREE, needs_all_nodes=True, is_new=True),
-    "network": Event(network, {"fault": list(FAULTS), "at": ["controller", "other"]}, THREE | {"wire": "yes"},
-                     needs_all_nodes=True, is_new=True),
+                  needs_all_nodes=True),
+    "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, needs_all_nodes=True),
+    "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, needs_all_nodes=True),
+    "tidy": Event(tidy),
+    "rmdir": Event(rmdir),
+    "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True),  # Its key is drawn from the nodes' files.
+    "differ": Event(differ, ONE_NODE | {"key": HARMFUL_KEYS} | ANY_END, THREE, needs_all_nodes=True),
+    "network": Event(network, {"fault": list(FAULTS), "at": ["controller", "other"]}, THREE | {"wire": "yes"}, needs_all_nodes=True),
     "heal": Event(heal),
     "correct": Event(correct, needs_all_nodes=True),
-    "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, needs_all_nodes=True, is_new=True),
+    "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, needs_all_nodes=True),
 }

@@ -60,13 +60,22 @@ class Reading:
     ledger: Ledger
     partition: int | None = None  # None stands for all.
     has_keys: bool = True  # Without keys, one tombstone looks like another.
-    may_repeat: bool = False
+    repeats_left: float = 0  # How often it may still go back in a partition. Without an order each repeated record counts.
     is_ordered: bool = True
     unselected: set[Record] = dataclasses.field(default_factory=set)
     optional: set[Record] = dataclasses.field(default_factory=set)
     got: set[Record] = dataclasses.field(default_factory=set)
     reached: dict[int, int] = dataclasses.field(default_factory=dict)
+    latest: dict[int, int] = dataclasses.field(default_factory=dict)  # It differs from `reached` while records are repeated.
+    committed: dict[int, int] = dataclasses.field(default_factory=dict)  # No record below these offsets may be repeated.
     empty_lines: int = 0
+
+    def note_commit(self, offsets: dict[int, int]) -> None:
+        for index, offset in offsets.items():
+            self.committed[index] = max(offset, self.committed.get(index, 0))
+
+    def is_within(self, offsets: dict[int, int]) -> bool:
+        return all(offset < offsets.get(index, 0) for index, offset in self.reached.items())
 
     def selected(self) -> list[Record]:
         return [record for record in self.ledger.by_content.values()
@@ -82,8 +91,11 @@ class Reading:
                 self.take_record(key, value)
             else:
                 self.empty_lines += 1
-        if self.empty_lines > sum(record.value is None for record in self.selected()) and not self.may_repeat:
+        if self.empty_lines > sum(record.value is None for record in self.selected()):
             raise Wrong("gets more empty lines than there are tombstones")
+        self.require_no_gap()
+
+    def require_no_gap(self) -> None:
         skipped = [record for record in self.missing() if record.offset < self.reached.get(record.partition, -1)]
         if skipped and self.is_ordered:
             raise Wrong(f"skips {len(skipped)} records, from {skipped[0]} to {skipped[-1]}")
@@ -96,9 +108,15 @@ class Reading:
         if record in self.unselected or self.partition not in (None, record.partition):
             raise Wrong(f"gets {record}, which it has not selected")
         reached = self.reached.get(record.partition, -1)
-        if not self.may_repeat and (record in self.got or (self.is_ordered and record.offset < reached)):
-            raise Wrong(f"{'repeats' if record in self.got else 'goes back to'} {record} after offset {reached}")
+        if record in self.got or (self.is_ordered and record.offset < reached):
+            words = f"{'repeats' if record in self.got else 'goes back to'} {record} after offset {reached}"
+            self.repeats_left -= not self.is_ordered or record.offset <= self.latest[record.partition]
+            if record.offset < (committed := self.committed.get(record.partition, 0)):
+                raise Wrong(f"{words}, although it has committed {committed}")
+            if self.repeats_left < 0:
+                raise Wrong(words)
         self.got.add(record)
+        self.latest[record.partition] = record.offset
         self.reached[record.partition] = max(reached, record.offset)
 
     def require_all(self) -> None:

@@ -20,35 +20,20 @@ class Known(NamedTuple):
         return bool(re.match(self.user, user) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
 
 
-REMOVAL = r"\n(retention|delete-records|compaction|days|absence|roll)"
-HAND_OVER = r"\n(restart|kill|upgrade|omit|differ|correct|roll)"
-BEFORE_UPGRADE = r"JOINS(?!.*\nupgrade)"
-MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
+EMPTIED = r"^((?!\nupgrade).)*empties=[1-9]"  # Under the last release.
 
 TODAY = [
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
           "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|lose|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
+    Known("a queue counts a delivery whose answer a bad network has lost, and so skips a record that no reader has got",
+          "queue", "lacks .* the delivery limit", r"JOINS.*\nnetwork fault=(link|node)-"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
-    Known("a mirror copies no offsets for five minutes after its machine has slept",
-          "standby", "waits in vain until the standby has the offsets", BEFORE_UPGRADE + r".*\ndays"),
-    Known("an idle registry misses a tombstone that compaction has removed", "", ".* deleted for good", r"asks=one.*JOINS.*\ndays"),
-    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", BEFORE_UPGRADE),
-    Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
-    Known("splice stops at an earlier size once the node has lost its replica", "cat.*tools=rust", "lacks", BEFORE_UPGRADE + r".*\nmove"),
-    Known("the name of an open file has a smaller size after a removal", "tail.*tools=rust", ".*file truncated", f"JOINS.*{REMOVAL}"),
-    Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
-    Known("a restart loses the place of an open file after a removal",
-          "read|follow|tail|rsyslog", MISPLACED, f"JOINS.*{REMOVAL}.*{HAND_OVER}"),
-    Known("a restart loses the place in .raw after the gap of a transaction's marker",
-          r"(read|follow|tail).*file=\S*\.raw/", MISPLACED, rf"\n(produce-)?tx .*JOINS.*{HAND_OVER}"),
-    Known("the rest of a half-read record is not handed over",
-          "(read|follow|tail).*pace=(idle|slow)", "gets a torn", rf"JOINS.*\nupgrade.*{REMOVAL}"),
-    Known("a file keeps its number after a removal while another program has it open",
-          "logtail", MISPLACED, rf"\n(read|tail|rsyslog).*{REMOVAL}"),
-    Known("a file without a replica keeps its number after compaction",
-          "logtail.*at=no-replica", MISPLACED, r"JOINS.*\n(compaction|days)"),
+    Known("a fetch returns only the empty batch of a segment that compaction has emptied",
+          "(reread|consume|standby).*client=(kcat|librdkafka|kafkajs|sarama)", r"(\S+ )?lacks", rf"{EMPTIED}(?!.*\nupgrade)"),
+    Known("librdkafka has given up at such batches, which shows later with a reader that lags",
+          "consume.*client=(kcat|librdkafka)", "lacks.*too large to fetch", EMPTIED),
 ]
 
 

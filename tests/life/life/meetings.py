@@ -17,8 +17,7 @@ Meeting = tuple[str, str, str]
 
 def can_follow(first: str, second: str) -> bool:
     """True if one topic can meet these two events in this order."""
-    is_too_early = second == "upgrade" and (first == "upgrade" or EVENTS[first].is_new)
-    return not is_too_early and not set(EVENTS[first].policies).isdisjoint(EVENTS[second].policies)
+    return not first == second == "upgrade" and not set(EVENTS[first].policies).isdisjoint(EVENTS[second].policies)
 
 
 def possible_meetings() -> list[Meeting]:

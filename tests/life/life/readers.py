@@ -13,18 +13,17 @@ from sweep.client import Failed, Wrong
 from sweep.nodes import PATIENCE, TEST_DIR, Node, wait_until
 from sweep.topics import fetch
 
-from .judge import Reading
+from .consumers import draw_client, read_anew
+from .judge import Reading, Record
 from .settings import KEEP_ALL
 from .story import Options
-from .user import User, draw_place
+from .user import PACES, User, draw_place
 from .views import VIEWS, File, paths_in
 from .world import BAD_NODE_SECONDS, SECONDS, TOPICFS, Command, Topic, World, require
 from .writers import CALLS
 
 TOOLS = {name: TEST_DIR / name for name in ("gnu", "busybox", "rust")}  # The sets of coreutils.
-# After these events a group or a queue may deliver a record again, because a member or a coordinator has changed.
-REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition", "omit", "differ", "correct", "roll",
-              "network", "heal"}
+QUEUE_UNDER_WAY = 101  # The manual allows 100 acknowledgements. The reader has one more record in hand.
 
 
 def selection(world: World, topic: Topic, file: File, selector: str) -> Reading:
@@ -78,33 +77,38 @@ class Cat(Reader):
 
 
 class Logtail(Reader):
-    """Saves the inode number and a position, and closes the file. It may repeat once records were removed."""
+    """Saves the inode number and a position, and closes the file. A run may begin anew if records were removed."""
     files = ["0", "0", ".kv/0", ".json/0"]
-    reading: Reading | None = None
 
-    def prepare(self) -> Reading:
-        self.reading = self.reading or self.select("start")
-        self.reading.may_repeat = any(record.may_be_gone for record in self.reading.selected())
-        return self.reading
+    def __init__(self, world: World, topic: Topic, **options: str) -> None:
+        super().__init__(world, topic, **options)
+        self.reading = self.select("start")
+
+    def may_begin_at(self, first: Record) -> bool:
+        """The replicas of a compacted topic lose their records at different times."""
+        if self.topic.is_compacted:
+            return any(record.may_be_gone for record in self.reading.selected())
+        return any(record.may_be_gone and record.offset < first.offset for record in self.reading.got)
 
     def read(self) -> None:
-        reading = self.prepare()
         self.ship()
         # The manual lets a seek fail if the layout changes under it. logtail hides that, and goes on at its next run.
-        if reading.missing() and self.topic.is_compacted and self.has_met_moved_text():
+        if self.reading.missing() and self.topic.is_compacted and self.has_met_moved_text():
             self.ship()
-        reading.require_all()
+        self.reading.require_all()
 
     def read_on_bad_node(self) -> None:
         """logtail hides a read that fails, so it only must not lose its place."""
-        self.prepare()
         self.ship()
 
     def ship(self) -> None:
-        assert self.reading is not None
         lines = self.world.run("/usr/sbin/logtail", "-f", self.path, "-o", self.scratch / "position").splitlines(True)
         # Its warning about a file that has shrunk goes to standard output.
-        self.reading.take(self.file.view.parse_whole(b"".join(line for line in lines if not line.startswith(b"***"))))
+        pairs = self.file.view.parse_whole(b"".join(line for line in lines if not line.startswith(b"***")))
+        first = next(filter(None, (self.topic.ledger.by_content.get(value or key) for key, value in pairs)), None)
+        if first and first.offset <= self.reading.reached.get(0, -1) and self.may_begin_at(first):
+            self.reading = self.select("start")
+        self.reading.take(pairs)
 
     def has_met_moved_text(self) -> bool:
         name = re.escape(str(self.path.relative_to(self.mount)))
@@ -113,7 +117,7 @@ class Logtail(Reader):
 
 class Follower(Reader):
     """A program that keeps the file open, and prints into a pipe. The pipe holds back a slow or an idle one."""
-    choices = {"pace": ["keen", "keen", "keen", "slow", "idle"]}
+    choices = {"pace": PACES}
     seconds = 15  # How long it may be silent while it lacks a record.
 
     def __init__(self, world: World, topic: Topic, pace: str = "keen", **options: str) -> None:
@@ -249,7 +253,8 @@ class Rsyslog(Follower):
 
 
 class Group(Follower):
-    """The only member of a group. After its mount has ended, it goes on at the group's offsets."""
+    """The only member of a group. After its mount has ended, it goes on at the group's offsets.
+    In each turn the group must commit what its reader has got. None of that may come again."""
     seconds = SECONDS
     files = ["next.json", "take.json"]
     choices = Cat.choices
@@ -259,6 +264,7 @@ class Group(Follower):
         self.group = self.mount / ".groups" / self.scratch.name
         self.path = self.group / topic.name / file
         self.reading = Reading(topic.ledger)
+        self.upsets, self.settled = world.upsets, 0  # It had nothing under way after so many events.
         world.run("mkdir", self.group)
 
     def owed(self) -> Reading:
@@ -267,9 +273,38 @@ class Group(Follower):
     def command(self) -> Command:
         return [TOOLS[self.tools] / "cat", self.path]
 
+    def repeats_for_upset(self) -> int:
+        """An open file repeats nothing, unless a fault of the network or the machines' sleep ends its membership."""
+        may_lapse = self.world.has_fault or self.world.has_slept or "heal" in self.met[self.settled:]
+        return len(self.topic.places) if self.path.stem == "next" and may_lapse else 0
+
     def drain(self, size: int) -> None:
-        self.reading.may_repeat = self.path.stem == "next" and not REBALANCES.isdisjoint(self.met)
+        self.reading.repeats_left += (self.world.upsets - self.upsets) * self.repeats_for_upset()
+        self.upsets = self.world.upsets
         super().drain(size)
+
+    def has_committed(self) -> bool:
+        pairs = (word.split(b":") for word in self.world.run("cat", self.path.with_name("all")).split())
+        offsets = {int(index): int(offset) for index, offset in pairs}
+        self.drain(1 << 20)
+        self.reading.note_commit(offsets)
+        return self.reading.is_within(offsets)
+
+    def read(self) -> None:
+        super().read()
+        require("the group has committed what its reader has got", self.has_committed)
+        if not self.world.has_fault:
+            self.reading.repeats_left, self.settled = 0, len(self.met)
+
+    def stop(self) -> None:
+        """The reader may have records of the event's earlier steps. Those that it has not committed come again."""
+        self.program.kill()
+        self.program.wait()
+        with suppress(Failed):
+            self.drain(1 << 20)
+        if self.path.stem == "next" and not self.reading.is_within(self.reading.committed):
+            self.reading.repeats_left += len(self.topic.places)
+        super().stop()
 
 
 class Queue(Group):
@@ -279,6 +314,17 @@ class Queue(Group):
         super().__init__(world, topic, **options)
         self.reading.is_ordered = False
         world.run("sh", "-c", 'echo share > "$0"', self.group / ".type")
+
+    def repeats_for_upset(self) -> int:
+        return QUEUE_UNDER_WAY
+
+    def catch_up(self) -> None:
+        try:
+            super().catch_up()
+        except Wrong as error:
+            if any(re.search(f'event=share_delivery_limit .*"{self.group.name}"', line) for node in self.world.nodes for line in node.lines()):
+                raise Wrong(f"{error}, after a leader has reported the delivery limit") from error
+            raise
 
 
 class Bookmark(User):
@@ -398,11 +444,20 @@ class Restore(Replicas):
     It wants the topic as it is, without the records that the story has removed."""
     needs = {"backup": "yes"}
 
+    def __init__(self, world: World, topic: Topic, client: str = "kcat", isolation: str = "committed") -> None:
+        super().__init__(world, topic)
+        self.client, self.isolation = client, isolation
+
+    @classmethod
+    def draw(cls, random: Random, topic: Options) -> Options:
+        return draw_client(random)
+
     def finish(self) -> None:
         name = f"{self.topic.name}-restored{len(self.world.programs)}"
         for words in ["now"], ["restore", "--topic", self.topic.name, "--as", name, "--accept", "groups,records,retention"]:
             self.world.run(TOPICFS, "backup", *words, "--bootstrap-server", self.world.brokers)
         self.compare(name)
+        read_anew(self, Reading(self.topic.ledger), self.client, self.isolation, name=name)
 
 
 READERS: dict[str, type[User]] = {

@@ -10,6 +10,7 @@ from typing import Callable, Iterator, NamedTuple
 from sweep.client import Failed, Wrong
 from sweep.nodes import Node
 
+from .consumers import CONSUMERS
 from .contents import compare_replicas
 from .judge import Ledger
 from .own_mount import OwnMount
@@ -31,7 +32,7 @@ from .writers import WRITERS, ByFile, ByTx, Writer
 ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "schemas": Schemas, "table": Table}
 ALL_READERS |= {"http": Http, "http-claim": Worker, "mount": OwnMount, "standby": Standby}
 WRITERS |= {"post": Post}
-USERS = WRITERS | ALL_READERS | LIMITED
+USERS = WRITERS | ALL_READERS | CONSUMERS | LIMITED
 
 
 class Fault(NamedTuple):

@@ -7,16 +7,17 @@ from random import Random
 
 from sweep.batches import make_batch
 from sweep.client import REQUEST_MS, Failed, Place, Wrong
+from sweep.nodes import address_of
 from sweep.topics import EARLIEST, LATEST, fetch
 
+from .consumers import draw_client, read_anew
 from .contents import directory_of, read_replica
 from .judge import Reading
 from .story import Options
 from .user import User
 from .west import MIRROR, NUMBER, West
-from .world import TOPICFS, Topic, World, require
+from .world import COORDINATOR, TOPICFS, Topic, World, require
 
-COORDINATOR = "__consumer_offsets", 0
 STATUS = f".mirrors/{MIRROR}/status"
 COPIED_KEYS = ["cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms"]  # Those that events change.
 RESTARTS = {"restart": signal.SIGUSR2, "kill": signal.SIGKILL}
@@ -168,10 +169,11 @@ mirror_of = functools.cache(Mirror)
 
 
 class Standby(User):
-    def __init__(self, world: World, topic: Topic, suffers: str = "nothing", ends: str = "copying") -> None:
+    def __init__(self, world: World, topic: Topic, suffers: str = "nothing", ends: str = "copying", client: str = "kcat",
+                 isolation: str = "committed") -> None:
         super().__init__(world, topic)
         assert suffers in {"nothing", *RESTARTS, *RESTS} and ends in {"copying", "drill", "failover"}
-        self.suffers, self.ends = suffers, ends
+        self.suffers, self.ends, self.client, self.isolation = suffers, ends, client, isolation
         self.mirror = mirror_of(world)
         self.mirror.users.append(self)
         self.west, self.group = self.mirror.west, f"standby{len(self.mirror.users)}"
@@ -181,7 +183,8 @@ class Standby(User):
 
     @classmethod
     def draw(cls, random: Random, topic: Options) -> Options:
-        return {"suffers": random.choice(["nothing", "nothing", *RESTARTS, *sorted(RESTS)]), "ends": random.choice(["copying", "drill", "failover"])}
+        return {"suffers": random.choice(["nothing", "nothing", *RESTARTS, *sorted(RESTS)]),
+                "ends": random.choice(["copying", "drill", "failover"])} | draw_client(random)
 
     def start(self) -> None:
         self.mirror.begin()
@@ -255,6 +258,7 @@ class Standby(User):
         for record in stored:
             if (owed := ledger.by_content[record.value or record.key]).offset != record.offset:
                 raise Wrong(f"has {owed} at offset {record.offset}")
+        read_anew(self, Reading(ledger, optional=reading.optional), self.client, self.isolation, address_of(NUMBER))
 
     def has_settings(self) -> bool:
         asked = {"Resources": [{"ResourceType": 2, "ResourceName": self.topic.name, "ConfigurationKeys": COPIED_KEYS}]}

@@ -6,6 +6,8 @@ from random import Random
 from .story import Options
 from .world import Topic, World
 
+PACES = ["keen", "keen", "keen", "slow", "idle"]
+
 
 def draw_place(random: Random, topic: Options) -> str:
     count = len(topic["replicas"].split(","))
@@ -34,6 +36,9 @@ class User:
 
     def start(self) -> None:
         """The user joins, or its mount is back."""
+
+    def expect_event(self) -> None:
+        """Called before each event."""
 
     def write(self) -> None:
         """Called after each event, and during some."""

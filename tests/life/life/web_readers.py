@@ -19,7 +19,7 @@ from sweep.nodes import PATIENCE, Node, wait_until
 from sweep.topics import EARLIEST
 
 from .judge import Pair, Reading
-from .readers import REBALANCES, selection
+from .readers import selection
 from .story import Options
 from .user import User, draw_place
 from .views import VIEWS, File, parse_json, paths_in
@@ -31,7 +31,8 @@ RETRY_SECONDS = 0.2  # A browser waits longer, and so would miss most of what a 
 SILENT_SECONDS = 15
 RANGE_RECORDS = 200  # More than a turn brings, so the range spans the last event.
 DOUBT_SECONDS = 2  # A badly connected node gets so long for a download. An answer that is out of date needs less.
-ENDS_OF_CLAIMS = REBALANCES | {"back", "lose", "absence"}
+ENDS_OF_CLAIMS = {"restart", "kill", "stop", "upgrade", "away", "back", "absence", "lose", "days", "move", "elect", "add-partition",
+                  "omit", "differ", "correct", "roll", "network", "heal"}
 LONG_EVENTS = {"days", "absence", "roll"}  # They can end a claim that was made in one of their own turns.
 
 

@@ -17,6 +17,7 @@ from .settings import agreed_keys
 
 TOPICFS = os.environ["TOPICFS"]
 MNT_FORCE = 1
+COORDINATOR = "__consumer_offsets", 0
 SET_FOR_TOPIC = 1  # A source of a setting in DescribeConfigs.
 SECONDS = 60  # The deadline of a step that may need an election, or the end of a session.
 BAD_NODE_SECONDS = 15  # How long a program on a badly connected node gets to end. It may take longer.
@@ -63,6 +64,8 @@ class Topic:
     has_orders: bool  # Its values are JSON.
     has_transactions: bool = False
     schema_changes: int = 0
+    undecided: tuple[bytes | None, ...] = ()  # The stored values of an open transaction.
+    spent_segments: int = 0  # The writer's next turn begins with so many segments of records that it then replaces.
 
     @property
     def is_compacted(self) -> bool:
@@ -97,6 +100,9 @@ class World:
         self.internal_places: list[Place] = []  # Moves, elections and damage on one node act on these too.
         self.harmed: set[tuple[int, str]] = set()  # A node may report damage in such a topic.
         self.has_fault = self.had_fault = False  # Of the network.
+        self.upsets = 0  # How often a node has ended, the leaders have moved, the network has changed, or days have passed.
+        self.has_young_damage = False  # A bit has changed in a batch that a node may have checked a moment ago.
+        self.has_slept = False  # Days have passed just before this turn, so each session and lock may have ended.
         self.bad_nodes: list[Node] = []  # That fault may leave them badly connected.
         self.programs: list[subprocess.Popen[bytes]] = []
         self.other_nodes: list[Node] = []  # Those of a second cluster.

@@ -23,6 +23,7 @@ from .world import SECONDS, Command, Topic, World, require
 
 CALLS: Command = [sys.executable, "-IS", Path(__file__).parents[1] / "calls.py"]
 BATCHES, BATCH_RECORDS = 5, 24  # For each partition in each turn. That fills about two segments.
+SEGMENT_BATCHES = 3  # No segment holds more.
 FIRST_CHANGED = 3  # From this record on, each batch of a compacted topic has the same keys.
 ORDER_STEP_MS = 1_800_000
 ORDER_GRACE_MS = 4 * ORDER_STEP_MS
@@ -53,6 +54,9 @@ class Writer(User):
     def batches(self) -> Iterator[list[Record]]:
         """In a compacted topic a batch changes some keys, adds two, and deletes one of the turn before."""
         for index, first in enumerate([len(records) // BATCH_RECORDS for records in self.topic.ledger.partitions]):
+            for _ in range(self.topic.spent_segments * SEGMENT_BATCHES):
+                keys = [f"changed{n % (BATCH_RECORDS - FIRST_CHANGED)}" for n in range(BATCH_RECORDS)]
+                yield [Record(index, f"{key}.{index}".encode(), self.value(b"record"), self.world.day) for key in keys]
             for number in range(first, first + BATCHES):
                 batch = [Record(index, None, self.value(b"record"), self.world.day) for _ in range(BATCH_RECORDS)]
                 if self.topic.is_compacted:
@@ -127,11 +131,13 @@ class ByKafkaTransaction(ByKafka):
         self.producer.end(True)
         self.topic.ledger.acknowledge(itertools.chain(*batches))
         self.producer.begin(self.topic.name, len(self.topic.places))
-        for record in self.doomed():
+        for record in (doomed := self.doomed()):
             self.send([record], TRANSACTIONAL)
+        self.topic.undecided = tuple(record.value for record in doomed)
 
     def finish(self) -> None:
         self.begin()
+        self.topic.undecided = ()
 
 
 class ByFile(Writer):
@@ -178,12 +184,12 @@ class ByFile(Writer):
 
 
 class ByBufferedFile(ByFile):
-    """Writes a few lines at a time to .buffered. Only a close acknowledges them. The last release lacks that directory."""
+    """Writes a few lines at a time to .buffered. Only a close acknowledges them."""
 
     def write(self) -> None:
         for batch in self.batches():
             for first in range(0, len(batch), 4):
-                self.append(batch[first:first + 4], "" if self.world.has_old_nodes else ".buffered/")
+                self.append(batch[first:first + 4], ".buffered/")
             for path in self.programs:
                 self.send(path, [])
             self.topic.ledger.acknowledge(batch)

@@ -1,4 +1,4 @@
-# A leader of an older release may not tell that it has compacted.
+# Today's `topicfs mount` learns that a leader of the last release has compacted.
 cluster nodes=1 release=yes
 create topic=a policy=compact
 produce topic=a

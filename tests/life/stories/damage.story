@@ -2,6 +2,7 @@
 cluster nodes=3 backup=yes
 create topic=a replicas=1,2,3
 produce-tx topic=a
+reread topic=a client=kcat
 create topic=b replicas=2,1 policy=compact
 produce topic=b
 cat topic=b file=.kv/0 at=client

@@ -7,7 +7,8 @@ queue topic=a tools=busybox
 pipe topic=a
 windows topic=a zone=Europe/Berlin filters=yes tips=yes
 cat topic=a file=0@-10 at=follower tools=busybox
-restore topic=a
+reread topic=a client=kcat isolation=uncommitted
+restore topic=a client=librdkafka
 tiering
 move
 add-partition
