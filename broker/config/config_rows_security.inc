@@ -104,6 +104,11 @@ NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED, WATCHED,
           "semicolons, as in User:ann;User:bob."),
 NODE_TEXT(BOOLEAN, "allow.everyone.if.no.acl.found", "false", BOOLEANS, FIXED, WATCHED,
           "Whether everybody may use a resource for which there is no access rule."),
+NODE_TEXT(LIST, "topicfs.admit", "@topicfs-users,topicfs-pipe*", NULL, FIXED, OWN,
+          "The Unix users who may use the mount, and the loopback ports without a login, while no "
+          "access rules are enforced. Each entry is a USER, a uid, @GROUP, or * for everybody. A "
+          "USER may end in *. Root and the node's user are always admitted. With "
+          "topicfs.insecure=true or --container the default is *."),
 NODE_TEXT(STRING, "topicfs.audit", "auto", "auto,true,false", FIXED, GATE,
           "Whether refused clients and administrative changes are recorded in the topic __audit. "
           "With auto, the audit is on if other machines can connect, or if there are users or "
