@@ -18,6 +18,7 @@ base_sources = files(
     'doubts.c',
     'escape.c',
     'executor.c',
+    'expected_mounts.c',
     'edit_distance.c',
     'error.c',
     'file_cache.c',

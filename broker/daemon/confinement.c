@@ -2,6 +2,7 @@
 /* Privileges dropped, and a read-only view of the system. */
 #include "daemon/confinement.h"
 
+#include "base/expected_mounts.h"
 #include "base/report.h"
 #include "config/node/settings.h"
 #include "daemon/call_filter.h"
@@ -130,6 +131,9 @@ static bool backup_is_written(const struct settings *settings, char ret_path[PAT
 {
     const char *directory = bucket_directory(settings->config);
     if (directory == NULL || config_node_boolean(settings->config, "topicfs.backup.read.only"))
+        return false;
+    /* The view's own mount there would pass for the missing one. The bucket reports the failure. */
+    if (expected_mounts_check(directory, &(struct failure){0}) == ERROR_INVALID_CONFIG)
         return false;
     char copy[PATH_MAX];
     (void)snprintf(copy, sizeof copy, "%s", directory);

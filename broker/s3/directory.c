@@ -7,6 +7,7 @@
 #include "s3/directory.h"
 
 #include "base/clock.h"
+#include "base/expected_mounts.h"
 #include "base/memory.h"
 #include "base/polite.h"
 
@@ -28,6 +29,7 @@ static const char incoming[] = ".incoming"; /* No key has a dot. */
 struct directory {
     struct store store;
     atomic_int_fast64_t next_cleaning_ms;
+    atomic_uint_fast64_t checked_root; /* Its device and inode when it was found mounted. */
     char path[];
 };
 
@@ -270,6 +272,31 @@ static enum error explain(struct job *job, int refused)
     return job_fail(job, error, reason);
 }
 
+/* The bare mount point would pass for an empty bucket. Another root means that a filesystem has
+ * been mounted or unmounted. */
+static enum error root_check(struct directory *directory, int root, struct job *job)
+{
+    struct stat status;
+    struct failure failure = {0};
+    if (fstat(root, &status) != 0)
+        return explain(job, errno);
+    uint64_t identity = (uint64_t)status.st_dev << 32 ^ status.st_ino;
+    if (directory->checked_root == identity)
+        return ERROR_NONE;
+    enum error error = expected_mounts_check(directory->path, &failure);
+    if (error != ERROR_NONE)
+        return failure_because(&job->request.failure,
+                               error == ERROR_INVALID_CONFIG ? ERROR_NOT_PERMITTED : error, "%s",
+                               failure.where);
+    /* A filesystem that was mounted since `root` was opened has passed the check in its place. */
+    struct stat now;
+    if (stat(directory->path, &now) != 0 || now.st_dev != status.st_dev ||
+        now.st_ino != status.st_ino)
+        return job_fail(job, ERROR_STORAGE, "the directory has just been replaced");
+    directory->checked_root = identity;
+    return ERROR_NONE;
+}
+
 static enum error directory_perform(struct store *store, void **session, struct job *job)
 {
     (void)session;
@@ -282,9 +309,12 @@ static enum error directory_perform(struct store *store, void **session, struct 
                                directory->path);
     if (root < 0)
         return explain(job, errno);
-    int refused = request->verb == BUCKET_PUT ? put(directory, root, job) : in_folder(root, job);
+    enum error error = root_check(directory, root, job);
+    int refused = 0;
+    if (error == ERROR_NONE)
+        refused = request->verb == BUCKET_PUT ? put(directory, root, job) : in_folder(root, job);
     (void)close(root);
-    return refused == 0 ? ERROR_NONE : explain(job, refused);
+    return refused == 0 ? error : explain(job, refused);
 }
 
 static void directory_free(struct store *store)

@@ -3,6 +3,7 @@ settings_library = build_target('settings', files(
     'access_settings.c',
     'budgets.c',
     'cluster_settings.c',
+    'data_mounts.c',
     'data_origin.c',
     'endpoint.c',
     'environment.c',

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "config/config_mistakes.h"
+#include "config/node/data_mounts.h"
 #include "config/node/data_origin.h"
 #include "config/node/environment.h"
 #include "config/node/settings_file.h"
@@ -312,7 +313,8 @@ static enum error make_stores_absolute(struct config_set *config)
     return paths.error;
 }
 
-static enum error choose_data_directory(struct settings *settings, struct failure *failure)
+static enum error choose_data_directory(const struct options *options, struct settings *settings,
+                                        struct failure *failure)
 {
     const char *list = config_node_value(settings->config, "log.dirs", NULL);
     if (list == NULL) {
@@ -334,6 +336,10 @@ static enum error choose_data_directory(struct settings *settings, struct failur
     }
     if (settings->data_directory == NULL)
         return failure_because(failure, ERROR_INVALID_CONFIG, "log.dirs is too long a path");
+    enum error error =
+        options->diagnosis_file != NULL ? ERROR_NONE : data_mounts_check(settings, failure);
+    if (error != ERROR_NONE)
+        return error;
     settings->data_origin = data_origin_read(settings->data_directory);
     settings->earlier_data = settings->data_origin.is_earlier_release;
     static const char names[] = "topicfs.principal.earlier.names";
@@ -447,7 +453,7 @@ enum error settings_load(const struct options *options, struct settings *ret_set
     if (error == ERROR_NONE)
         error = make_stores_absolute(settings.config);
     if (error == ERROR_NONE)
-        error = choose_data_directory(&settings, failure);
+        error = choose_data_directory(options, &settings, failure);
     if (error == ERROR_NONE)
         error = choose_files(&settings, failure);
     if (error == ERROR_NONE)
