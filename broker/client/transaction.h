@@ -71,8 +71,8 @@ struct client_transaction {
     struct slice user;             /* See struct client_request. */
     char id[TRANSACTION_ID_BYTES]; /* The transactional id. */
     const bool *is_stopping;       /* While it is true, nothing is retried. */
-    /* An id that has expired between two transactions is registered again. That fences whoever has
-     * taken it meanwhile, so it is not for an owner that relies on being fenced. */
+    /* An id that has expired between two transactions is registered again. This fences any other
+     * producer that has taken the id meanwhile. Leave it false if that producer must win. */
     bool renews_id;
     void (*done)(struct client_transaction *transaction, enum error error);
     /* The leader has stored the batch, or a part of it. May be NULL. */

@@ -134,7 +134,7 @@ enum error log_consumer_read(struct log *log, int64_t offset, size_t max_bytes, 
 /* ---- aborted transactions ---- */
 
 struct placed {
-    int64_t offset; /* Its marker's, or that of its first batch in the slice. */
+    int64_t offset; /* Of the transaction's marker, or of its first batch in the slice. */
     struct log_aborted aborted;
 };
 

@@ -62,7 +62,7 @@ struct state_value {
     int64_t start_offset;    /* -1: the leader decides by share.auto.offset.reset. */
     int32_t completed_count; /* Finished records from the start offset on. -1: not known. */
     int64_t dropped_count;   /* See struct window. Only an initialization lowers it. */
-    int64_t committed_ms;    /* Of the last write or initialization; wall clock. 0: not known. */
+    int64_t committed_ms;    /* The date of the last write or initialization, or 0 if unknown. */
     struct state_ranges ranges;
     /* Until a leader has read the state: the first leader epoch after the start offset was set. 0:
      * unknown. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What members get of a log in which compaction has removed offsets. */
+/* The members of a share group get every record of a log that compaction has left with gaps. */
 #include "record/build.h"
 #include "share/member_fixture.h"
 #include "share/window.h"

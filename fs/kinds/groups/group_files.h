@@ -73,7 +73,8 @@ void groups_list_add(struct node_op *op, struct slice id);
 
 /* ---- times (fs/kinds/groups/group_time.c) ---- */
 
-extern const struct inode_ops group_directory_attributes; /* Of a group, and of a topic in it. */
+/* For the directory of a group, and for the directories of its topics. */
+extern const struct inode_ops group_directory_attributes;
 extern const struct inode_ops group_offset_attributes;
 
 /* Gives the op's inode the time of the last commit among those offsets that it stands for. */

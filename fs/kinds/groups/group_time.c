@@ -5,7 +5,7 @@
 
 struct group_time {
     int64_t committed_ms; /* From the coordinator's last answer. 0: it has told none. */
-    int64_t seen_ms;      /* Of a group: when it was first shown. */
+    int64_t seen_ms;      /* When the mount first showed the group. */
 };
 
 /* Without a commit, or with a coordinator that tells no times, the group must not look older than
