@@ -90,11 +90,12 @@ cleanup() {
 trap cleanup EXIT
 
 [ -x "$program" ] || refuse "there is no $program: install the package, or run examples/quickstart.sh"
+[ -e "$home/token" ] && [ -d "$home/1/data" ] || [ -z "$(ls -A "$home" 2> /dev/null)" ] || refuse "$home holds other files: name an empty directory"
 say "an empty directory: $home"
 stop_cluster
 rm -rf "$home"
-mkdir -p "$home"/{1,2,3}/{mount,data}
-(umask 077 && head -c 32 /dev/urandom | base64 > "$home/token")
+mkdir -p "$home"/{1,2,3}/mount
+(umask 077 && mkdir "$home"/{1,2,3}/data && head -c 32 /dev/urandom | base64 > "$home/token")
 
 say "three nodes, the same list and the same token each"
 began=${EPOCHREALTIME/[.,]/}
