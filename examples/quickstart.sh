@@ -4,6 +4,7 @@
 # feeds it this machine's own logs and shows the same bytes in the mount and at the port. Harmless to run twice:
 # a node that runs is used as it is, and a log that is there already is fed only what it has gained.
 # It puts topicfs and topicfs-iceberg on the PATH (examples/add_to_path.sh), and writes build/start, which starts the node again.
+# As root it makes the group topicfs-users, whose members the node admits, and adds the user who called sudo.
 # On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
 #   MESON_OPTIONS=OPTIONS  in place of the default ones of the build
 set -euo pipefail
@@ -13,6 +14,7 @@ mount=/mnt/kafka
 stop=umount
 broker=127.0.0.1:9092
 page=127.0.0.1:8082
+group=topicfs-users
 options=(--override "topicfs.files.listener=$page" --override topicfs.files.anonymous=true --override topicfs.trash.anonymous=true)
 program=build/broker/daemon/topicfs
 tools=(examples/iceberg/topicfs-iceberg)
@@ -110,6 +112,36 @@ choose_mount_of_user() {
             sudo install -d -o "$UID" -g "$(id -g)" "$mount" || echo "sudo failed"
         fi
         [ -w "$mount" ] || mount=$HOME/kafka
+    fi
+}
+
+# Sets two shell commands. The second has the word USER. Systems with BusyBox, such as Alpine, lack usermod.
+choose_group_commands() {
+    local PATH=$PATH:/usr/sbin:/sbin
+    make_group="groupadd --system $group" add_member="usermod -aG $group USER"
+    command -v usermod > /dev/null || ! command -v addgroup > /dev/null || make_group="addgroup -S $group" add_member="addgroup USER $group"
+}
+
+has_group() {
+    getent group $group > /dev/null
+}
+
+# The group outlasts this node, so build/start and the package's service admit its members too.
+admit_caller() {
+    local caller=${SUDO_USER:-${DOAS_USER:-root}} PATH=$PATH:/usr/sbin:/sbin
+    has_group || $make_group || refuse "the group $group could not be made"
+    [ "$caller" != root ] || return 0
+    sh -c "${add_member/USER/\"\$1\"}" - "$caller" || refuse "$caller could not be added to the group $group"
+    echo "admitted $caller, by the group $group"
+}
+
+say_how_to_admit() {
+    if [ "$UID" -ne 0 ]; then
+        printf 'Admit a user: '
+        has_group || printf 'sudo %s && ' "$make_group"
+        echo "sudo $add_member   # to the ports; the mount stays private"
+    else
+        echo "Admit a user: ${SUDO_USER:+sudo }$add_member   # other users can read and change nothing"
     fi
 }
 
@@ -244,7 +276,8 @@ else
 fi
 echo "$program $("$program" --version)"
 say "start"
-[ "$(id -u)" -eq 0 ] || choose_mount_of_user
+choose_group_commands
+if [ "$UID" -eq 0 ]; then admit_caller; else choose_mount_of_user; fi
 start_node
 write_start_script
 say "the same bytes by every way (SHA-256)"
@@ -257,6 +290,7 @@ say "the node goes on running"
 echo "Look around:  ls $mount; tail -n 3 $mount/*/0; cat $mount/.help; kcat -L -b $broker"
 [ "$mount" = /mnt/kafka ] || echo "In the README and the manual, read $mount for /mnt/kafka."
 [ ${#options[@]} -eq 0 ] || echo "In a browser: http://$page/"
+say_how_to_admit
 echo "Refused?      tail -n 1 $mount/.errors says why"
 echo "Stop it:      $stop $mount"
 printf 'Start again:  %q   # also after a crash\n' "$start_script"

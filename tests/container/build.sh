@@ -21,8 +21,9 @@ quick_start() {
     echo ID=ubuntu > "$TEST_DIR/os-release"
     printf '#!/bin/sh\nexec nsenter --net=%s %s "$@"\n' "/proc/$$/fd/$ENGINE_OUTSIDE_NET" "$(command -v podman)" > "$TEST_DIR/bin/podman"
     chmod +x "$TEST_DIR/bin/podman"
+    ln -s /bin/true "$TEST_DIR/bin/groupadd" # This machine's groups stay as they are.
     # shellcheck disable=SC2016 # For the inner shell.
-    PATH=$TEST_DIR/bin:$PATH unshare --mount bash -ec '
+    SUDO_USER=root PATH=$TEST_DIR/bin:$PATH unshare --mount bash -ec '
         mount --bind "$1" /etc/os-release
         mount --bind /dev/null "$(command -v kcat)"
         mount -t tmpfs data /var/lib/topicfs && mount -t tmpfs mount /mnt && mount -t tmpfs commands /usr/local/bin

@@ -60,6 +60,7 @@ TOPICFS_PYTHON=bare-python topicfs-iceberg /mnt/kafka/loud --warehouse ~/warehou
 TYPED
 check 'the first lines print what the README shows' after_quickstart 777
 check 'the quickstart has built without ccache' grep -q '^going on without' "$TEST_DIR/said"
+check 'it says how to admit another user' grep -q '^Admit a user: .*sudo usermod -aG topicfs-users USER .*the mount stays private' "$TEST_DIR/said"
 check 'one of them is a pipe' grep -q '^ok - .*topicfs pipe' "$TEST_DIR/printed"
 requirements=$(sed -n 's/.*pip install -r //p' "$source_root/examples/manual/guides/iceberg.md")
 check "the guide on Iceberg names a file of the checkout" test -f "$home/$requirements"
