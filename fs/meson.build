@@ -83,6 +83,7 @@ fs_sources = files(
     'kinds/groups/group_type.c',
     'kinds/groups/groups.c',
     'kinds/groups/offset_store.c',
+    'kinds/groups/queue_settings.c',
     'kinds/groups/tidying.c',
     'kinds/guard_rows.c',
     'kinds/keys/key_draft.c',

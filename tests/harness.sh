@@ -263,6 +263,15 @@ append_line() {
     echo "$2" >> "$1"
 }
 
+# Turns the group with the directory $1 into a queue that has neither a retry delay nor dead letters, as on Apache Kafka.
+make_plain_queue() {
+    local delay=$1/.config/topicfs.share.retry.delay.ms
+    if [ -e "$delay" ]; then
+        echo 0 > "$delay" && echo > "$1/.config/errors.deadletterqueue.topic.name" || return
+    fi
+    echo share > "$1/.type"
+}
+
 produce() {
     kcat -P -b "$BOOTSTRAP" -t "$1" -p "$2" -X acks=all -X topic.metadata.propagation.max.ms=5000
 }

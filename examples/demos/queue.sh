@@ -19,7 +19,7 @@ echo "after kill -9 they do $(head -n 1 finished/.follow/0@199)"
 kill %2 %3 %4
 wait
 until rmdir .groups/queue-demo 2> /dev/null; do sleep 0.1; done
-rmdir chores started finished
+rmdir chores started finished dlq.queue-demo
 
 # It prints:
 # the first shell hangs in job 1

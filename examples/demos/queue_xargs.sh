@@ -24,7 +24,7 @@ kill $!
 wait
 echo "the sum of 100 cubes: $(sort -u cubes/0 | paste -s -d + | bc)"
 until rmdir .groups/cubing-demo 2> /dev/null; do sleep 0.1; done
-rmdir edges cubes .groups/killed-demo
+rmdir edges cubes dlq.cubing-demo .groups/killed-demo
 
 # It prints:
 # the sum of 100 cubes: 25502500

@@ -103,7 +103,7 @@ schema_id=$(last_schema_id)
 check 'schema ids of the lost cluster are skipped' test "$schema_id" -gt 100001
 
 mkdir "$one/.groups/queue"
-echo share > "$one/.groups/queue/.type"
+make_plain_queue "$one/.groups/queue"
 for _ in 1 2 3; do read -r -t $((20 * ${PATIENCE:-1})) _ < "$one/.groups/queue/paid/take"; done
 start=$(cat "$one/.groups/queue/paid/0")
 check 'a queue has finished jobs' test "$start" -ge 5

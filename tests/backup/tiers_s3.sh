@@ -53,7 +53,7 @@ check 'and needs few pieces' test "$(cached)" -le 3
 check_equal 'the mount leaves out aborted records' "$(seq 2 2 20)" "$(cat "$MOUNT/tx/0")"
 check_equal 'so does kcat' "$(seq 2 2 20)" "$(consume tx 0)"
 mkdir "$MOUNT/.groups/queue"
-echo share > "$MOUNT/.groups/queue/.type"
+make_plain_queue "$MOUNT/.groups/queue"
 check_equal 'a queue gives the first record' "$(head -n 1 "$TEST_DIR/lines")" "$(head -n 1 "$MOUNT/.groups/queue/big/take")"
 check_same 'all records are there' "$TEST_DIR/lines" "$MOUNT/big/0"
 stop_node

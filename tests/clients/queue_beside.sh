@@ -15,7 +15,7 @@ check 'the consumer builds' javac -nowarn -proc:none -d classes -cp "$jars/*" "$
 queue=$MOUNT/.groups/work/jobs
 mkdir "$MOUNT"/{jobs,.groups/work}
 echo 2 > "$MOUNT/jobs/.config/partitions"
-echo share > "$MOUNT/.groups/work/.type"
+make_plain_queue "$MOUNT/.groups/work"
 fill() { for partition in 0 1; do seq -f "$partition-%g" "$1" "$2" >> "$MOUNT/jobs/$partition"; done; }
 # The consumer can drop its acknowledgements when it loses a partition. Those jobs come again after 30 s.
 done_jobs() { awk '$2 == "settled" { print $3 }' java.out | cat - shell.out; }

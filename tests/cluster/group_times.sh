@@ -24,7 +24,7 @@ one=$(mount_of 1) groups=$(mount_of 1)/.groups
 mkdir "$one"/{orders,other} "$groups"/{busy,idle,queue}
 echo 2 > "$one/orders/.config/partitions"
 seq 10 | tee -a "$one"/orders/{0,1} >> "$one/other/0"
-echo share > "$groups/queue/.type"
+make_plain_queue "$groups/queue"
 for file in {idle,queue}/orders/0 busy/{other/0,orders/0,orders/1}; do commits "$file" append_line "$groups/$file" 1; done
 echo end > "$groups/queue/orders/1"
 exec 5<> "$groups/queue/orders/next"

@@ -30,7 +30,7 @@ cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=
 one=$(mount_of 1)
 mkdir "$one/jobs" "$one/.groups/queue"
 for number in "${NODES[@]}"; do check "node $number has three partitions" wait_for 20 test -e "$(mount_of "$number")/jobs/2"; done
-echo share > "$one/.groups/queue/.type"
+make_plain_queue "$one/.groups/queue"
 for partition in 0 1 2; do
     seq 5 >> "$one/jobs/$partition"
     check "the start offset of partition $partition is set through another node" \

@@ -13,7 +13,7 @@ cd "$TEST_DIR" || exit 1
 one=$(mount_of 1)
 queue_at() { echo "$(mount_of "$1")/.groups/work/$2"; }
 has_lines() { [ "$(sort -u done.* | wc -l)" -ge "$1" ]; }
-make_queue() { echo share 2> /dev/null > "$one/.groups/work/.type"; }
+make_queue() { make_plain_queue "$one/.groups/work" 2> /dev/null; }
 
 # An election ends the locks, and then a job can be done twice. So these leaders stay until one is killed.
 make_placed wide 1,2,3 2,3,1 3,1,2

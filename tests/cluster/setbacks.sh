@@ -44,7 +44,7 @@ cluster_open 3
 cluster_start
 one=$(mount_of 1)
 mkdir "$one/.groups/workers"
-echo share > "$one/.groups/workers/.type"
+make_plain_queue "$one/.groups/workers"
 make_placed jobs 3
 make_placed _schemas 3
 make_placed users 3

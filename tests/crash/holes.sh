@@ -71,7 +71,7 @@ done
 check 'a read from the middle does not end at the hole' meets_damage dd if="$MOUNT/last/0" bs=1000 skip=1 count=1
 check 'a selection that may begin in a hole has no size' meets_damage stat "$MOUNT/old/0@-1h"
 mkdir "$MOUNT"/.groups/{readers,queue}
-echo share > "$MOUNT/.groups/queue/.type"
+make_plain_queue "$MOUNT/.groups/queue"
 for group in readers queue; do
     check "the group $group stops at the hole" meets_damage cat "$MOUNT/.groups/$group/middle/next"
     check_empty 'and gets nothing from behind it' grep '[0-9][0-9][0-9]' "$TEST_DIR/read"

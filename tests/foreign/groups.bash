@@ -88,7 +88,7 @@ check_workers() {
 check_queue() {
     local group=$1/.groups/$2 files=$1/.groups/$2/$2 id job again
     mkdir "$1/$2" "$group"
-    check "$2: a group becomes a queue" append_line "$group/.type" share
+    check "$2: a group becomes a queue" make_plain_queue "$group"
     check_equal "$2: that begins with the first record" 'share earliest' \
         "$(cat "$group/.type" "$group/.config/share.auto.offset.reset" | joined_lines)"
     seq 6 | produce "$2" 0
@@ -130,9 +130,13 @@ check_delay() {
     read -r _ <&7
     if [ "$BOOTSTRAP" = "${APACHE:-}" ]; then
         counts='- -'
+        check_not "$2: the queue gets no dead letter topic" test -e "$1/dlq.$2"
         check_error "$2: a named delay is refused" 'Invalid argument' bash -c 'echo release 1h >&7'
         check "$2: and the record is still held" bash -c 'echo release >&7'
     else
+        check_equal "$2: the queue gets a delay and a dead letter topic" "10000 dlq.$2 true" "$(cat \
+            "$group"/.config/{topicfs.share.retry.delay.ms,errors.deadletterqueue.topic.name} \
+            "$1/dlq.$2/.config/errors.deadletterqueue.group.enable" | joined_lines)"
         check "$2: a release names its delay" bash -c 'echo release 1h >&7'
     fi
     check_equal "$2: the waiting and the dropped records" "$counts" "$(awk '$2 == 0 { print $3, $4 }' "$group/.queue")"

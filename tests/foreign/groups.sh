@@ -47,7 +47,7 @@ check 'which .errors names too' grep -q 'DESCRIBE on the group compat-workers' "
 mkdir "$MOUNT/jobs" "$MOUNT/other" "$compat/.groups/"{team,queue}
 touch "$MOUNT/jobs/"{1,2}
 echo other >> "$MOUNT/other/0"
-echo share > "$compat/.groups/queue/.type"
+make_plain_queue "$compat/.groups/queue"
 team=$compat/.groups/team got=$TEST_DIR/got readers=()
 for name in one two; do
     cat "$team/jobs/take" > "$got.$name" &

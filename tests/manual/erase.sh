@@ -43,7 +43,7 @@ printf '%s\n' $'M\374ller c-7' c-1043 jürg@example.com >> dlq.orders/0
 echo pencils >> stock/0
 rm "customers/.keys/$customer"
 cat orders/.parquet/* > /dev/null
-echo share > .groups/crew/.type
+make_plain_queue .groups/crew
 for group in billing crew; do echo end > .groups/$group/orders/all; done
 cd "$TEST_DIR" || exit 1
 check 'all is saved' on 1 topicfs backup now

@@ -43,7 +43,7 @@ take() { head -n 1 "${!1}/.groups/workers/orders/take"; }
 check 'west opens its copy' on 2 topicfs mirror switch east
 for site in east west; do
     mkdir "${!site}/.groups/workers"
-    echo share > "${!site}/.groups/workers/.type"
+    make_plain_queue "${!site}/.groups/workers"
     seq -f "$site%g" 3 >> "${!site}/orders/0"
 done
 takes() { for _ in $(seq "$2"); do take "$1"; done | tail -n 1; }

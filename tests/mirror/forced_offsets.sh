@@ -13,7 +13,7 @@ offsets() { "$TOPICFS" files -b "${site_address[$1]}" cat "${@:2}" | xargs; }
 are() { [ "$(offsets "$2" "${@:3}" 2> /dev/null)" = "$1" ]; }
 commit() { printf '{"group":"%s","topic":"in","partition":0,"offset":%d}\ncommit\n' "$2" "$3" > "$TEST_DIR/$1/mount/.tx"; }
 take() { for _ in $(seq "$3"); do head -n 1 "$TEST_DIR/$1/mount/.groups/$2/in/take"; done | tail -n 1; }
-share() { mkdir "$east/.groups/$1" && echo share > "$east/.groups/$1/.type"; }
+share() { mkdir "$east/.groups/$1" && make_plain_queue "$east/.groups/$1"; }
 
 mkdir "$east"/{in,out}
 seq 10 >> "$east/in/0"

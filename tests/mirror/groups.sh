@@ -21,7 +21,7 @@ for group in early rewound deleted other; do offsets commit "$old" $group orders
 offsets commit "$old" beyond orders 99
 for group in workers eager redone; do
     mkdir $groups/$group
-    echo share > $groups/$group/.type
+    make_plain_queue $groups/$group
     head -n 1 $groups/$group/orders/take > /dev/null
 done
 echo 20s > $groups/workers/.config/share.record.lock.duration.ms

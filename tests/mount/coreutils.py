@@ -133,6 +133,7 @@ def streams(programs: pathlib.Path) -> list[tuple[str, str]]:
     for name, kind in ("next", "classic"), ("take", "classic"), ("take", "share"):
         group = pathlib.Path(f".groups/{T}-{programs.name}-{name}-{kind}")
         group.mkdir()
+        (group / ".config/topicfs.share.retry.delay.ms").write_text("0\n")
         (group / ".type").write_text(kind + "\n")
         (group / LIVE / "0").write_text("0\n")
         found.append((f"{group}/{LIVE}/{name}", f"{LIVE}/0"))

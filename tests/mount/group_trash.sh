@@ -15,7 +15,7 @@ trashed() { find .trash/.groups -maxdepth 1 -name '*@*' -printf '%f\n' | sed 's/
 mkdir orders other .groups/{billing,queue} "$TEST_DIR/empty"
 seq 100 >> orders/0
 seq 10 >> other/0
-echo share > .groups/queue/.type
+make_plain_queue .groups/queue
 echo 40 > .groups/billing/orders/0
 echo 4 > .groups/billing/other/0
 echo 60 > .groups/queue/orders/0

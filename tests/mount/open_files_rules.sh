@@ -61,7 +61,7 @@ hold late 61005
 
 # These readers are in the middle of a record at the restart.
 mkdir "$MOUNT/jobs" "$MOUNT/.groups/late-"{a,b,c,q,r,s}
-for group in q r s; do echo share > "$MOUNT/.groups/late-$group/.type"; done
+for group in q r s; do make_plain_queue "$MOUNT/.groups/late-$group"; done
 seq 101 105 > "$MOUNT/jobs/0"
 readers=(jobs/{0,.all,.follow/all@start} .groups/late-{a/jobs/next,b/jobs/take,c/jobs/claim,q/jobs/next,r/jobs/take,s/jobs/claim})
 coproc places { timeout $((60 * ${PATIENCE:-1})) python3 "$source_root/tests/mount/open_files_places.py" "$MOUNT" 61005 "${readers[@]}"; }

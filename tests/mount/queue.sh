@@ -14,7 +14,7 @@ cd "$TEST_DIR" || exit 1
 # A queue NAME with a topic of that name, which has the lines of standard input.
 use_queue() {
     group=$MOUNT/.groups/$1 topic=$MOUNT/$1 queue=$MOUNT/.groups/$1/$1
-    mkdir "$group" "$topic" && echo share > "$group/.type" && cat >> "$topic/0"
+    mkdir "$group" "$topic" && make_plain_queue "$group" && cat >> "$topic/0"
 }
 start_is() { [ "$(cat "$queue/0" 2> /dev/null)" = "$1" ]; }
 has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
@@ -51,6 +51,43 @@ exec 5>&- 6<&-
 wait_for 20 has_no_member
 check_error 'so does one with offsets' 'busy' put "$group/.type" 'share\n'
 check_equal 'which it keeps' 'classic 1' "$(cat "$group/.type" "$queue/0" | paste -s -d ' ')"
+
+# ---- a new queue keeps the jobs that fail ----
+letters=errors.deadletterqueue.topic.name delay=topicfs.share.retry.delay.ms
+group=$MOUNT/.groups/crew queue=$MOUNT/.groups/crew/jobs
+mkdir "$group" "$MOUNT/jobs" && echo share > "$group/.type"
+printf 'k%s\tjob %s\n' 1 1 2 2 3 3 >> "$MOUNT/jobs/.kv/0"
+exec 5<> "$queue/next"
+read -r -u 5 job && echo release >&5 && read -r -u 5 job && echo reject >&5
+check_equal 'a released job waits' 'job 2 10000' "$job $(cat "$group/.config/$delay")"
+for _ in 1 2 3 4 5; do
+    while read -r -u 5 job && [ "$job" != 'job 3' ]; do echo 'release 1h' >&5; done
+    echo 'release 0' >&5
+done
+exec 5>&-
+check_equal 'a rejected one and one at the limit are kept with key and value' $'k2\tjob 2\nk3\tjob 3' \
+    "$(timeout 20 head -n 2 "$MOUNT/dlq.crew/.follow/.kv/0@start")"
+wait_for 20 has_no_member
+rmdir "$group" "$MOUNT/dlq.crew" && mkdir "$group" && echo share > "$group/.type"
+check 'a queue that is made again gets its topic again' test -d "$MOUNT/dlq.crew"
+group=$MOUNT/.groups/own
+mkdir "$group" "$MOUNT/dlq.all" && echo 1m > "$group/.config/$delay" && echo dlq.all > "$group/.config/$letters"
+echo share > "$group/.type"
+check_equal "the group's own settings stay, and its topic takes the letters" '60000 dlq.all true' \
+    "$(cat "$group"/.config/{"$delay","$letters"} "$MOUNT/dlq.all/.config/errors.deadletterqueue.group.enable" | paste -s -d ' ')"
+group=$MOUNT/.groups/a:b
+mkdir "$group"
+check_error 'a name that no topic can have is refused' 'Invalid argument' put "$group/.type" 'share\n'
+check 'with the way out' has_error "dlq.a:b .*empty line.*$letters"
+check_equal 'and nothing is changed' 'classic 0' "$(cat "$group"/{.type,".config/$delay"} | paste -s -d ' ')"
+echo > "$group/.config/$letters"
+check 'a queue may do without dead letters' put "$group/.type" 'share\n'
+for prefix in failed. ''; do
+    "${TOPICFS%/*}/topicfs-tools" kafka-configs --bootstrap-server "$BOOTSTRAP" --alter --entity-type brokers --entity-default \
+        --add-config "$letters.prefix=$prefix" > /dev/null
+    mkdir "$MOUNT/.groups/${prefix}x" && echo share > "$MOUNT/.groups/${prefix}x/.type"
+    check "the topic's name suits the prefix '$prefix'" test -d "$MOUNT/${prefix:-dlq.}${prefix}x"
+done
 
 # ---- next and take ----
 use_queue single < <(seq 9)
@@ -97,9 +134,21 @@ check_error 'and does not read one' 'Invalid argument' bash -c 'read -r job <&5'
 check 'with a reason' wait_for 5 has_error 'a queue cannot be used in a transaction, nor'
 exec 5>&-
 echo 2 > "$queue/0"
+echo 1 > "$group/single/0"
 cp -r "$group" saved
-mkdir "$group.copy" && echo share > "$group.copy/.type" && cp -r saved/. "$group.copy/"
-check_equal 'a copy is restored into a new queue' 'share 2' "$(cat "$group.copy"/{.type,unread/0} | paste -s -d ' ')"
+check 'cp puts a saved queue back' cp -r saved "$group.cp"
+mkdir "$group.made" && echo share > "$group.made/.type"
+check 'also into a queue' cp -r saved/. "$group.made/"
+tar c --no-recursion --transform 's/^saved/unread.tar/' -f saved.tar saved saved/{single,single/0,unread,unread/0,.type}
+check 'so does tar, with the offsets before the type' tar x -f saved.tar -C "$MOUNT/.groups"
+for copy in cp made tar; do
+    check_equal "$copy: it is a queue again" 'share 1 2' "$(cat "$group.$copy"/{.type,single/0,unread/0} | paste -s -d ' ')"
+done
+check_equal 'which goes on where it was' 3 "$(timeout 20 head -n 1 "$group.tar/unread/take")"
+mkdir "$group.new" && echo share > "$group.new/.type" && cp -r "$group.new" saved-unused && cp -r saved-unused "$group.unused"
+check_equal 'so is one without offsets' share "$(cat "$group.unused/.type")"
+check 'which rm -r deletes, like any such group' rm -r "$group.unused"
+check_equal 'other groups list no type' plain "$(ls -A "$MOUNT/.groups/used")"
 
 # ---- records that are given up ----
 use_queue failing < <(seq 10)

@@ -26,7 +26,23 @@ for right in DELETE ALTER_CONFIGS; do
     check 'which her .errors names' ann "tail -n 1 .errors | grep -q $right"
     allow GROUP work $right
 done
+check_error 'and CREATE on its dead letter topic' 'Permission denied' ann 'echo share > .groups/work/.type'
+check 'which her .errors names too' ann "tail -n 1 .errors | grep -q 'dlq.work .*need CREATE'"
+check_equal 'the group stays as it was' classic "$(cat .groups/work/.type)"
+allow TOPIC dlq.work CREATE
+mkdir dlq.work
+check_error 'a topic that she may not change is not used' 'File exists' ann 'echo share > .groups/work/.type'
+allow TOPIC dlq.work DESCRIBE_CONFIGS
+check_error 'even if she may look at it' 'Permission denied' ann 'echo share > .groups/work/.type'
+check 'she is told the right' ann "tail -n 1 .errors | grep -q 'dlq.work .*need ALTER_CONFIGS'"
+rmdir dlq.work
+echo 'remove TOPIC LITERAL dlq.work ALLOW DESCRIBE_CONFIGS * User:ann' > .acls
 check_equal 'then she makes one' share "$(ann 'echo share > .groups/work/.type && cat .groups/work/.type')"
+check_equal 'with its topic' true "$(cat dlq.work/.config/errors.deadletterqueue.group.enable)"
+allow GROUP other ALL
+mkdir dlq.shared && echo true > dlq.shared/.config/errors.deadletterqueue.group.enable
+check_equal 'a topic that the owner has set up needs no right, if she names it' share "$(ann 'cd .groups && mkdir other &&
+    echo dlq.shared > other/.config/errors.deadletterqueue.topic.name && echo share > other/.type && cat other/.type')"
 allow TOPIC jobs DESCRIBE
 check_error 'its records need READ on the topic' 'Permission denied' ann "head -n 1 $queue/take"
 allow TOPIC jobs READ

@@ -15,7 +15,7 @@ key=topicfs.share.retry.delay.ms
 # Makes the queue $1, and a topic of that name with $2 jobs.
 use_queue() {
     group=$MOUNT/.groups/$1 queue=$MOUNT/.groups/$1/$1
-    mkdir "$group" "$MOUNT/$1" && echo share > "$group/.type" && seq "$2" >> "$MOUNT/$1/0"
+    mkdir "$group" "$MOUNT/$1" && make_plain_queue "$group" && seq "$2" >> "$MOUNT/$1/0"
 }
 counts() { tail -n +2 "$group/.queue" | cut -f 3,4 | xargs; }
 counts_are() { [ "$(counts)" = "$1" ]; }
@@ -26,7 +26,6 @@ has_metric() { grep -qxF "$1" "$MOUNT/.metrics"; }
 
 # ---- the setting ----
 use_queue growing 1
-check_equal 'a queue has no delay by default' 0 "$(cat "$group/.config/$key")"
 check_error 'a delay beyond the limit is refused' 'Invalid argument' write "$group/.config/$key" 13h
 check '.errors names the limit' grep -q "$key.*43200000" "$MOUNT/.errors"
 check 'kafka-configs sets it' "${TOPICFS%/*}/topicfs-tools" kafka-configs --bootstrap-server "$BOOTSTRAP" --alter \

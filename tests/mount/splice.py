@@ -82,6 +82,7 @@ def streams(mount: pathlib.Path) -> list[tuple[pathlib.Path, bytes, bytes]]:
         for name, text in ("next", RECORDS), ("take", RECORDS), ("claim", claims), ("next.json", in_json):
             group = mount / ".groups" / f"{topic.name}-{kind}-{name}"
             group.mkdir()
+            (group / ".config/topicfs.share.retry.delay.ms").write_text("0\n")
             (group / ".type").write_text(kind + "\n")
             (group / topic.name / "0").write_text("0\n")
             found.append((group / topic.name / name, text, b""))

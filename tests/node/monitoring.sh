@@ -16,7 +16,7 @@ mkdir "$MOUNT/orders" "$MOUNT/.mirrors/old"
 kcat -b "$BOOTSTRAP" -P -t orders -p 0 < <(seq 10)
 kcat -b "$BOOTSTRAP" -G billing -X auto.offset.reset=earliest -c 10 -q orders > /dev/null 2> "$TEST_DIR/kcat.err"
 mkdir "$MOUNT/.groups/crew"
-echo share > "$MOUNT/.groups/crew/.type"
+make_plain_queue "$MOUNT/.groups/crew"
 head -n 1 "$MOUNT/.groups/crew/orders/take" > /dev/null
 
 minutes() { "$TOPICFS" pipe -b "127.0.0.1:$PORT" events minutes --by all --count --time .payload:s --window 1m --until-end "$@"; }
@@ -96,7 +96,7 @@ shows() { curl -sS --max-time 20 "http://127.0.0.1:$http/group?name=$1" | sed 's
 check 'the status page counts it' wait_for 30 shows crew Waiting0Dropped1Members
 
 mkdir "$MOUNT/jobs" "$MOUNT/.groups/work"
-echo share > "$MOUNT/.groups/work/.type"
+make_plain_queue "$MOUNT/.groups/work"
 echo 1h > "$MOUNT/.groups/work/.config/topicfs.share.retry.delay.ms"
 seq 8002 >> "$MOUNT/jobs/0"
 head -n 1 "$MOUNT/.groups/work/jobs/take" > /dev/null

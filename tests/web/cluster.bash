@@ -19,4 +19,4 @@ start_http_cluster() {
 # at NODE COMMAND...: the command's requests go to that node.
 at() { URL=https://$cluster_net.$1:8082 "${@:2}"; }
 await_http() { wait_for 60 at "$1" http /user -f -o /dev/null 2> /dev/null; }
-make_queue() { mkdir "$(mount_of 1)/.groups/$1" && echo share > "$(mount_of 1)/.groups/$1/.type"; }
+make_queue() { mkdir "$(mount_of 1)/.groups/$1" && make_plain_queue "$(mount_of 1)/.groups/$1"; }

@@ -23,7 +23,7 @@ for type in classic share; do
     for name in take next claim; do
         queue=.groups/$type-$name/jobs
         mkdir "$MOUNT/${queue%/*}"
-        [ $type = classic ] || echo share > "$MOUNT/${queue%/*}/.type"
+        [ $type = classic ] || make_plain_queue "$MOUNT/${queue%/*}"
         check_equal "$type $name: max is a limit" 1 "$(gather 1 "$queue/$name?max=1")"
         [ $name != claim ] || check 'a claim outlives its request' post "$queue/ack" 0:0
         check_equal 'fewer records than max are a whole answer' '2 3' "$(gather 2 "$queue/$name?max=10")"

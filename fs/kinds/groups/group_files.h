@@ -61,8 +61,23 @@ struct file_offsets;
 /* Sets the start offsets of a share group, or forgets them with -1. Any other group is not found
  * (fs/kinds/groups/group_share.c). */
 void share_start_set_await(struct node_op *op, const struct file_offsets *offsets);
+
+struct share_starts {
+    struct alter_share_group_offsets_request_topic *topics;
+    uint32_t count;
+};
+
+/* Copies fetched offsets into the procedure's arena. False: the op has failed. */
+bool share_starts_copy(struct node_op *op, const group_offsets *offsets,
+                       struct share_starts *ret_starts);
+/* For a group that is known to be a share group. */
+void share_starts_set_await(struct node_op *op, const struct share_starts *starts);
 /* rmdir of a topic in a share group. */
 void share_topic_remove(struct node_op *op);
+
+/* Gives a new queue its settings and its dead letter topic, or with op->only_checks has that
+ * checked (fs/kinds/groups/queue_settings.c). */
+bool queue_configure_await(struct node_op *op, struct slice id);
 
 /* DeleteGroups. The result is in op->request.error. */
 bool group_delete_await(struct node_op *op, struct slice id);

@@ -26,13 +26,53 @@ static enum error alteration_error(struct client_request *request)
     if (response->error_code != 0)
         return error_from_kafka(response->error_code);
     const struct alter_share_group_offsets_request *body = request->body;
-    uint32_t count = body->topics[0].partitions_count;
-    if (response->responses_count != 1 || response->responses[0].partitions_count != count)
+    if (response->responses_count != body->topics_count)
         return ERROR_NETWORK;
-    enum error error = ERROR_NONE;
-    for (uint32_t i = 0; i < count && error == ERROR_NONE; i++)
-        error = error_from_kafka(response->responses[0].partitions[i].error_code);
-    return error;
+    int64_t unanswered = 0;
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        unanswered += body->topics[i].partitions_count;
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++, unanswered--) {
+            if (response->responses[i].partitions[k].error_code != 0)
+                return error_from_kafka(response->responses[i].partitions[k].error_code);
+        }
+    }
+    return unanswered == 0 ? ERROR_NONE : ERROR_NETWORK;
+}
+
+void share_starts_set_await(struct node_op *op, const struct share_starts *starts)
+{
+    struct alter_share_group_offsets_request *body =
+        node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, 0);
+    if (body == NULL)
+        return;
+    body->group_id = group_id_of(op->op.inode);
+    body->topics = starts->topics;
+    body->topics_count = starts->count;
+    op->request.error_of = alteration_error;
+    change_send_await(op);
+}
+
+bool share_starts_copy(struct node_op *op, const group_offsets *offsets,
+                       struct share_starts *ret_starts)
+{
+    ret_starts->count = offsets->topics_count;
+    ret_starts->topics = node_op_allocate(op, ret_starts->count, sizeof *ret_starts->topics);
+    for (uint32_t i = 0; ret_starts->topics != NULL && i < ret_starts->count; i++) {
+        const struct offset_fetch_response_topics *from = &offsets->topics[i];
+        struct alter_share_group_offsets_request_topic *topic = &ret_starts->topics[i];
+        uint8_t *name = node_op_allocate(op, from->name.size, 1);
+        if (name == NULL || (topic->partitions = node_op_allocate(
+                                 op, from->partitions_count, sizeof *topic->partitions)) == NULL)
+            return false;
+        topic->topic_name =
+            slice_from(memcpy(name, from->name.data, from->name.size), from->name.size);
+        topic->partitions_count = from->partitions_count;
+        for (uint32_t k = 0; k < from->partitions_count; k++) {
+            topic->partitions[k].partition_index = from->partitions[k].partition_index;
+            topic->partitions[k].start_offset = from->partitions[k].committed_offset;
+        }
+    }
+    return ret_starts->topics != NULL;
 }
 
 void share_start_set_await(struct node_op *op, const struct file_offsets *offsets)
@@ -44,22 +84,16 @@ void share_start_set_await(struct node_op *op, const struct file_offsets *offset
         node_op_done(op, error == ERROR_NONE ? ERROR_GROUP_ID_NOT_FOUND : error);
         return;
     }
-    struct alter_share_group_offsets_request *body =
-        node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, 0);
     struct alter_share_group_offsets_request_topic topic = {
         .topic_name = inode_name(op->op.inode->parent), .partitions_count = offsets->count};
-    if (body == NULL ||
-        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
+    topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions);
+    if (topic.partitions == NULL)
         return;
     for (uint32_t i = 0; i < offsets->count; i++) {
         topic.partitions[i].partition_index = offsets->each[i].index;
         topic.partitions[i].start_offset = offsets->each[i].offset;
     }
-    body->group_id = group_id_of(op->op.inode);
-    body->topics = &topic;
-    body->topics_count = 1;
-    op->request.error_of = alteration_error;
-    change_send_await(op);
+    share_starts_set_await(op, &(struct share_starts){&topic, 1});
 }
 
 /* ---- deleting ---- */

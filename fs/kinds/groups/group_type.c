@@ -4,12 +4,13 @@
  *   describe --> no offsets? --> set the group's keys --> delete it --> make it as a share group
  *
  * Kafka never changes a group into a share group, hence the deletion. Each step may be repeated, so
- * the next program simply begins again. */
+ * the next program simply begins again.
+ *
+ * cp and tar may put a saved queue's offsets back before its .type. The queue then takes them over.
+ */
 #include "fs/kinds/groups/group_files.h"
-#include "fs/kinds/status/status.h"
 #include "handle/groups/group_catalog.h"
 #include "wire/api_alter_share_group_offsets.h"
-#include "wire/api_incremental_alter_configs.h"
 
 enum { ALTER_SHARE_OFFSETS_VERSION = 0 };
 
@@ -38,23 +39,8 @@ static enum error making_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-/* Kafka's defaults would skip the jobs that are there, and give out aborted ones. */
-static bool queue_configure_await(struct node_op *op, struct slice id)
-{
-    /* Operation 0 sets a key. */
-    struct incremental_alter_configs_request_alterable_config keys[] = {
-        {.name = slice_of("share.auto.offset.reset"), .value = slice_of("earliest")},
-        {.name = slice_of("share.isolation.level"), .value = slice_of("read_committed")},
-    };
-    struct incremental_alter_configs_request_alter_configs_resource group = {
-        .resource_type = CATALOG_RESOURCE_GROUP,
-        .resource_name = id,
-        .configs = keys,
-        .configs_count = sizeof keys / sizeof keys[0]};
-    return configs_alter_await(op, &group);
-}
-
-static void share_group_make_await(struct node_op *op, struct slice id)
+static void share_group_make_await(struct node_op *op, struct slice id,
+                                   const struct share_starts *starts)
 {
     struct alter_share_group_offsets_request *body =
         node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, ALTER_SHARE_OFFSETS_VERSION);
@@ -69,12 +55,14 @@ static void share_group_make_await(struct node_op *op, struct slice id)
     enum error error = op->request.error;
     if (error == ERROR_GROUP_ID_NOT_FOUND) /* A consumer has made it with another type. */
         refuse_used(op, "members");
+    else if (error == ERROR_NONE && starts->count > 0)
+        share_starts_set_await(op, starts);
     else /* NON_EMPTY_GROUP: it is a share group already. */
         node_op_done(op, error == ERROR_NON_EMPTY_GROUP ? ERROR_NONE : error);
 }
 
 /* Completes the op, unless the group is to become a queue and is unused. */
-static bool change_check_await(struct node_op *op, struct slice id)
+static bool change_check_await(struct node_op *op, struct slice id, struct share_starts *ret_starts)
 {
     if (!group_look_await(op, id))
         return false;
@@ -100,9 +88,12 @@ static bool change_check_await(struct node_op *op, struct slice id)
     if (op->op.complete)
         return false;
     const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
-    if (offsets != NULL && offsets->topics_count > 0)
-        refuse_used(op, "offsets");
-    return !op->op.complete;
+    if (offsets == NULL || offsets->topics_count == 0)
+        return offsets != NULL;
+    if (op->by_maker)
+        return share_starts_copy(op, offsets, ret_starts);
+    refuse_used(op, "offsets");
+    return false;
 }
 
 static enum error probe_error(struct client_request *request)
@@ -158,7 +149,8 @@ static void type_store_await(struct node_op *op)
         if (!probe_await(op, id))
             return;
     }
-    if (!change_check_await(op, id) || !queue_configure_await(op, id))
+    struct share_starts starts = {0};
+    if (!change_check_await(op, id, &starts) || !queue_configure_await(op, id))
         return;
     if (op->only_checks) {
         node_op_done(op, ERROR_NONE);
@@ -168,7 +160,7 @@ static void type_store_await(struct node_op *op)
         return;
     error = op->request.error;
     if (error == ERROR_NONE || error == ERROR_GROUP_ID_NOT_FOUND)
-        share_group_make_await(op, id);
+        share_group_make_await(op, id, &starts);
     else if (error == ERROR_NON_EMPTY_GROUP)
         refuse_used(op, "members");
     else

@@ -5,6 +5,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/work/worker.h"
+#include "fs/tree/calls.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
 
@@ -106,7 +107,7 @@ static const struct inode_class coordinator_class = {
 
 /* ---- .groups/GROUP/ ---- */
 
-/* Not listed: who copies a group has its offsets, and can put them back. */
+/* A copy of a group holds only what can be put back: its offsets, and the .type of a queue. */
 static const struct fixed_entry group_entries[] = {
     {".config", &group_config_class, true},
     {".coordinator", &coordinator_class, true},
@@ -188,8 +189,30 @@ static void group_list_run(struct node_op *op)
         return;
     for (uint32_t i = 0; i < offsets->topics_count; i++)
         list_topic(op, offsets->topics[i].name);
-    fixed_list(op, group_entries);
-    node_op_done(op, ERROR_NONE);
+    /* The request that has found offsets shows the type. */
+    if (offsets->topics_count == 0 && !group_look_await(op, group_id_of(op->op.inode)))
+        return;
+    enum error error = group_look_error(op);
+    /* rm -r deletes a queue that has no offsets, as it does any such group. */
+    if (error == ERROR_NONE && client_group_type(&op->request) == GROUP_SHARE && !call_is_by_rm(op))
+        listing_add(&op->listing, false, ".type");
+    node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
+}
+
+static void group_make_file(struct node_op *op)
+{
+    if (strcmp(op->name, ".type") == 0) /* See fs/tree/restore.h. */
+        group_lookup(op);
+    else
+        node_op_fail(
+            op, ERROR_NOT_PERMITTED,
+            "a group takes no new files: write its offsets to TOPIC/N, and give rsync --inplace");
+}
+
+static void group_remove_file(struct node_op *op)
+{
+    tidying_note_refusal(op);
+    node_op_fail(op, ERROR_NOT_PERMITTED, "this is part of the group: rmdir deletes the group");
 }
 
 static void group_list(struct node_op *op)
@@ -206,6 +229,8 @@ const struct inode_class group_class = {
     .list = group_list,
     .make_directory = group_make_directory,
     .remove_directory = share_topic_remove,
+    .make_file = group_make_file,
+    .remove_file = group_remove_file,
 };
 
 /* ---- .groups/ ---- */

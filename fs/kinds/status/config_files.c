@@ -66,24 +66,32 @@ static void key_render(struct node_op *op)
     topic_refresh(op, FOREIGN_TOPIC_CONFIG, key_show);
 }
 
-bool configs_alter_await(struct node_op *op,
-                         struct incremental_alter_configs_request_alter_configs_resource *resource)
+const struct incremental_alter_configs_response_alter_configs_resource_response *
+configs_send_await(struct node_op *op,
+                   struct incremental_alter_configs_request_alter_configs_resource *resource)
 {
     struct incremental_alter_configs_request *body =
         node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION);
     if (body == NULL)
-        return false;
+        return NULL;
     body->resources = resource;
     body->resources_count = 1;
     body->validate_only = op->only_checks;
     const struct incremental_alter_configs_response *response = node_op_response_await(op);
     if (response == NULL)
-        return false;
+        return NULL;
     if (response->responses_count == 1)
-        return !node_op_refused(op, response->responses[0].error_code,
-                                response->responses[0].error_message);
+        return response->responses;
     node_op_done(op, ERROR_UNKNOWN_SERVER);
-    return false;
+    return NULL;
+}
+
+bool configs_alter_await(struct node_op *op,
+                         struct incremental_alter_configs_request_alter_configs_resource *resource)
+{
+    const struct incremental_alter_configs_response_alter_configs_resource_response *result =
+        configs_send_await(op, resource);
+    return result != NULL && !node_op_refused(op, result->error_code, result->error_message);
 }
 
 /* The word for the default; no key takes it as a value. Removing the file does not put it back:

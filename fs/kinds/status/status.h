@@ -30,6 +30,10 @@ struct incremental_alter_configs_request_alter_configs_resource;
 /* Changes keys of one topic or group, or with op->only_checks has the change checked. */
 bool configs_alter_await(struct node_op *op,
                          struct incremental_alter_configs_request_alter_configs_resource *resource);
+/* The same, but a refusal is left to the caller. NULL: the op has failed. */
+const struct incremental_alter_configs_response_alter_configs_resource_response *
+configs_send_await(struct node_op *op,
+                   struct incremental_alter_configs_request_alter_configs_resource *resource);
 
 /* Sets a key of a topic or a group to op->input, or resets it, and completes the op. */
 void config_key_store_await(struct node_op *op, const struct config_row *row, struct slice owner);

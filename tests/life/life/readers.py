@@ -313,7 +313,7 @@ class Queue(Group):
     def __init__(self, world: World, topic: Topic, **options: str) -> None:
         super().__init__(world, topic, **options)
         self.reading.is_ordered = False
-        world.run("sh", "-c", 'echo share > "$0"', self.group / ".type")
+        world.make_queue(self.group)
 
     def repeats_for_upset(self) -> int:
         return QUEUE_UNDER_WAY

@@ -262,7 +262,7 @@ class Worker(User):
         self.doubtful: list[bytes] = []  # Their acknowledgement got 503, so their claims may last for the whole hold.
         world.run("mkdir", self.node.mount / ".groups" / group)
         if self.is_queue:
-            world.write_file(f".groups/{group}/.type", "share")
+            world.make_queue(Path(".groups", group))
 
     @classmethod
     def draw(cls, random: Random, topic: Options) -> Options:

@@ -174,6 +174,12 @@ class World:
         """A relative path is one on any node's mount."""
         self.run("sh", "-c", 'printf "%s\\n" "$1" > "$0"', self.running()[0].mount / path, "\n".join(lines))
 
+    def make_queue(self, group: Path) -> None:
+        """A turn cannot wait for retry delays, and the judge knows only the story's topics."""
+        self.write_file(group / ".config/topicfs.share.retry.delay.ms", "0")
+        self.write_file(group / ".config/errors.deadletterqueue.topic.name", "")
+        self.write_file(group / ".type", "share")
+
     def grant(self, user: str, *rights: str) -> None:
         """Returns when each running node has the rules."""
         assert self.has_rules, "the story's first line needs the option rules"

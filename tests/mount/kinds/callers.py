@@ -139,6 +139,15 @@ class Script:
         self.do_write(data)
         self.do_close(b"")
 
+    def do_type(self, argument: bytes) -> None:
+        """Gives a group its type. A queue gets no retry delay, so the record of a killed reader comes again at once."""
+        group, _, name = argument.partition(b" ")
+        delay = group + b"/.config/topicfs.share.retry.delay.ms"
+        if name == b"share" and os.path.exists(self.full(delay)):
+            self.do_put(delay + b" 0\n")
+            self.do_put(group + b"/.config/errors.deadletterqueue.topic.name \n")
+        self.do_put(group + b"/.type " + name + b"\n")
+
     def do_fill(self, path: bytes) -> None:
         self.do_put(path + b" " + b"x\n" * FILL_RECORDS)
 

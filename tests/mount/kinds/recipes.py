@@ -37,7 +37,7 @@ BLOCKING = ("read",), READ
 POLLING = ("poll", "read"), ("open nonblocking",)
 OFFSET = ".groups/$P/$P/0"
 GROUP = ("mkdir .groups/$P", "fill $P/0", f"put {OFFSET} 0\n")
-QUEUE = ("mkdir .groups/$P", "put .groups/$P/.type share\n", "fill $P/0", f"put {OFFSET} 0\n")
+QUEUE = ("mkdir .groups/$P", "type .groups/$P share", "fill $P/0", f"put {OFFSET} 0\n")
 CLAIM = "join .groups/$P/$P/claim"
 COMMIT = "write commit\n"
 SCHEMA = '{"type":"fixed","name":"n","size":$N}\n'
@@ -74,7 +74,7 @@ def follower(path: str, same_as: str, polls: bool = False) -> Reader:
 def worker(name: str, may_miss: str = "", polls: bool = False, group_type: str = "classic") -> Reader:
     steps, opening = POLLING if polls else BLOCKING
     group = f".groups/$P-{group_type}-{name}"
-    return Reader(f"{group}/$P/{name}", steps, opening, (f"mkdir {group}", f"put {group}/.type {group_type}\n"),
+    return Reader(f"{group}/$P/{name}", steps, opening, (f"mkdir {group}", f"type {group} {group_type}"),
                   feed=RECORDS, ends_at_signal=FOLLOWER, may_miss=may_miss,
                   any_order=QUEUE_ORDER if group_type == "share" else "")
 
