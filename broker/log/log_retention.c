@@ -41,7 +41,10 @@ enum error log_start_advance(struct log *log, int64_t offset)
     if (error != ERROR_NONE && error != ERROR_STORAGE)
         return error;
     /* The start moves also after a disk error, or this replica would bring the records back. */
-    struct segment *segment = log->segments[log_segment_index(log, offset)];
+    uint32_t index = log_segment_index(log, offset);
+    struct segment *segment = log->segments[index];
+    for (uint32_t i = log_segment_index(log, log->start_offset); i <= index; i++)
+        log->segments[i]->deleted_below = offset;
     start_set(log, offset, error == ERROR_NONE ? (int64_t)text : segment->text_position);
     log->lacks_start_text = error != ERROR_NONE;
     if (log->lacks_start_text)
@@ -86,9 +89,22 @@ void log_retention_follow(struct log *log, bool follows)
     log->follows_start = follows;
 }
 
+/* No limit would remove the active segment of a topic that was emptied. */
+static bool is_emptied(const struct log *log)
+{
+    return log->start_offset == log->end_offset && log_active(log)->size_bytes > 0 &&
+           !log_has_pieces(log);
+}
+
 bool log_has_dead_segment(const struct log *log)
 {
-    return log->segment_count > 1 && log->segments[1]->place.base_offset <= log->start_offset;
+    return is_emptied(log) ||
+           (log->segment_count > 1 && log->segments[1]->place.base_offset <= log->start_offset);
+}
+
+int64_t log_slice_deleted_below(const struct log_slice *slice)
+{
+    return slice->segment == NULL ? 0 : slice->segment->deleted_below;
 }
 
 /* ---- which segments go ---- */
@@ -125,7 +141,7 @@ static uint32_t expired_count(const struct log *log, struct limits limits, int64
             is_active ? segment->next_offset : log->segments[count + 1]->place.base_offset;
         if (end > limits.end_offset || (is_active && segment->size_bytes == 0))
             break;
-        bool goes = !is_active && segment->next_offset <= log->start_offset;
+        bool goes = is_active ? is_emptied(log) : segment->next_offset <= log->start_offset;
         if (goes && log_has_pieces(log))
             continue; /* log_local_bytes has left it out. */
         if (!goes && by_time) {

@@ -85,6 +85,7 @@ struct segment {
     struct log *piece_log;        /* Serves that piece (piece_format.h); NULL once closed. */
     /* Owned; NULL: none since the file was opened. */
     struct shared_checks *shared_checks;
+    _Atomic int64_t deleted_below; /* See log_slice_deleted_below. */
 };
 
 static inline bool segment_has_holes(const struct segment *segment)

@@ -2,6 +2,7 @@
 /* Deleting records: the log is opened, its start is moved, the checkpoint is written. */
 #include "partition/deletion.h"
 
+#include "log/shared_start.h"
 #include "partition/replica.h"
 #include "partition/restoring.h"
 
@@ -60,6 +61,8 @@ static void start_moved(struct log_loan *loan, struct partition *partition, enum
         return;
     }
     deletion->offset = log_start_offset(partition->log);
+    if (log_has_dead_segment(partition->log)) /* A new record would keep the active one. */
+        partition_retain_soon(partition);
     checkpoint_await(partition->table, &deletion->checkpoint, start_stored);
 }
 

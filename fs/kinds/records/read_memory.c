@@ -19,29 +19,6 @@ static void holding_leave(struct read_memory *memory, struct holder *reader)
     list_remove(&reader->link);
 }
 
-/* Gives back its batches, and keeps its place and the rest of its line. False: not now. */
-static bool text_reader_rest(struct text_reader *reader, struct block_pool *pool)
-{
-    struct text rest = {0};
-    bool is_within_a_line = reader->newline_due;
-    if (!reader->located && is_within_a_line)
-        return true;
-    if (reader->skip_bytes > 0)
-        return false;
-    /* The record may be gone when the reader goes on, and half a line must not meet another. */
-    if (is_within_a_line)
-        text_add_bytes(&rest, reader->value.data, reader->value.size);
-    if (rest.failed)
-        return false;
-    if (reader->located && reader->next_offset >= 0)
-        reader->anchor = (struct text_anchor){.offset = reader->next_offset, .moves = UINT32_MAX};
-    text_reader_unlocate(reader, pool);
-    reader->line = rest;
-    reader->value = rest.size == 0 ? SLICE_EMPTY : slice_from(rest.bytes, rest.size);
-    reader->newline_due = is_within_a_line;
-    return true;
-}
-
 /* Frees what the file can fetch again. A file that is being read keeps it. */
 static void reader_rest(struct read_memory *memory, struct holder *reader, bool asks_less)
 {

@@ -3,6 +3,7 @@
 #include "fs/kinds/records/text_reader.h"
 
 #include "base/assertion.h"
+#include "log/shared_start.h"
 
 void text_reader_begin(struct text_reader *reader, const struct mark *mark, uint64_t position)
 {
@@ -53,6 +54,35 @@ bool text_reader_mark(const struct text_reader *reader, bool has_format, struct 
         .offset = is_begun ? reader->next_offset : reader->anchor.offset,
     };
     return reader->sequential;
+}
+
+bool text_reader_rest(struct text_reader *reader, struct block_pool *pool)
+{
+    struct text rest = {0};
+    bool is_within_a_line = reader->newline_due;
+    if (!reader->located && is_within_a_line)
+        return true;
+    if (reader->skip_bytes > 0)
+        return false;
+    /* The record may be gone when the reader goes on, and half a line must not meet another. */
+    if (is_within_a_line)
+        text_add_bytes(&rest, reader->value.data, reader->value.size);
+    if (rest.failed)
+        return false;
+    if (reader->located && reader->next_offset >= 0)
+        reader->anchor = (struct text_anchor){.offset = reader->next_offset, .moves = UINT32_MAX};
+    text_reader_unlocate(reader, pool);
+    reader->line = rest;
+    reader->value = rest.size == 0 ? SLICE_EMPTY : slice_from(rest.bytes, rest.size);
+    reader->newline_due = is_within_a_line;
+    return true;
+}
+
+bool text_reader_is_at_deleted(const struct text_reader *reader)
+{
+    return reader->located && !reader->is_seeking && reader->skip_bytes == 0 &&
+           reader->next_offset >= 0 &&
+           reader->next_offset < log_slice_deleted_below(&reader->window.slice);
 }
 
 enum error text_reader_resume(struct text_reader *reader, bool has_format, const struct mark *mark,

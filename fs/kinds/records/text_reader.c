@@ -524,6 +524,9 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
         text_reader_place(reader, source, position);
         reader->is_seeking = true;
     }
+    /* A slice reaches to the end of its segment, which may be a gigabyte away. */
+    if (text_reader_is_at_deleted(reader) && !text_reader_rest(reader, source->pool))
+        return ERROR_OUT_OF_MEMORY;
     size_t used = 0;
     enum error error = ERROR_NONE;
     uint64_t pause_position = reader->output_position + READER_PAUSE_BYTES;

@@ -101,7 +101,7 @@ struct text_source {
 enum error text_reader_read(struct text_reader *reader, struct text_source *source,
                             uint64_t position, uint8_t *out, size_t size, size_t *ret_size);
 
-/* These five are in text_place.c. An unlocated reader begins at the mark, to read `position`. */
+/* These seven are in text_place.c. An unlocated reader begins at the mark, to read `position`. */
 void text_reader_begin(struct text_reader *reader, const struct mark *mark, uint64_t position);
 /* The same at the nearest place that the file's layout knows. */
 void text_reader_place(struct text_reader *reader, const struct text_source *source,
@@ -113,6 +113,12 @@ bool text_reader_has_own_positions(const struct text_reader *reader,
 
 /* Where the first record begins that the reader has not begun. False: it has no place. */
 bool text_reader_mark(const struct text_reader *reader, bool has_format, struct mark *ret_mark);
+
+/* Gives back its batches, and keeps its place and the rest of its line. False: not now. */
+bool text_reader_rest(struct text_reader *reader, struct block_pool *pool);
+
+/* Whether it reads straight on, and its next record was deleted after it had found its slice. */
+bool text_reader_is_at_deleted(const struct text_reader *reader);
 
 /* A zeroed reader goes on at `position`, from another reader's mark and the file's bytes `before`
  * that mark. The position must not lie before those bytes. OUT_OF_MEMORY. */
