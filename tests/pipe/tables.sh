@@ -78,6 +78,16 @@ echo abort >&3
 exec 3>&-
 check 'and finds the value behind it' wait_for 30 ends_with 300
 check_equal 'but not the aborted one' '"none"' "$(tail -n 2 "$MOUNT/joined/0" | head -n 1)"
+for n in $(seq 400 499); do echo "{\"key\":\"$n\",\"payload\":$n}"; done >> "$MOUNT/customers/.parsed/3"
+put 3 '{\"id\":500}' 500 && put 3 501 501 && echo 500 >> "$MOUNT/live/0"
+check 'the worker has further keys' wait_for 30 ends_with 500
+echo compact,delete > "$MOUNT/customers/.config/cleanup.policy"
+echo delete-before 3:102 > "$MOUNT/customers/.ctl"
+is_forgotten() { echo 500 >> "$MOUNT/live/0" && ends_with '"none"'; }
+check 'a key goes with its deleted record' wait_for 30 is_forgotten
+printf '%s\n' {400..499} 501 149 >> "$MOUNT/live/0"
+check 'the keys of other partitions stay' wait_for 30 ends_with 149
+check_equal 'and the later ones of that partition' 'none 501 149' "$(tail -n 102 "$MOUNT/joined/0" | uniq | xargs)"
 "$TOPICFS-tools" kafka-topics --bootstrap-server "$BOOTSTRAP" --delete --topic customers
 wait "$WORKER"
 check_equal 'a deleted table stops the worker' '1 1' "$? $(grep -c 'customers was deleted' workers.log)"

@@ -15,6 +15,7 @@ enum row_kind { ROW_VALUE, ROW_TOMBSTONE, ROW_UNREADABLE };
 /* The JSON follows it, or the reason why the value is unreadable. In `forms` a key follows. */
 struct row_head {
     int64_t timestamp;
+    int64_t offset;
     int32_t partition;
     enum row_kind kind;
 };
@@ -63,13 +64,34 @@ void lookup_tables_free(struct lookup_tables *tables)
 
 size_t lookup_table_bytes(const struct lookup_table *table)
 {
-    return table->values.rows.bytes + table->values.tombstones.bytes;
+    const struct lookup_index *values = &table->values;
+    size_t offset_bytes = (values->rows.count + values->tombstones.count) * sizeof(int64_t);
+    return values->rows.bytes + values->tombstones.bytes - offset_bytes;
 }
 
 void lookup_tombstones_drop(struct lookup_table *table)
 {
     key_table_done(&table->values.tombstones);
     key_table_done(&table->forms.tombstones);
+}
+
+static void rows_drop_below(struct key_table *rows, const int64_t *starts)
+{
+    struct key_row row;
+    for (size_t position = 0; key_table_next(rows, &position, &row);) {
+        const struct row_head head = head_of(row.value);
+        if (head.offset < starts[head.partition])
+            key_table_remove_last(rows, &position, row.key);
+    }
+}
+
+void lookup_deleted_drop(struct lookup_tables *tables, struct lookup_table *table,
+                         const int64_t *starts)
+{
+    (void)pthread_rwlock_wrlock(&tables->lock);
+    rows_drop_below(&table->values.rows, starts);
+    rows_drop_below(&table->forms.rows, starts);
+    (void)pthread_rwlock_unlock(&tables->lock);
 }
 
 /* ---- records become rows ---- */
@@ -197,7 +219,7 @@ static enum error form_store(struct lookup_tables *tables, struct lookup_table *
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
                         const struct record *record)
 {
-    struct row_head head = {record->timestamp, partition, ROW_TOMBSTONE};
+    struct row_head head = {record->timestamp, record->offset, partition, ROW_TOMBSTONE};
     struct text *row = &tables->row;
     struct slice key;
     if (slice_is_null(record->key))

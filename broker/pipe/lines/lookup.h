@@ -46,11 +46,14 @@ void lookup_tables_free(struct lookup_tables *tables);
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
                         const struct record *record);
 
-/* For --state-memory. The forms do not count, because a limit that release 0.6.0 has met must hold.
- */
+/* For --state-memory. The forms and the rows' offsets do not count, because a limit that an earlier
+ * release has met must hold. */
 size_t lookup_table_bytes(const struct lookup_table *table);
 /* For the thread that stores. */
 void lookup_tombstones_drop(struct lookup_table *table);
+/* Drops the rows whose records lie below the start of their partition. For the same thread. */
+void lookup_deleted_drop(struct lookup_tables *tables, struct lookup_table *table,
+                         const int64_t *starts);
 
 struct lookup_counts {
     int64_t records, with_field, found;

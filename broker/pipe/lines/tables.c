@@ -12,6 +12,7 @@
 
 enum {
     IDLE_ROUND_MS = 5000, /* Without input too, or compaction might remove an unread tombstone. */
+    STARTS_AGE_MS = IDLE_ROUND_MS / 2, /* A busy worker does not ask for them in each round. */
     RETRY_MS = 200,
     DOUBTFUL_MISSES = 30,
 };
@@ -27,8 +28,11 @@ struct followed_table {
     struct pipe_topic *topic;
     struct lookup_table *table;
     struct table_partition *partitions;
+    int64_t *starts; /* Of those partitions. */
     uint32_t partition_count;
-    size_t counted_bytes; /* The table's part of the worker's state_bytes. */
+    int64_t starts_due_ms;
+    bool has_deleted_rows; /* A start has moved since the rows were last compared with it. */
+    size_t counted_bytes;  /* The table's part of the worker's state_bytes. */
     struct lookup_counts counts;
     bool has_warned, has_noted_keys;
 };
@@ -67,6 +71,14 @@ static void tombstones_drop(void *context)
     memory_count(followed);
 }
 
+static void deleted_drop(void *context)
+{
+    struct followed_table *followed = context;
+    lookup_deleted_drop(followed->worker->lookup, followed->table, followed->starts);
+    followed->has_deleted_rows = false;
+    memory_count(followed);
+}
+
 /* ---- a round ---- */
 
 static enum error fetch_check_await(struct procedure *self, void *context)
@@ -86,14 +98,20 @@ static enum error partitions_add(struct followed_table *followed)
     uint32_t count = followed->topic->partition_count;
     if (count <= followed->partition_count)
         return ERROR_NONE;
+    int64_t *starts = memory_resize(followed->starts, count * sizeof *starts);
+    if (starts == NULL)
+        return pipe_fail(followed->worker, "out of memory");
+    followed->starts = starts;
     struct table_partition *partitions =
         memory_resize(followed->partitions, count * sizeof *partitions);
     if (partitions == NULL)
         return pipe_fail(followed->worker, "out of memory");
-    for (uint32_t i = followed->partition_count; i < count; i++)
+    for (uint32_t i = followed->partition_count; i < count; i++) {
+        starts[i] = 0;
         partitions[i] = (struct table_partition){.reader = {.worker = followed->worker,
                                                             .topic = followed->topic,
                                                             .partition = (int32_t)i}};
+    }
     followed->partitions = partitions;
     followed->partition_count = count;
     return ERROR_NONE;
@@ -103,6 +121,34 @@ static enum error end_find_await(struct procedure *self, void *context, size_t i
 {
     struct table_partition *partition = &((struct followed_table *)context)->partitions[index];
     return pipe_offset_await(self, &partition->reader, CLIENT_OFFSET_LATEST, &partition->end);
+}
+
+static enum error start_find_await(struct procedure *self, void *context, size_t index)
+{
+    struct followed_table *followed = context;
+    int64_t start;
+    enum error error = pipe_offset_await(self, &followed->partitions[index].reader,
+                                         CLIENT_OFFSET_EARLIEST, &start);
+    if (error == ERROR_NONE && start > followed->starts[index]) {
+        followed->starts[index] = start;
+        followed->has_deleted_rows = true;
+    }
+    return error;
+}
+
+/* Retention and DeleteRecords remove keys without a tombstone. */
+static enum error deleted_drop_await(struct procedure *self, struct followed_table *followed)
+{
+    int64_t now_ms = executor_monotonic_ms(self->executor);
+    if (now_ms < followed->starts_due_ms || followed->table->values.rows.count == 0)
+        return ERROR_NONE;
+    enum error error = each_await(self, followed->partition_count, PIPE_REQUESTS_AT_ONCE,
+                                  start_find_await, followed);
+    if (error == ERROR_NONE && followed->has_deleted_rows)
+        error = work_await(self, WORK_REQUEST, deleted_drop, followed);
+    if (error == ERROR_NONE)
+        followed->starts_due_ms = now_ms + STARTS_AGE_MS;
+    return error;
 }
 
 static enum error partition_read_await(struct procedure *self, struct followed_table *followed,
@@ -148,6 +194,8 @@ static enum error table_read_await(struct procedure *self, struct followed_table
     enum error error = pipe_topic_refresh_await(self, followed->worker, followed->topic);
     if (error == ERROR_NONE)
         error = partitions_add(followed);
+    if (error == ERROR_NONE)
+        error = deleted_drop_await(self, followed);
     if (error == ERROR_NONE)
         error = each_await(self, followed->partition_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
                            followed);
@@ -239,6 +287,7 @@ void pipe_tables_free(struct pipe_worker *worker)
         if (!worker->has_failed)
             misses_say(&worker->following->each[i], 1);
         memory_free(worker->following->each[i].partitions);
+        memory_free(worker->following->each[i].starts);
     }
     memory_free(worker->following);
     lookup_tables_free(worker->lookup);

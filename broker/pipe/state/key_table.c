@@ -161,6 +161,12 @@ bool key_table_next(const struct key_table *table, size_t *position, struct key_
     return false;
 }
 
+void key_table_remove_last(struct key_table *table, size_t *position, struct slice key)
+{
+    key_table_remove(table, key);
+    (*position)--; /* A later entry may have moved into its slot. */
+}
+
 bool key_table_next_of(const struct key_table *table, uint64_t hash, size_t *position,
                        struct key_row *ret_row)
 {

@@ -35,7 +35,9 @@ enum error key_table_put(struct key_table *table, struct slice key, struct slice
 void key_table_remove(struct key_table *table, struct slice key);
 /* Goes through the rows in any order. `*position` begins at 0. Values may change meanwhile. */
 bool key_table_next(const struct key_table *table, size_t *position, struct key_row *ret_row);
-/* The same for the rows with one hash. */
+/* Removes the row that key_table_next has just given. The walk may then give some rows again. */
+void key_table_remove_last(struct key_table *table, size_t *position, struct slice key);
+/* As key_table_next, for the rows with one hash. */
 bool key_table_next_of(const struct key_table *table, uint64_t hash, size_t *position,
                        struct key_row *ret_row);
 /* The table is empty afterwards. */
