@@ -48,8 +48,8 @@ static bool has_forced_topic(const struct catalog *catalog)
     return false;
 }
 
-/* After a setback, an import or a switch without the source, clients and stored records may have
- * ids that the topic lacks. */
+/* After a setback, a deletion, an import or a switch without the source, clients and stored records
+ * may have ids that the topic lacks. To accept a deletion does not change that. */
 int32_t ids_take(struct change *change)
 {
     const struct registry *registry = change->registry;
@@ -57,9 +57,9 @@ int32_t ids_take(struct change *change)
     int32_t epoch = registry_forced_epoch(registry);
     if (epoch < registry->setback_epoch)
         epoch = registry->setback_epoch;
-    bool lacks_all = registry->highest_id == 0 &&
-                     (deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC) ||
-                      has_forced_topic(broker->catalog));
+    bool lacks_all =
+        registry->highest_id == 0 && (deletion_time_ms(broker->catalog, REGISTRY_TOPIC) > 0 ||
+                                      has_forced_topic(broker->catalog));
     if (registry->gap_epoch >= epoch && !registry->owes_gap && !lacks_all &&
         !is_doubted(change->registry))
         return registry->highest_id + 1;

@@ -191,6 +191,7 @@ check 'its command accepts the loss' "${TOPICFS%/*}/topicfs-tools" "${accept[@]}
 check_empty 'and ends the line' grep '^topic deleted' .health
 echo '"string"' > .schemas/renewed-value/new
 echo '{"payload":"new"}' >> renewed/.decoded/0
+check_equal 'a new schema gets no old id' 'payload: no schema has the id 1' "$(head -n 1 renewed/.decoded/0 | jq -r .error)"
 for when in 'before a restart' 'after a restart'; do
     check_equal "$when a new reader has the new schema" '"new"' "$(last_record | uniq)"
     check_error 'an open file does not use the old one' 'Stale file handle' bash -c 'cat <&3'
