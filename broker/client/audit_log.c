@@ -10,11 +10,13 @@
 #include "client/produce.h"
 #include "handle/topics/topic_creation.h"
 #include "record/build.h"
+#include "record/walk.h"
 
 enum {
     EVENTS_MAX = 1024, /* Different ones that wait. */
     FIELD_BYTES_MAX = 512,
     PAUSE_MS = 1000, /* Between two batches: so long equal events are gathered. */
+    HURRIED_PAUSE_MS = 10,
     BATCH_BYTES_MAX = 512 * 1024,
     ACKNOWLEDGED_MS = 2000,
 };
@@ -32,6 +34,7 @@ struct audit_log {
     struct audit audit;
     struct broker *broker;
     bool is_forced;
+    bool is_hurried;
     bool stopped;
     struct waiting_event *events;
     uint64_t dropped;
@@ -133,9 +136,15 @@ static void batch_make(struct audit_log *log)
 static void write_later(struct audit_log *log)
 {
     struct executor *executor = log->broker->executor;
-    int64_t left_ms = log->written_ms + PAUSE_MS - executor_monotonic_ms(executor);
+    int64_t pause_ms = log->is_hurried ? HURRIED_PAUSE_MS : PAUSE_MS;
+    int64_t left_ms = log->written_ms + pause_ms - executor_monotonic_ms(executor);
     if (!log->stopped && !log->produce.is_running && !timer_running(&log->timer))
         executor_timer_start(executor, &log->timer, left_ms);
+}
+
+static bool has_unwritten(const struct audit_log *log)
+{
+    return log->batch != NULL || log->events != NULL || log->dropped > 0;
 }
 
 /* A leader that answers with a time-out has the batch, and its followers will get it. A batch
@@ -149,7 +158,7 @@ static void batch_written(struct client_request *produce)
         log->batch = NULL;
     }
     client_request_done(produce);
-    if (log->batch != NULL || log->events != NULL || log->dropped > 0)
+    if (has_unwritten(log))
         write_later(log);
 }
 
@@ -296,7 +305,7 @@ static void log_add(struct audit *audit, const struct audit_event *told)
     struct audit_log *log = container_of(audit, struct audit_log, audit);
     struct text text = {0};
     struct waiting_event *event = NULL;
-    if (log->stopped || !is_wanted(log))
+    if (!is_wanted(log))
         return;
     add_event(&text, told);
     if (!text.failed)
@@ -331,6 +340,17 @@ enum error audit_log_new(struct broker *broker, struct audit **ret_audit)
     return ERROR_NONE;
 }
 
+bool audit_log_drain(struct audit *audit)
+{
+    if (audit == NULL)
+        return true;
+    struct audit_log *log = container_of(audit, struct audit_log, audit);
+    if (!log->is_hurried && timer_running(&log->timer))
+        executor_timer_start(log->broker->executor, &log->timer, 0);
+    log->is_hurried = true;
+    return !has_unwritten(log);
+}
+
 void audit_log_stop(struct audit *audit)
 {
     if (audit == NULL)
@@ -342,6 +362,31 @@ void audit_log_stop(struct audit *audit)
     executor_timer_stop(log->broker->executor, &log->timer);
     if (log->produce.route.node_id != log->broker->node_id) /* A local write may finish. */
         client_request_cancel(&log->produce);
+}
+
+void audit_log_take_rest(struct audit *audit, void (*each)(void *context, struct slice event),
+                         void *context)
+{
+    if (audit == NULL)
+        return;
+    struct audit_log *log = container_of(audit, struct audit_log, audit);
+    ASSERT(log->stopped && audit_log_idle(audit));
+    if (log->batch == NULL)
+        batch_make(log);
+    while (log->batch != NULL) {
+        struct batch_header header;
+        struct record_walk walk;
+        struct record record;
+        enum error error = batch_header_read(log->batch->data, log->batch->size, &header);
+        ASSERT(error == ERROR_NONE);
+        (void)record_walk_init(&walk, &header, NULL, BATCH_BYTES_MAX);
+        while (record_walk_next(&walk, &record))
+            each(context, record.value);
+        record_walk_done(&walk);
+        buffer_unref(log->batch);
+        log->batch = NULL;
+        batch_make(log);
+    }
 }
 
 bool audit_log_idle(const struct audit *audit)

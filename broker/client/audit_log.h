@@ -13,9 +13,16 @@
 /* NULL in *ret_audit: topicfs.audit is false. OUT_OF_MEMORY. */
 enum error audit_log_new(struct broker *broker, struct audit **ret_audit);
 
-/* Writes no more; what is under way ends soon. Free it once it is idle. These three accept NULL. */
+/* For a node that is about to stop: from now on events are written without a pause. Returns whether
+ * all are stored. */
+bool audit_log_drain(struct audit *audit);
+
+/* Writes no more; what is under way ends soon. Free it once it is idle. These five accept NULL. */
 void audit_log_stop(struct audit *audit);
 bool audit_log_idle(const struct audit *audit);
+/* Once it is stopped and idle: gives each event that is not known to be stored, as JSON. */
+void audit_log_take_rest(struct audit *audit, void (*each)(void *context, struct slice event),
+                         void *context);
 void audit_log_free(struct audit *audit);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/report_output.h"
+#include "client/audit_log.h"
 #include "daemon/notify.h"
 #include "handle/clients/roster.h"
 #include "handle/records/fetch_session.h"
@@ -13,6 +14,7 @@
 #include "s3/open.h"
 #include "web/web.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -22,6 +24,7 @@ enum {
     PORT_DEADLINE_MS = 8000, /* Then requests end as the engine does. */
     QUIET_MS = 1000,         /* For requests to other nodes to end by themselves. */
     LAST_WRITES_MS = 500,    /* For writes under way to get into the last checkpoint. */
+    AUDIT_MS = 1000,         /* For the audit's last events to be stored. */
     STOP_DEADLINE_MS = 60000,
     CHECK_INTERVAL_MS = 2,
 };
@@ -169,11 +172,18 @@ static bool is_backup_idle(struct core *core)
     return backup_idle(core->backup);
 }
 
+static bool is_audit_stored(struct core *core)
+{
+    return audit_log_drain(core->broker.audit);
+}
+
 /* A single node's backup ends with a round. That round needs the node's leaderships, lease and
  * coordinators, so only the port closes before it. */
 static void service_end(struct node *node, struct control_event *port_closed)
 {
     bool saves = saves_last_checkpoint(node);
+    if (node->has_run && !is_urgent(node))
+        (void)core_wait(node, is_audit_stored, now_ms(node) + AUDIT_MS);
     if (saves) {
         port_close(node, port_closed);
         (void)control_wait(&node->control, port_closed, NULL, LAST_WRITES_MS);
@@ -224,14 +234,26 @@ static void links_close(struct node *node)
     node_cluster_free_transport(node);
 }
 
+/* Each line has its own number, because reports with one subject are left out. */
+static void audit_event_report(void *context, struct slice event)
+{
+    uint32_t *count = context;
+    char subject[sizeof "number=4294967295"];
+    (void)snprintf(subject, sizeof subject, "number=%u", ++*count);
+    report(REPORT_WARNING, "audit_not_stored", subject,
+           "lost=nothing do=\"keep this line\" record=%.*s", SLICE_PRINT(event));
+}
+
 static void partitions_stop(struct node *node)
 {
+    uint32_t event_count = 0;
     if (node->data.storage != NULL) /* Port, mount and quorum are closed: nobody waits any more. */
         storage_directory_guard(node->data.disk, NULL);
     monitor_enter(node->control.monitor);
     shadowed_passwords_unwatch(&node->shadowed_passwords);
     producer_expiry_stop(&node->producer_expiry);
     dead_rules_unwatch(&node->dead_rules);
+    audit_log_take_rest(node->core.broker.audit, audit_event_report, &event_count);
     core_stop(&node->core);
     monitor_leave(node->control.monitor);
     if (core_wait(node, core_idle, node->stop_started_ms + STOP_DEADLINE_MS))

@@ -19,6 +19,9 @@ const struct reference_entry reference_reports[] = {
     {"append_refused, retention_failed, delete_failed, set_aside_failed, compaction_failed",
      "The node could not append to a partition, apply its retention, delete its directory, set it "
      "aside, or compact it. The line names the error and what to do. Nothing is lost."},
+    {"audit_not_stored",
+     "The node has stopped before it could store this event in __audit, for example because that "
+     "topic had no leader. Keep the line with the audit's records."},
     {"backup_ahead",
      "This partition has lost records that the backup has. The line names a checkpoint that has "
      "them, and the partition's end_offset in that checkpoint. The backup keeps the checkpoint. "

@@ -180,6 +180,28 @@ static void nobody_writes_or_deletes_its_records(void **state)
     assert_non_null(catalog_topic_find(f->broker.catalog, name));
 }
 
+static void event_count(void *context, struct slice event)
+{
+    assert_true(slice_ends_with(event, "\"count\":1}"));
+    (*(int *)context)++;
+}
+
+static void a_stop_gives_back_the_events_that_are_not_stored(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct audit_event event = {.operation = "before"};
+    int count = 0;
+    f->proposals_wait = true;
+    audit_tell(&f->broker, &event);
+    assert_false(audit_log_drain(f->broker.audit));
+    audit_log_stop(f->broker.audit);
+    event.operation = "after";
+    audit_tell(&f->broker, &event);
+    audit_log_take_rest(f->broker.audit, event_count, &count);
+    assert_int_equal(count, 2);
+    assert_true(audit_log_drain(f->broker.audit));
+}
+
 /* Node 1 of the fixture is reached by its name. */
 static void a_node_that_nobody_else_reaches_keeps_none(void **state)
 {
@@ -206,6 +228,7 @@ int main(void)
         AUDITED(deleted_records_are_told),
         AUDITED(equal_refusals_are_one_record_with_their_count),
         AUDITED(events_wait_for_a_leader_and_are_counted_beyond_the_room),
+        AUDITED(a_stop_gives_back_the_events_that_are_not_stored),
         AUDITED(nobody_writes_or_deletes_its_records),
         AUDITED(a_node_that_nobody_else_reaches_keeps_none),
     };

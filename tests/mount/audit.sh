@@ -20,5 +20,9 @@ check 'the topic has its maker' wait_for 20 audit_tells '"principal":"User:daemo
 check 'the setting has its user' wait_for 20 audit_tells '"principal":"User:daemon",.*retention.ms=1000000'
 check 'the deletion is by root' wait_for 20 audit_tells '"principal":"User:root",.*"DeleteTopics"'
 check 'who has no name is nobody' wait_for 20 audit_tells '"principal":"User:ANONYMOUS",.*"resource":"payments"'
+mkdir "$MOUNT"/{first,last}
+stop_node
+start_node topicfs.audit=true
+check 'a stop waits for the last events' audit_tells '"resource":"last"'
 stop_node
 finish
