@@ -54,10 +54,8 @@ enum error client_file_read(struct command_line *line, struct login *login, stru
         (list == NULL || (count == 0 && file_names_brokers(&line->tool, usual, list))))
         file = usual;
     enum error error = file == NULL ? ERROR_NONE : login_read(login, file, failure);
-    for (size_t i = 0; error == ERROR_NONE && i < count; i++) {
+    for (size_t i = 0; error == ERROR_NONE && i < count; i++)
         error = login_set(login, pairs[i], failure);
-        memset(pairs[i], '*', strlen(pairs[i])); /* ps(1) shows no password. */
-    }
     return error;
 }
 

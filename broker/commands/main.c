@@ -53,6 +53,7 @@ int main(int argc, char **argv)
         command_tool_close(&line.tool);
         return EXIT_SUCCESS;
     }
+    line_hide_secrets(&line);
     line.is_reaped = line.command->is_daemon && reaper_start(argc, argv);
     int status = line.command->run(&line);
     arena_done(&line.tool.arena);

@@ -23,13 +23,9 @@ static void arguments_take(struct tool *tool, const struct command_line *line)
     tool->arguments = tool_allocate(tool, line->option_count, sizeof *tool->arguments);
     for (uint32_t i = 0; i < line->option_count; i++) {
         enum option_id id = line->options[i].id;
-        char *value = line->options[i].value;
-        if (id != OPTION_BROKERS && id != OPTION_CLIENT_FILE && id != OPTION_PROPERTY)
-            continue;
-        tool->arguments[tool->argument_count++] =
-            (struct tool_argument){option_rows[id].name, tool_format(tool, "%s", value)};
-        if (id == OPTION_PROPERTY)
-            memset(value, '*', strlen(value)); /* ps(1) shows no password. */
+        if (id == OPTION_BROKERS || id == OPTION_CLIENT_FILE || id == OPTION_PROPERTY)
+            tool->arguments[tool->argument_count++] =
+                (struct tool_argument){option_rows[id].name, line->options[i].value};
     }
 }
 

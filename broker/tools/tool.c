@@ -190,6 +190,20 @@ static bool is_option(const char *word)
     return word[0] == '-' && (word[1] == '-' || isalpha((unsigned char)word[1]));
 }
 
+char *tool_hide(struct tool *tool, char *word)
+{
+    char *copy = tool_format(tool, "%s", word);
+    memset(word, '*', strlen(word));
+    return copy;
+}
+
+static const char *value_take(struct tool *tool, const char *option, char *word)
+{
+    bool may_be_secret =
+        strcmp(option, "add-config") == 0 || slice_ends_with(slice_of(option), "-property");
+    return may_be_secret ? tool_hide(tool, word) : word;
+}
+
 void tool_parse(struct tool *tool, const char *options, int count, char **words)
 {
     tool->arguments = tool_allocate(tool, (size_t)count, sizeof *tool->arguments);
@@ -197,12 +211,12 @@ void tool_parse(struct tool *tool, const char *options, int count, char **words)
         usage(tool, options);
     for (int i = 0; i < count; i++) {
         struct tool_argument *argument = &tool->arguments[tool->argument_count++];
-        const char *word = words[i];
+        char *word = words[i];
         if (!is_option(word)) {
             argument->value = word;
             continue;
         }
-        const char *start = word + (word[1] == '-' ? 2 : 1);
+        char *start = word + (word[1] == '-' ? 2 : 1);
         struct slice name = slice_from(start, strcspn(start, "="));
         struct slice entry = entry_find(options, name);
         if (slice_equals_text(name, "help") || slice_equals_text(name, "h"))
@@ -219,9 +233,9 @@ void tool_parse(struct tool *tool, const char *options, int count, char **words)
         if (start[name.size] == '=' && !takes_value)
             tool_fail(tool, "the option --%s takes no value", argument->option);
         if (start[name.size] == '=')
-            argument->value = start + name.size + 1;
+            argument->value = value_take(tool, argument->option, start + name.size + 1);
         else if (takes_value && i + 1 < count && (last == '=' || !is_option(words[i + 1])))
-            argument->value = words[++i];
+            argument->value = value_take(tool, argument->option, words[++i]);
         else if (last == '=')
             tool_fail(tool, "the option --%s needs a value", argument->option);
     }

@@ -29,6 +29,9 @@ struct tool {
  * a value and "a?" may have one. Any other option is refused. Answers --help and --version. */
 void tool_parse(struct tool *tool, const char *options, int count, char **words);
 
+/* Overwrites a word of argv, which every user can read with ps(1), and returns a copy. */
+char *tool_hide(struct tool *tool, char *word);
+
 /* Prepares the standard streams and the signals for a command that uses sockets. */
 void tool_prepare_process(const struct tool *tool);
 

@@ -454,6 +454,17 @@ void line_check(struct command_line *line)
         empty_check(line, line->operands[i]);
 }
 
+void line_hide_secrets(struct command_line *line)
+{
+    for (uint32_t i = 0; i < line->option_count; i++) {
+        struct given_option *given = &line->options[i];
+        if (given->id == OPTION_PROPERTY)
+            given->value = tool_hide(&line->tool, given->value);
+    }
+    if (line->verb->takes_text && line->operand_count == 2) /* It may be a user's password. */
+        line->operands[1] = tool_hide(&line->tool, line->operands[1]);
+}
+
 /* ---- for the commands ---- */
 
 static const struct given_option *last_of(const struct command_line *line, enum option_id id)

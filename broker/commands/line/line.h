@@ -41,6 +41,8 @@ void line_read_unfinished(struct command_line *line, int count, char **words);
 void line_read_for(struct command_line *line, const char *command, int count, char **words);
 /* Ends the process unless the table allows the line. */
 void line_check(struct command_line *line);
+/* Overwrites the words of argv that may hold a secret. The line keeps copies. */
+void line_hide_secrets(struct command_line *line);
 
 /* Prints the mistake, and exits with EXIT_USAGE. */
 noreturn void line_fail(const struct command_line *line, const char *format, ...)

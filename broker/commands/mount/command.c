@@ -146,11 +146,6 @@ void command_parse(struct command_line *line, struct command *ret_command)
 
 void command_hide_secrets(const struct command *command)
 {
-    for (size_t i = 0; i < command->property_count; i++) {
-        char *sign = strchr(command->properties[i], '=');
-        if (sign != NULL)
-            memset(sign + 1, '*', strlen(sign + 1));
-    }
     char *user_end = command->registry == NULL ? NULL : strrchr(command->registry, '@');
     if (user_end != NULL)
         memset(command->registry, '*', (size_t)(user_end - command->registry));

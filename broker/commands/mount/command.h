@@ -27,7 +27,7 @@ struct command {
 /* Exits after a command line that makes no sense. */
 void command_parse(struct command_line *line, struct command *ret_command);
 
-/* Overwrites the values of -X and the registry's password, which other users can read in /proc. */
+/* Overwrites the registry's password, which other users can read in /proc. */
 void command_hide_secrets(const struct command *command);
 
 #endif
