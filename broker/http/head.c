@@ -237,5 +237,6 @@ bool http_head_end(struct http_reader *reader)
     request->body = SLICE_EMPTY;
     reader->keeps_alive = !list_has(connection, "close") &&
                           (!request->is_http_1_0 || list_has(connection, "keep-alive"));
-    return framing_read(reader) && content_read(reader) && change_check(reader);
+    return framing_read(reader) && content_read(reader) && change_check(reader) &&
+           http_digest_begin(reader);
 }

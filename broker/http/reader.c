@@ -108,6 +108,8 @@ static bool data_read(struct http_reader *reader, struct slice *input)
     reader->bytes_left -= bytes.size;
     if (reader->bytes_left == 0)
         reader->part = reader->is_chunked ? HTTP_AT_CHUNK_END : HTTP_AT_END;
+    if (!http_digest_add(reader, bytes))
+        return false;
     return reader->is_packed ? body_unpack(reader, bytes) : body_add(reader, bytes);
 }
 
@@ -140,7 +142,7 @@ static bool line_use(struct http_reader *reader, char *line)
     /* Trailers are dropped, because the request was judged without them. */
     if (is_empty)
         reader->part = HTTP_AT_END;
-    return true;
+    return http_digest_trailer_check(reader, line);
 }
 
 static bool line_has_room(struct http_reader *reader, size_t size)
@@ -196,6 +198,8 @@ enum http_progress http_reader_feed(struct http_reader *reader, struct slice *in
         (void)http_reader_refuse(reader, 400, "the packed body is cut short");
         return HTTP_IS_REFUSED;
     }
+    if (!http_digest_end(reader))
+        return HTTP_IS_REFUSED;
     text_done(&reader->line);
     if (reader->body.size > 0)
         reader->request->body = slice_from(reader->body.bytes, reader->body.size);
@@ -207,6 +211,7 @@ void http_reader_done(struct http_reader *reader)
     if (reader->unpacker != NULL)
         (void)inflateEnd(reader->unpacker);
     memory_free(reader->unpacker);
+    http_digest_free(reader);
     text_done(&reader->line);
     text_done(&reader->target);
     text_done(&reader->authority);

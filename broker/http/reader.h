@@ -18,6 +18,7 @@ enum http_part {
     HTTP_AT_END,
 };
 
+struct http_digest;
 struct z_stream_s;
 
 struct http_reader {
@@ -36,6 +37,7 @@ struct http_reader {
     enum http_part part;
     struct text line, target, authority, headers, body;
     size_t head_bytes, header_count, announced_bytes;
+    struct http_digest *digest; /* NULL: the request names none. */
     struct z_stream_s *unpacker;
     bool is_within_member; /* The packed data must not end here. */
 };
@@ -44,7 +46,7 @@ struct http_reader {
 enum http_progress http_reader_feed(struct http_reader *reader, struct slice *input);
 void http_reader_done(struct http_reader *reader);
 
-/* ---- between reader.c and head.c; false means that the request is refused ---- */
+/* ---- between reader.c, head.c and digest.c; false means that the request is refused ---- */
 
 bool http_reader_refuse(struct http_reader *reader, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -55,5 +57,12 @@ bool http_reader_announce(struct http_reader *reader, const char *digits, int ba
 bool http_head_begin(struct http_reader *reader, char *line);
 bool http_head_add(struct http_reader *reader, char *line);
 bool http_head_end(struct http_reader *reader);
+
+bool http_digest_begin(struct http_reader *reader);
+bool http_digest_add(struct http_reader *reader, struct slice bytes);
+/* A digest behind the body comes too late to be computed. */
+bool http_digest_trailer_check(struct http_reader *reader, const char *line);
+bool http_digest_end(struct http_reader *reader);
+void http_digest_free(struct http_reader *reader);
 
 #endif

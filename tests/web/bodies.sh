@@ -3,7 +3,7 @@
 # A document is one record, no header that changes a request is ignored, and a request is judged at its headers.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/web/requests.bash"
-needs python3 gzip
+needs python3 gzip openssl
 cd "$TEST_DIR" || exit 1
 
 start_http_node topicfs.registry.listener=127.0.0.1:0
@@ -19,6 +19,7 @@ check_stored() {
     "${@:3}" > answer || cat answer
     check_equal "$1" "$2" "$(get "t/.json/0@$before" | jq -sc 'map(.payload // .payload_b64)')"
 }
+digest() { openssl "$1" -binary | base64 -w 0; }
 send() { post "${@:2}" -H "Content-Type: $1"; }
 
 # ---- documents ----
@@ -92,12 +93,24 @@ check_status 'bytes behind gzip' '400 damaged' packed - < <(cat two.gz && echo m
 check_status 'a gzip bomb' '413 unpacked body is above the limit of 16 MiB' packed - < <(head -c 40M /dev/zero | gzip -1)
 check_status 'two codings' '415 Content-Encoding' packed two.gz -H 'Content-Encoding: gzip'
 for row in '412 If-Match: "a"' '400 If-None-Match: *' '400 If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT' \
-    '400 Content-Range: bytes 0-0/2' '400 X-HTTP-Method-Override: DELETE' '415 Content-Encoding: '{br,UTF-16,'utf8, br'} '417 Expect: more'; do
+    '400 Content-Range: bytes 0-0/2' '400 X-HTTP-Method-Override: DELETE' '415 Content-Encoding: '{br,UTF-16,'utf8, br'} '417 Expect: more' \
+    '400 '{Content-,Repr-}"Digest: sha-256=:$(printf b | digest sha256):" "400 Digest: SHA=$(printf b | digest sha1)" \
+    "400 Content-MD5: $(printf b | digest md5)" '400 Content-Digest: '{crc32c=:AAAAAA==:,sha-256=:AAAA:,sha-256=}; do
     check_status "${row:4}" "${row%%:*}" post t/0 a -H "${row:4}"
 done
+exec 3<> "/dev/tcp/127.0.0.1/${URL##*:}"
+printf '%s\r\n' 'POST /files/t/0 HTTP/1.1' 'Host: localhost' "Authorization: Basic $(printf ann:secret | base64)" \
+    'Transfer-Encoding: chunked' '' 1 a 0 "Content-Digest: sha-256=:$(printf b | digest sha256):" '' >&3
+check 'a digest in a trailer' grep -q 'not as a trailer' <&3
+exec 3<&-
 check_status 'a deletion with a condition' 412 get t -X DELETE -H 'If-Match: "a"'
 check_status 'a read with one' 412 get t/.follow/0?lines=1 -I -H 'If-Match: "a"'
 check_equal 'none of them has changed anything' "$before" "$(count)"
+for header in "Content-Digest: crc32c=:AAAAAA==:, sha-512=:$(printf a | digest sha512):" \
+    "Digest: SHA-256=$(printf a | digest sha256)" "Content-MD5: $(printf a | digest md5)"; do
+    check_stored "a body that matches its ${header%%:*} is stored" '["a"]' post t/0 a -H "$header" -H 'Transfer-Encoding: chunked'
+done
+check_status 'a digest covers the packed bytes' 204 packed two.gz -H "Content-Digest: sha-256=:$(digest sha256 < two.gz):"
 check_status 'a second Accept counts' '200 "name"' get t -H 'Accept: text/html' -H 'Accept: application/json'
 
 # ---- uploads ----
