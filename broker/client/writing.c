@@ -5,6 +5,9 @@
 #include "client/await.h"
 #include "handle/ask/request.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 enum { CREATE_TOPICS_VERSION = 7 };
 
 static enum error creation_error(struct client_request *request)
@@ -14,9 +17,25 @@ static enum error creation_error(struct client_request *request)
                                        : ERROR_NETWORK;
 }
 
-enum error client_topic_create_await(struct procedure *self, struct broker *broker,
-                                     struct create_topics_request_creatable_topic *topic,
-                                     int64_t timeout_ms)
+static int64_t retention_ms_of(const struct create_topics_response *response)
+{
+    for (uint32_t i = 0; response->topics_count == 1 && i < response->topics->configs_count; i++) {
+        struct slice name = response->topics->configs[i].name;
+        struct slice value = response->topics->configs[i].value;
+        char text[sizeof "-9223372036854775808"];
+        if (!slice_equals_text(name, "retention.ms") || value.size == 0 ||
+            value.size >= sizeof text)
+            continue;
+        (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(value));
+        return strtoll(text, NULL, 10);
+    }
+    return -1;
+}
+
+/* With `ret_retention_ms` it only asks. */
+static enum error creation_await(struct procedure *self, struct broker *broker,
+                                 struct create_topics_request_creatable_topic *topic,
+                                 int64_t timeout_ms, int64_t *ret_retention_ms)
 {
     struct client_request request;
     enum error error =
@@ -26,11 +45,28 @@ enum error client_topic_create_await(struct procedure *self, struct broker *brok
         body->topics = topic;
         body->topics_count = 1;
         body->timeout_ms = (int32_t)timeout_ms;
+        body->validate_only = ret_retention_ms != NULL;
         request.error_of = creation_error;
         error = client_request_await(self, &request, timeout_ms);
     }
+    if (error == ERROR_NONE && ret_retention_ms != NULL)
+        *ret_retention_ms = retention_ms_of(request.response);
     client_request_done(&request);
     return error;
+}
+
+enum error client_topic_create_await(struct procedure *self, struct broker *broker,
+                                     struct create_topics_request_creatable_topic *topic,
+                                     int64_t timeout_ms)
+{
+    return creation_await(self, broker, topic, timeout_ms, NULL);
+}
+
+enum error client_topic_preview_await(struct procedure *self, struct broker *broker,
+                                      struct create_topics_request_creatable_topic *topic,
+                                      int64_t timeout_ms, int64_t *ret_retention_ms)
+{
+    return creation_await(self, broker, topic, timeout_ms, ret_retention_ms);
 }
 
 bool client_error_may_pass(enum error error)

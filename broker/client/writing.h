@@ -13,6 +13,11 @@ struct broker;
 enum error client_topic_create_await(struct procedure *self, struct broker *broker,
                                      struct create_topics_request_creatable_topic *topic,
                                      int64_t timeout_ms);
+/* Creates nothing, and gives the retention.ms that the topic would have. Negative: it would have no
+ * limit, or the cluster does not tell. */
+enum error client_topic_preview_await(struct procedure *self, struct broker *broker,
+                                      struct create_topics_request_creatable_topic *topic,
+                                      int64_t timeout_ms, int64_t *ret_retention_ms);
 
 /* Whether a transaction that has failed so may succeed later, in a new epoch. */
 bool client_error_may_pass(enum error error);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# On Apache Kafka, a pipe whose offsets are gone refuses to begin again, and a new output names its retention.
+# On Apache Kafka, a pipe whose offsets are gone refuses to begin again, and a new output gets its input's retention.
 # A load stores each row once there too.
 # shellcheck disable=SC2016 # The programs expand them.
 # shellcheck source-path=SCRIPTDIR/../clients
@@ -29,7 +29,8 @@ printf 'ann:%s\n' 1 2 3 | send
 copy() { pipe in copy "$@" -- cat; }
 total() { pipe in --state total --view kv "$@" -- "${awk_sum[@]}"; }
 sink() { pipe in --group sink --from end -- cat; }
-check_equal 'a new output that expires before its input is named' 1 "$(copy 2>&1 | grep -c 'more than 7 days ago, but in keeps them for ever')"
+copy
+check 'a new output keeps records as long as its input' grep -q retention.ms=-1 <(tool kafka-topics --describe --topic copy)
 total --from start &
 check 'two workers start together' total --from start
 check 'and neither refuses' wait $!

@@ -49,14 +49,24 @@ static enum error outbox_check(const struct piece *piece, const struct outbox *o
                    "set its message.timestamp.type to LogAppendTime",
                    topic->name, is_known ? "deletes" : "may delete", (double)retention_ms / DAY_MS,
                    text_time(expired->newest, time));
-    /* A service that has fallen behind must be able to catch up. */
-    bool may_stop = worker->options->until_end || worker->is_new_group;
-    if (is_known && may_stop && !has_overdue_input(piece, retention_ms))
+    /* In a service that keeps up, a stray old result shares its segment with recent ones. */
+    bool keeps_up = !worker->options->until_end && !worker->is_new_group &&
+                    piece->batch->partition->newest_result_ms >= piece->now_ms - retention_ms;
+    if (is_known && !keeps_up && !has_overdue_input(piece, retention_ms))
         return pipe_fail(worker, "%s. Then run the pipe again: it has not stored them", problem);
     if (!topic->has_noted_expiry)
         pipe_say(worker, "%s", problem);
     topic->has_noted_expiry = true;
     return ERROR_NONE;
+}
+
+static void newest_note(const struct piece *piece, const struct outbox *outbox)
+{
+    int64_t *newest_ms = &piece->batch->partition->newest_result_ms;
+    for (const struct parcel *one = outbox->first; one != NULL; one = one->next) {
+        if (one->newest > *newest_ms)
+            *newest_ms = one->newest;
+    }
 }
 
 enum error pipe_expiry_check(const struct piece *piece)
@@ -65,5 +75,10 @@ enum error pipe_expiry_check(const struct piece *piece)
     enum error error = outbox_check(piece, &piece->finals, &worker->final);
     for (uint32_t i = 0; i < worker->options->output_count && error == ERROR_NONE; i++)
         error = outbox_check(piece, &piece->outputs[i], &worker->outputs[i]);
-    return error == ERROR_NONE ? outbox_check(piece, &piece->dead, &worker->dead) : error;
+    if (error == ERROR_NONE)
+        error = outbox_check(piece, &piece->dead, &worker->dead);
+    newest_note(piece, &piece->finals);
+    for (uint32_t i = 0; i < worker->options->output_count; i++)
+        newest_note(piece, &piece->outputs[i]);
+    return error;
 }

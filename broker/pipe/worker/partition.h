@@ -33,7 +33,8 @@ struct pipe_partition {
     struct client_transaction transaction;
     struct procedure *caller; /* It waits for a call of the transaction. */
     enum error commit_error;
-    bool has_committed; /* A piece, since it has last begun. */
+    bool has_committed;       /* A piece, since it has last begun. */
+    int64_t newest_result_ms; /* The largest timestamp that this worker has given out. */
     struct store state;
     int64_t deadline; /* The state's earliest one. Unlike the state, the feeder may read it. */
     struct key_table strangers;      /* The keys whose values were made with other options. */

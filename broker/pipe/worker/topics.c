@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A missing topic gets as many partitions as the input has, and takes records as large. */
+/* A missing topic gets as many partitions as the input has, takes records as large, and keeps them
+ * at least as long. */
 #include "pipe/worker/topics.h"
 
 #include "client/await.h"
@@ -91,10 +92,40 @@ static enum error retention_learn_await(struct procedure *self, struct pipe_work
     return error;
 }
 
+static int64_t longest_retention_ms(const struct pipe_worker *worker)
+{
+    int64_t longest_ms = -1;
+    for (uint32_t i = 0; i < worker->options->input_count; i++) {
+        if (worker->inputs[i].retention_ms > longest_ms)
+            longest_ms = worker->inputs[i].retention_ms;
+    }
+    return longest_ms;
+}
+
+/* The retention is part of the creation, because a later change needs another right. */
+static enum error create_lasting_await(struct procedure *self, struct pipe_worker *worker,
+                                       struct create_topics_request_creatable_topic *wanted,
+                                       char retention[NUMBER_BYTES])
+{
+    int64_t input_ms = longest_retention_ms(worker), default_ms = -1;
+    enum error error =
+        client_topic_preview_await(self, worker->broker, wanted, PIPE_REQUEST_MS, &default_ms);
+    if (error != ERROR_NONE)
+        return error;
+    if (default_ms >= 0 && default_ms < input_ms) {
+        (void)snprintf(retention, NUMBER_BYTES, "%lld",
+                       input_ms == INT64_MAX ? -1 : (long long)input_ms);
+        wanted->configs[wanted->configs_count].name = slice_of("retention.ms");
+        wanted->configs[wanted->configs_count++].value = slice_of(retention);
+    }
+    return client_topic_create_await(self, worker->broker, wanted, PIPE_REQUEST_MS);
+}
+
 static enum error create_await(struct procedure *self, struct pipe_worker *worker,
                                struct pipe_topic *topic, const char *size_limit)
 {
-    struct create_topics_request_creatable_topic_config configs[] = {
+    char retention[NUMBER_BYTES] = "";
+    struct create_topics_request_creatable_topic_config configs[4] = {
         /* Only a full segment is compacted, and a takeover reads the whole state. */
         {.name = slice_of("segment.bytes"), .value = slice_of("67108864")},
         {.name = slice_of("cleanup.policy"), .value = slice_of("compact")},
@@ -109,9 +140,12 @@ static enum error create_await(struct procedure *self, struct pipe_worker *worke
         .assignments = WIRE_EMPTY,
         .configs = configs + left_out,
         .configs_count = 2 - left_out + (size_limit[0] != '\0')};
-    enum error error = client_topic_create_await(self, worker->broker, &wanted, PIPE_REQUEST_MS);
+    enum error error =
+        is_compacted ? client_topic_create_await(self, worker->broker, &wanted, PIPE_REQUEST_MS)
+                     : create_lasting_await(self, worker, &wanted, retention);
     if (error == ERROR_NONE)
-        pipe_say(worker, "created the topic %s", topic->name);
+        pipe_say(worker, "created the topic %s%s%s", topic->name,
+                 retention[0] == '\0' ? "" : " with the input's retention.ms, ", retention);
     if (error == ERROR_NONE ||
         error == ERROR_TOPIC_ALREADY_EXISTS) /* Or another worker was faster. */
         return expect_await(self, worker, topic, "WRITE");
@@ -138,7 +172,6 @@ static enum error output_loss_check_await(struct procedure *self, struct pipe_wo
                         output->name, worker->options->group, worker->options->reset_command);
 }
 
-/* A new topic has the cluster's retention, which the operator has chosen. */
 static enum error create_like_input_await(struct procedure *self, struct pipe_worker *worker,
                                           struct pipe_topic *topic)
 {
@@ -150,17 +183,7 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
         (void)snprintf(size_limit, sizeof size_limit, "%s", limit);
     if (error == ERROR_NONE)
         error = create_await(self, worker, topic, size_limit);
-    if (error == ERROR_NONE)
-        error = retention_learn_await(self, worker, topic);
-    int64_t input_ms = worker->inputs->retention_ms, own_ms = topic->retention_ms;
-    if (error == ERROR_NONE && own_ms >= 0 && own_ms < input_ms)
-        pipe_say(worker,
-                 "%s deletes records whose time is more than %.3g days ago, but %s keeps them %s. "
-                 "To keep them as long, set retention.ms of %s to %lld",
-                 topic->name, (double)own_ms / DAY_MS, worker->inputs->name,
-                 input_ms == INT64_MAX ? "for ever" : "longer", topic->name,
-                 input_ms == INT64_MAX ? -1 : (long long)input_ms);
-    return error;
+    return error == ERROR_NONE ? retention_learn_await(self, worker, topic) : error;
 }
 
 /* This is the topic as the worker would create it. */
