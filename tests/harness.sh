@@ -26,6 +26,7 @@
 #   start_node [KEY=VALUE...]     a node on $TEST_DIR/data, mounted at $MOUNT, serving $BOOTSTRAP (127.0.0.1:$PORT);
 #                                 sets $NODE_PID. node_options=(-o ...) and mount=no (no mount) are looked at.
 #                                 The schema registry has no port, unless one is set or registry=default.
+#                                 It admits every Unix user, unless topicfs.admit is set or admit=default.
 #                                 After stop_node or kill_node it starts again on the same data and port.
 #   use_service_rights            from now on $TOPICFS runs with the user and the capabilities of topicfs.service, and
 #                                 with allow_other. Needs root, and TEST_LOGS=/tmp before the harness is read. Call it
@@ -326,8 +327,14 @@ registry_setting() {
     [ "${registry:-}" = default ] || ! grep -qF topicfs.registry.listener "$TOPICFS" || echo topicfs.registry.listener=none
 }
 
+# Prints the option that admits every Unix user, unless admit=default. An earlier release refuses the key.
+admit_option() {
+    [ "${admit:-}" = default ] || ! grep -qF topicfs.admit "$TOPICFS" || echo '--override=topicfs.admit=*'
+}
+
 start_node() {
-    local setting overrides=() target=(--no-mount)
+    local setting overrides target=(--no-mount)
+    mapfile -t overrides < <(admit_option)
     [ -x "$TOPICFS" ] || { fail "no node to start: $TOPICFS is not built"; finish; }
     [ -n "$PORT" ] || choose_port
     for setting in $(registry_setting) "$@"; do overrides+=(--override "$setting"); done
@@ -351,7 +358,7 @@ unit_capabilities() {
 }
 
 use_service_rights() {
-    local user program enter='' ambient
+    local user program enter='' ambient admitting
     needs setpriv unshare
     [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root, to be the user of the service"
     # Without the package the user does not exist: any other unprivileged one does as well.
@@ -372,11 +379,12 @@ use_service_rights() {
     chmod 755 "$program"
     cp "$TOPICFS" "$program/topicfs"
     ambient=$(unit_capabilities AmbientCapabilities)
+    admitting=$(admit_option)
     TOPICFS=$program/start
     cat > "$TOPICFS" << SCRIPT
 #!/bin/sh
 exec $enter setpriv --reuid=$user --regid=$user --clear-groups --no-new-privs --inh-caps=$ambient \\
-    --ambient-caps=$ambient --bounding-set=$(unit_capabilities CapabilityBoundingSet) '$program/topicfs' -o allow_other "\$@"
+    --ambient-caps=$ambient --bounding-set=$(unit_capabilities CapabilityBoundingSet) '$program/topicfs' -o allow_other $admitting "\$@"
 SCRIPT
     chmod 755 "$TOPICFS"
 }

@@ -1,4 +1,6 @@
 base_sources = files(
+    'admission.c',
+    'admit_list.c',
     'advice.c',
     'arena.c',
     'assertion.c',
@@ -47,6 +49,7 @@ base_sources = files(
     'series.c',
     'shortage.c',
     'size.c',
+    'socket_owner.c',
     'storage.c',
     'storage_directory.c',
     'syncfs.c',

@@ -2,9 +2,11 @@
 /* Binding the HTTP port. */
 #include "daemon/http_port.h"
 
+#include "base/admission.h"
 #include "base/report.h"
 #include "config/config.h"
 #include "config/node/settings.h"
+#include "daemon/admitted.h"
 #include "handle/broker.h"
 #include "http/server.h"
 #include "net/address.h"
@@ -89,7 +91,7 @@ static enum error serve(struct http_port *port, struct failure *failure)
 {
     const struct address_listen_options socket_options = {BACKLOG, -1, -1};
     struct http_server_options options = {
-        .services = {{.table = &probes_routes, .context = &port->probes},
+        .services = {{.table = &probes_routes, .context = &port->probes, .is_for_every_user = true},
                      {.table = &page_routes,
                       .refusal_for_other_machines = refusal_for_other_machines(port->settings)}},
         .service_count = 2};
@@ -99,6 +101,12 @@ static enum error serve(struct http_port *port, struct failure *failure)
     enum error error = address_configured(port->settings, endpoint, &is_wanted, failure);
     if (error != ERROR_NONE || !is_wanted)
         return error;
+    if (port->admission == NULL)
+        error = admitted_open(port->settings, &port->admission, failure);
+    if (error != ERROR_NONE)
+        return error;
+    admission_set_scope(port->admission, ADMIT_UNDECIDED);
+    options.admission = port->admission;
     error = address_resolve(endpoint->host, endpoint->port, &address, failure);
     if (error == ERROR_NONE)
         error = address_listen(&address, &socket_options, &options.listener, failure);
@@ -131,6 +139,14 @@ void http_port_announce(struct http_port *port)
     port->start_is_reported = port->server != NULL;
 }
 
+/* Access rules hide names from the users of the machine, so only an operator may show them. */
+static enum admission_scope scope_of(const struct settings *settings, const struct broker *broker)
+{
+    if (broker->access == NULL)
+        return ADMIT_LISTED;
+    return is_default(settings->config) && !settings->container ? ADMIT_OWNERS : ADMIT_EVERYBODY;
+}
+
 void http_port_show_pages(struct http_port *port, struct monitor *monitor, struct broker *broker,
                           bool has_login_page)
 {
@@ -142,14 +158,18 @@ void http_port_show_pages(struct http_port *port, struct monitor *monitor, struc
         report(REPORT_WARNING, "http_port_refused", "",
                "reason=\"out of memory\" lost=\"metrics and status page of this node\" "
                "do=\"restart the node with more memory\"");
-    if (port->server != NULL)
-        http_server_set_context(port->server, &page_routes, port->site);
+    if (port->server == NULL)
+        return;
+    admission_set_scope(port->admission, scope_of(port->settings, broker));
+    http_server_set_context(port->server, &page_routes, port->site);
 }
 
 void http_port_hide_pages(struct http_port *port)
 {
-    if (port->server != NULL)
+    if (port->server != NULL) {
         http_server_set_context(port->server, &page_routes, NULL);
+        admission_set_scope(port->admission, ADMIT_UNDECIDED);
+    }
     page_site_close(port->site);
     port->site = NULL;
 }
@@ -158,4 +178,6 @@ void http_port_close(struct http_port *port)
 {
     http_server_close(port->server);
     port->server = NULL;
+    admission_free(port->admission);
+    port->admission = NULL;
 }

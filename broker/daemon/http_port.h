@@ -8,6 +8,7 @@
 #include "config/node/endpoint.h"
 #include "daemon/probes.h"
 
+struct admission;
 struct broker;
 struct monitor;
 struct settings;
@@ -17,8 +18,9 @@ struct http_port {
     const struct settings *settings;
     struct endpoint endpoint;
     struct probes probes;
-    struct http_server *server; /* NULL: there is no port. */
-    struct page_site *site;     /* NULL: the node is not running. */
+    struct admission *admission; /* Its own: with access rules it differs from the node's. */
+    struct http_server *server;  /* NULL: there is no port. */
+    struct page_site *site;      /* NULL: the node is not running. */
     bool start_is_reported;
     bool refusal_is_reported;
 };

@@ -94,6 +94,7 @@ struct web_listener login_port_take(struct login_port *port, struct node *node)
     return (struct web_listener){.socket = port->socket,
                                  .monitor = node->control.monitor,
                                  .broker = &node->core.broker,
+                                 .admission = node->admission,
                                  .listener_name = port->listener->name,
                                  .needs_login =
                                      listener_protocol_has_sasl(port->listener->protocol),

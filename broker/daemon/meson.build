@@ -7,6 +7,7 @@ core_library = build_target('core', files('core.c', 'core_access.c', 'core_agree
 core_dep = declare_dependency(link_with: core_library, include_directories: root_include,
     dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
 daemon_sources = files(
+    'admitted.c',
     'background.c',
     'call_filter.c',
     'certificates.c',

@@ -141,6 +141,7 @@ struct node {
     struct toucher *toucher; /* NULL: the node does not mount. */
     struct mount *mount;
     struct files_door *files;
+    struct admission *admission;
     struct http_port *http;
     struct registry_port registry_port;
     struct web_port web_port;

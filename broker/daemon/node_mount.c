@@ -45,6 +45,7 @@ static enum error mount_begin(struct node *node, struct failure *failure)
         .options = settings->mount_options,
         .threads = (uint32_t)settings->budgets.mount_threads,
         .threads_max = (uint32_t)settings->budgets.mount_threads_max,
+        .admission = node->admission,
         .monitor = node->control.monitor,
         .broker = &node->core.broker,
         .ended = mount_ended,

@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "base/report_output.h"
 #include "config/node/access_settings.h"
+#include "daemon/admitted.h"
 #include "daemon/naming_digests.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
@@ -93,6 +94,8 @@ static enum error port_open(struct node *node)
         error = token_keys_open(settings, &node->token_keys, &node->failure);
     if (error == ERROR_NONE)
         error = keytabs_open(settings, &node->keytabs, &node->failure);
+    if (error == ERROR_NONE)
+        error = admitted_open(settings, &node->admission, &node->failure);
     if (error != ERROR_NONE)
         return error;
     for (uint32_t i = 0; i < settings->listener_count; i++)
@@ -120,6 +123,7 @@ static enum error port_open(struct node *node)
         .listeners = listeners,
         .listener_count = settings->listener_count,
         .limits = settings->limits,
+        .admission = node->admission,
         .holds_clients = in_cluster(node),
         .raft_accepted = in_cluster(node) ? node_cluster_raft_accepted : NULL,
         .raft_context = node,
@@ -352,6 +356,7 @@ static void reserve_begin(struct node *node)
 static void serve(struct node *node)
 {
     reserve_take_back(node->settings->data_directory);
+    admitted_decide(node);
     enum error error = files_door_open(node->control.monitor, &node->core.broker,
                                        &node->settings->mount_options, &node->files);
     if (error == ERROR_NONE && !node->net_started)

@@ -3,6 +3,7 @@
 #include "daemon/node.h"
 
 #include "backup/backup.h"
+#include "base/admission.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/report_output.h"
@@ -278,6 +279,7 @@ static void partitions_close(struct node *node)
     mount_free(node->mount); /* Its inodes hold partitions. */
     node->mount = NULL;
     files_door_free(node->files);
+    admission_free(node->admission);
     node->files = NULL;
     monitor_enter(node->control.monitor);
     /* A start that failed on the way has perhaps not recovered everything. */

@@ -448,6 +448,12 @@ const struct reference_entry reference_reports[] = {
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "
      "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},
+    {"user_refused",
+     "A Unix user who is not admitted has tried the mount, or a port without a login. The line has "
+     "the step that admits the user. See UNIX USERS in topicfs(1)."},
+    {"user_unknown",
+     "The node could not find the Unix user of a local connection without a login, and has refused "
+     "it. The line says why, and what to do. See UNIX USERS in topicfs(1)."},
     {"vote_damaged",
      "The file raft/vote was lost, or is older than the metadata log. The node has made it anew "
      "from that log. Nothing is lost; check the disk."},

@@ -250,6 +250,8 @@ void http_connection_close(struct http_connection *connection)
     server->counts->figures[HTTP_OPEN_CONNECTIONS]--;
     if (connection->deadline != NULL)
         event_free(connection->deadline);
+    if (connection->user_check != NULL)
+        event_free(connection->user_check);
     memory_free(connection);
 }
 
@@ -313,6 +315,7 @@ void http_connection_accept(struct evconnlistener *listener, evutil_socket_t des
     connection->socket = socket;
     connection->deadline = evtimer_new(server->base, deadline_passed, connection);
     connection->is_on_loopback = http_socket_is_on_loopback(descriptor);
+    http_local_user_find(connection, descriptor);
     client_describe(address, (socklen_t)size, connection->client);
     list_push(&server->connections, &connection->link);
     server->connection_count++;

@@ -3,6 +3,7 @@
 #ifndef BROKER_HTTP_CONNECTION_H
 #define BROKER_HTTP_CONNECTION_H
 
+#include "base/admission.h"
 #include "http/worker.h"
 
 #include <event2/buffer.h>
@@ -34,6 +35,10 @@ struct http_connection {
     bool closes;      /* This response is the last one. */
     bool is_aborted;  /* The client must see this response fail. */
     bool has_input_ended;
+    bool has_user;       /* Its Unix user matters. */
+    bool awaits_verdict; /* The call is dispatched again when `user_check` fires. */
+    struct applicant user;
+    struct event *user_check; /* NULL: it was not needed yet. */
     size_t dropped_bytes;
     struct http_call *call; /* It begins with the first byte of a request. */
     char client[HTTP_CLIENT_BYTES];
@@ -77,6 +82,12 @@ void http_connection_finish(struct http_connection *connection);
 /* The connection may be in use further up the stack, so its timer closes it. */
 void http_connection_close_soon(struct http_connection *connection);
 void http_connection_close(struct http_connection *connection);
+
+/* ---- local_user.c ---- */
+
+void http_local_user_find(struct http_connection *connection, int descriptor);
+/* False: connection->call has been refused, or is dispatched again later. */
+bool http_local_user_passes(struct http_connection *connection);
 
 /* ---- receive.c ---- */
 

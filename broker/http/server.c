@@ -85,9 +85,6 @@ static bool lend(struct http_connection *connection, struct http_call *call)
         http_response_refuse(&call->response, 503, "too many requests are waiting: try again");
         return false;
     }
-    if (application->tls_new != NULL)
-        call->request.certificate =
-            SSL_get0_peer_certificate(bufferevent_openssl_get_ssl(connection->socket));
     call->request.has_foreign_host =
         server->is_on_loopback && !http_host_is_local(call->request.headers[HTTP_HOST]);
     server->is_lending = true;
@@ -114,6 +111,20 @@ bool http_server_is_behind(struct http_server *server)
     return server->answered_bytes > server->options.limits.unsent_bytes;
 }
 
+static bool needs_local_user(const struct http_connection *connection, struct http_call *call)
+{
+    const struct http_server_options *options = &connection->server->options;
+    if (!connection->has_user)
+        return false;
+    if (options->application.take != NULL)
+        return options->application.is_anonymous(options->application.context, &call->request);
+    for (size_t i = 0; i < options->service_count; i++) {
+        if (http_table_find(options->services[i].table, &call->request) != NULL)
+            return !options->services[i].is_for_every_user;
+    }
+    return false;
+}
+
 void http_server_dispatch(struct http_connection *connection)
 {
     struct http_server *server = connection->server;
@@ -121,6 +132,11 @@ void http_server_dispatch(struct http_connection *connection)
     int seconds = server->options.application.response_seconds;
     http_connection_enter(connection, HTTP_ANSWERING,
                           (seconds == 0 ? HTTP_RESPONSE_SECONDS : seconds) * 1000);
+    if (server->options.application.tls_new != NULL)
+        call->request.certificate =
+            SSL_get0_peer_certificate(bufferevent_openssl_get_ssl(connection->socket));
+    if (needs_local_user(connection, call) && !http_local_user_passes(connection))
+        return;
     if (server->options.application.take != NULL)
         call->is_away = lend(connection, call);
     else

@@ -20,6 +20,7 @@ enum {
     HTTP_STREAM_BYTES = 64 << 10,     /* A stream with so many unsent bytes is full. */
 };
 
+struct admission;
 struct http_server;
 struct ssl_st;
 
@@ -29,6 +30,7 @@ struct http_service {
     /* Not NULL: the routes are served only on connections to a loopback address, and only for a
      * Host that http_host_is_local accepts. Other machines get 403 with this line. */
     const char *refusal_for_other_machines;
+    bool is_for_every_user; /* See http_server_options.admission. */
 };
 
 /* All zero: the limits above, and one request on each connection. */
@@ -48,6 +50,8 @@ struct http_application {
     /* If so, `take` may first get a request without its body, with `awaits_body`. It refuses that,
      * or answers with HTTP_CONTINUE and gets the whole request as a new one. */
     bool judges_heads;
+    /* Whether `take` would serve the request without a login. Needed with an admission. */
+    bool (*is_anonymous)(void *context, const struct http_request *request);
     /* Rewrites a refusal by the server in the application's format. NULL: it stays plain text. */
     void (*write_refusal)(struct http_response *response, int32_t status, const char *reason);
     /* NULL: no TLS. It returns NULL when memory is refused. */
@@ -69,6 +73,9 @@ struct http_server_options {
     struct http_service services[HTTP_SERVICES_MAX]; /* Searched in this order. */
     size_t service_count;
     struct http_application application; /* Instead of services. */
+    /* On a loopback listener, a request without a login needs a Unix user whom this admits. It
+     * outlives the server. May be NULL. */
+    struct admission *admission;
     struct http_limits limits;
     enum http_api api; /* The metrics count the server under this name. */
 };

@@ -13,7 +13,9 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
+#include <pwd.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 enum { SIZE_BYTES = 4, LOCK_STEP_MS = 50 };
 
@@ -226,11 +228,29 @@ enum error conversation_call(struct conversation *conversation, enum api_key key
                            "its answer to %s cannot be read", api->name);
 }
 
+/* A node of topicfs answers ApiVersions so if it does not admit the client's Unix user. */
+static enum error user_refused(struct failure *failure)
+{
+    char bytes[4096];
+    struct passwd entry, *found = NULL;
+    if (getpwuid_r(geteuid(), &entry, bytes, sizeof bytes, &found) != 0 || found == NULL)
+        return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
+                               "it does not admit the uid %u; add that to topicfs.admit",
+                               (unsigned)geteuid());
+    return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
+                           "it does not admit this Unix user; as root, run: usermod -aG "
+                           "topicfs-users %.64s (or see the node's log)",
+                           found->pw_name);
+}
+
 enum error conversation_versions(struct conversation *conversation,
                                  struct api_versions_response *ret_versions)
 {
     const struct api_versions_request request = {0};
     enum error error = conversation_call(conversation, API_API_VERSIONS, 0, &request, ret_versions);
+    if (error == ERROR_NONE &&
+        ret_versions->error_code == error_to_kafka(ERROR_CLUSTER_AUTHORIZATION_FAILED))
+        return user_refused(conversation->failure);
     if (error == ERROR_NONE && ret_versions->error_code != 0)
         return failure_because(conversation->failure, ERROR_NETWORK, "it refuses ApiVersions: %s",
                                error_text(error_from_kafka(ret_versions->error_code)));

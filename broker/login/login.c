@@ -201,7 +201,7 @@ static enum error greet(struct login *login, struct conversation *conversation,
     if (error == ERROR_NONE && !login_lacks_api_versions(login))
         error = conversation_versions(conversation, &versions);
     conversation->deadline_ms += spared_ms;
-    if (error == ERROR_SASL_AUTHENTICATION_FAILED)
+    if (error == ERROR_SASL_AUTHENTICATION_FAILED && login->tls != NULL)
         tls_client_explain(login->tls, conversation->failure);
     if (error == ERROR_NONE && has_sasl)
         error = sasl_log_in(&sasl, &versions);

@@ -8,6 +8,7 @@
 #include "base/shortage.h"
 #include "handle/security/quotas.h"
 #include "net/connection.h"
+#include "net/local_user.h"
 #include "net/neighbour.h"
 
 #include <errno.h>
@@ -325,6 +326,7 @@ static void listener_readable(uv_poll_t *poll, int status, int events)
             memory_free(accepted);
             break;
         }
+        local_user_find(accepted);
         if (listener->stands_for != NULL)
             accepted->peer = *listener->stands_for;
         deal_out(net, accepted);

@@ -548,6 +548,9 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
     connection->is_client = true;
     connection->counted_by_ip = accepted->counted_by_ip;
     connection->over_rate = accepted->over_rate;
+    connection->has_user = accepted->has_user;
+    connection->user = accepted->user;
+    connection->verdict = accepted->has_user ? ADMISSION_PENDING : ADMISSION_GRANTED;
     bool on_trial = accepted->on_trial;
     memory_free(accepted);
     loop_connection_added(loop, connection);

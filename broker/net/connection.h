@@ -58,6 +58,11 @@ struct connection {
     bool login_under_way; /* Reading pauses while a SASL message is being answered. */
     int64_t login_ms;     /* When the node began to wait for the client's login. */
 
+    /* The client's Unix user: see local_user.h. */
+    bool has_user;
+    struct applicant user;
+    enum admission_verdict verdict;
+
     /* Reading: see frames.h. */
     struct buffer *partial; /* What came of a frame that is not complete, or could not be taken. */
     size_t expected_bytes;  /* Of the last frame with its size: the next may be alike. */

@@ -4,6 +4,7 @@
 
 #include "base/report.h"
 #include "handle/nodes/peer_door.h"
+#include "net/local_user.h"
 #include "net/order.h"
 
 #include <stdio.h>
@@ -38,6 +39,8 @@ static bool deadline_passed(const struct connection *connection, int64_t now_ms,
         return true;
     }
     *ret_reason = NULL;
+    if (local_user_is_revoked(connection))
+        return true;
     if (order_is_early(connection))
         return now_ms - connection->active_ms >= NET_HOLD_MS;
     if (is_peer)

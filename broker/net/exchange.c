@@ -8,6 +8,7 @@
 #include "handle/security/login.h"
 #include "handle/security/user_origin.h"
 #include "net/connection.h"
+#include "net/local_user.h"
 #include "net/loop.h"
 #include "net/mute.h"
 #include "secure/user_groups.h"
@@ -246,7 +247,8 @@ enum error exchange_decode(struct connection *connection, struct buffer *buffer,
 void exchange_admit(struct exchange *exchange)
 {
     ASSERT(exchange->state == EXCHANGE_WAITING);
-    exchange->prepares = exchange->loop->net->handler.admit(&exchange->request);
+    exchange->prepares =
+        !local_user_is_refused(exchange) && exchange->loop->net->handler.admit(&exchange->request);
 }
 
 void exchange_prepare(struct exchange *exchange, struct codec_context *codecs, size_t *effort_left)
@@ -265,7 +267,10 @@ void exchange_dispatch(struct exchange *exchange)
     if (exchange->request.api->key == API_SHARE_FETCH || exchange->request.api->key == API_FILES)
         exchange->connection->has_sessions = true;
     roster_request_begin(&exchange->connection->seat, &exchange->request);
-    exchange->loop->net->handler.start(&exchange->request);
+    if (local_user_is_refused(exchange))
+        local_user_refuse(exchange);
+    else
+        exchange->loop->net->handler.start(&exchange->request);
     if (exchange->is_cancelled)
         request_cancel(&exchange->request);
     if (exchange->request.throttle_ms > 0) /* Before more is read that would have to wait. */

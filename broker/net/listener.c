@@ -79,6 +79,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
     net->monitor = options->monitor;
     net->broker = options->broker;
     net->handler = options->handler;
+    net->admission = options->admission;
     net->limits = options->limits;
     atomic_init(&net->connections_max, accept_clients_max(options->limits.connections_max));
     atomic_init(&net->connections_per_ip_max, options->limits.connections_per_ip_max);

@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct admission;
 struct net;
 struct gssapi;
 struct oauth;
@@ -128,7 +129,8 @@ struct net_options {
     const struct net_listener_options *listeners;
     uint32_t listener_count;
     struct net_limits limits;
-    bool holds_clients; /* Only nodes are served until net_release_clients. */
+    struct admission *admission; /* See net/local_user.h. Borrowed too; may be NULL. */
+    bool holds_clients;          /* Only nodes are served until net_release_clients. */
     /* A node's connection for Raft (PEER_RAFT), after its proof was answered: the socket, which is
      * non-blocking, the callee's to close from here on. `address` is what the node says Raft knows
      * it by. On a loop's thread, outside the monitor. NULL: such connections are closed. */

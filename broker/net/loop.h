@@ -11,6 +11,7 @@
 #ifndef BROKER_NET_LOOP_H
 #define BROKER_NET_LOOP_H
 
+#include "base/admission.h"
 #include "base/buffer.h"
 #include "base/list.h"
 #include "net/address.h"
@@ -70,6 +71,8 @@ struct accepted {
     int descriptor;
     struct net_listener *listener;
     struct address peer;
+    bool has_user; /* The client's Unix user matters: net/local_user.h */
+    struct applicant user;
     char local_host[ADDRESS_TEXT_BYTES]; /* For a neighbour container; otherwise empty. */
     bool counted_by_ip;                  /* In net.peers. */
     bool on_trial;  /* Beyond a limit: it may stay if it is a node, or room is made. */
@@ -142,6 +145,7 @@ struct net {
     struct monitor *monitor;
     struct broker *broker;
     struct net_handler handler;
+    struct admission *admission;
     struct net_limits limits;
     /* Of `limits`, those that may change while the node runs. */
     atomic_uint connections_max;

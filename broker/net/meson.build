@@ -8,6 +8,7 @@ net_library = build_target('net', files(
     'frames.c',
     'listener.c',
     'loading.c',
+    'local_user.c',
     'loop.c',
     'mute.c',
     'neighbour.c',

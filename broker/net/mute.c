@@ -2,6 +2,8 @@
 /* One timer a loop, set for the connection that may be read first. */
 #include "net/mute.h"
 
+#include "net/order.h"
+
 enum { STEP_MS = 10 }; /* Those that are due at nearly the same time go on together. */
 
 static void mutes_fired(uv_timer_t *timer);
@@ -30,8 +32,9 @@ static void mutes_fired(uv_timer_t *timer)
         connection_mute_end(connection);
         connection->active_ms = now_ms; /* It could not ask for anything. */
         connection_flush_later(connection);
+        order_release(connection); /* A request may wait for the verdict on its user. */
     }
-    if (next_ms != INT64_MAX)
+    if (next_ms != INT64_MAX && !uv_is_active((uv_handle_t *)timer)) /* Else it fires at once. */
         timer_set(loop, next_ms);
     loop_settle(loop);
 }
@@ -47,6 +50,12 @@ void connection_mute(struct connection *connection, int64_t ms)
         list_push(&loop->muted, &connection->muted);
     if (!uv_is_active((uv_handle_t *)&loop->unmute) || until_ms < loop->unmute_ms)
         timer_set(loop, until_ms);
+}
+
+void connection_mute_briefly(struct connection *connection)
+{
+    connection_mute(connection, 1);
+    (void)uv_timer_start(&connection->loop->unmute, mutes_fired, 1, 0);
 }
 
 void connection_mute_end(struct connection *connection)

@@ -9,6 +9,9 @@
 /* From now on for `ms`, or for as long as it was muted already. */
 void connection_mute(struct connection *connection, int64_t ms);
 
+/* For about a millisecond. Then its held requests are looked at again. */
+void connection_mute_briefly(struct connection *connection);
+
 /* The connection ends. */
 void connection_mute_end(struct connection *connection);
 

@@ -3,6 +3,7 @@
 #include "net/order.h"
 
 #include "base/assertion.h"
+#include "net/local_user.h"
 
 /* Whether later requests have nothing to wait for. An API that is not named here counts as a
  * change. Metadata and FindCoordinator may create a topic, but Kafka promises no order for that. A
@@ -67,6 +68,8 @@ void order_release(struct connection *connection)
             return;
         }
         struct exchange *exchange = container_of(connection->held.next, struct exchange, step);
+        if (local_user_is_awaited(exchange))
+            return;
         enum api_key key = exchange->request.api->key;
         if (connection->changes > 0 && !(key == connection->change_key && overlaps_its_kind(key)))
             return;

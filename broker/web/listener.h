@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+struct admission;
 struct broker;
 struct monitor;
 struct oauth;
@@ -16,9 +17,10 @@ struct web_listener {
     struct broker *broker;
     /* Clients prove themselves as on this Kafka listener. All of it outlives the server. */
     const char *listener_name;
-    bool needs_login;        /* It has SASL, so a certificate names no user. */
-    struct tls_context *tls; /* NULL: none. */
-    struct oauth *oauth;     /* NULL: no tokens are taken. */
+    bool needs_login;            /* It has SASL, so a certificate names no user. */
+    struct tls_context *tls;     /* NULL: none. */
+    struct admission *admission; /* For clients without a login. NULL: all are admitted. */
+    struct oauth *oauth;         /* NULL: no tokens are taken. */
 };
 
 #endif

@@ -252,6 +252,14 @@ static void login_done(struct web_login *login, enum error error)
     }
 }
 
+static bool is_anonymous(void *context, const struct http_request *http)
+{
+    const struct web_options *options = &((const struct web *)context)->options;
+    return (http->certificate == NULL || options->listener.needs_login) &&
+           options->admits_anonymous && slice_is_null(http->headers[HTTP_AUTHORIZATION]) &&
+           web_sign_of_distance(http) == NULL;
+}
+
 /* Outside the monitor. It leaves the principal null if the Authorization header must give it. */
 static enum error identify(struct open_call *open)
 {
@@ -259,8 +267,7 @@ static enum error identify(struct open_call *open)
     const struct http_request *http = open->call.http;
     if (http->certificate != NULL && !options->listener.needs_login)
         return web_login_by_certificate(&options->listener, http->certificate, &open->request);
-    if (options->admits_anonymous && slice_is_null(http->headers[HTTP_AUTHORIZATION]) &&
-        web_sign_of_distance(http) == NULL)
+    if (is_anonymous(open->web, http))
         open->request.requester.principal = slice_of("User:ANONYMOUS");
     return ERROR_NONE;
 }
@@ -376,8 +383,10 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
     const struct http_server_options server = {
         .listener = options->listener.socket,
         .api = HTTP_API_FILES,
+        .admission = options->admits_anonymous ? options->listener.admission : NULL,
         .application = {.take = take,
                         .judges_heads = true,
+                        .is_anonymous = is_anonymous,
                         .tls_new = options->listener.tls == NULL ? NULL : tls_new,
                         .context = web,
                         .left = left,

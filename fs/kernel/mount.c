@@ -11,7 +11,9 @@
 #include "base/report.h"
 #include "base/thread.h"
 #include "fs/kernel/device.h"
+#include "fs/kernel/gate.h"
 #include "fs/kernel/keeper.h"
+#include "fs/kernel/mount_device.h"
 #include "fs/kernel/mount_notifier.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kernel/ops.h"
@@ -51,6 +53,7 @@ struct mount {
     struct mount_settings settings;
     struct tree tree;
     struct principals *principals;
+    struct gate gate;
     struct fuse_session *session;
     /* Answers what was asked while no program ran, on the device that it was read from; NULL: the
      * kernel asks again. */
@@ -139,7 +142,8 @@ static void *worker_run(void *context)
         uint32_t busy = ++mount->busy;
         if (busy >= mount->worker_count && busy < mount->settings.threads_max)
             (void)workers_grow(mount, busy + 1);
-        fuse_session_process_buf(mount->session, &buffer);
+        if (gate_passes(&mount->gate, mount->session, slice_from(buffer.mem, (size_t)received)))
+            fuse_session_process_buf(mount->session, &buffer);
         mount->busy--;
     }
     receiver_leave(&worker->receiver);
@@ -225,53 +229,6 @@ static void session_unmount(struct mount *mount)
                mount->settings.path);
 }
 
-/* What is written down for the next program; goes on with that of the program before, if there is
- * one. NULL: nothing is. */
-static struct kept *kept_open_ledger(const struct mount_settings *settings, int ledger_file)
-{
-    struct ledger *ledger = NULL;
-    enum error error =
-        settings->keep_ms > 0 ? ledger_new(ledger_file, &ledger) : ERROR_INVALID_CONFIG;
-    struct kept *kept = error == ERROR_NONE ? kept_new(ledger) : NULL;
-    if (kept != NULL && (ledger_file < 0 || !slice_is_null(kept_first_request_left(kept))))
-        return kept;
-    if (kept != NULL)
-        kept_free(kept);
-    else if (error == ERROR_NONE)
-        ledger_free(ledger);
-    else if (ledger_file >= 0)
-        (void)close(ledger_file);
-    return NULL;
-}
-
-/* Asks for the mount; its requests wait until somebody reads the device. */
-static enum error device_open(const struct mount_settings *settings, struct mount_files *ret_files,
-                              struct kept **ret_kept, struct failure *failure)
-{
-    const struct mount_order order = {.path = settings->path,
-                                      .covers = settings->options.covers,
-                                      .allow_other = settings->options.allow_other,
-                                      .read_only = settings->options.read_only,
-                                      .data_directory = settings->data_directory,
-                                      .source = settings->source,
-                                      .fuse_options = settings->fuse_options};
-    enum error error = mounter_mount(settings->mounter, &order, ret_files, failure);
-    if (error != ERROR_NONE)
-        return error;
-    *ret_kept = kept_open_ledger(settings, ret_files->ledger);
-    if (*ret_kept != NULL || ret_files->ledger < 0)
-        return ERROR_NONE;
-    /* Of a program that this one does not understand: it is mounted anew. */
-    (void)close(ret_files->device);
-    if (ret_files->asked >= 0)
-        (void)close(ret_files->asked);
-    (void)mounter_unmount(settings->mounter, NULL);
-    error = mounter_mount(settings->mounter, &order, ret_files, failure);
-    if (error == ERROR_NONE)
-        *ret_kept = kept_open_ledger(settings, -1);
-    return error;
-}
-
 /* libfuse has to hear the kernel's first request before any other, in each program. */
 static void request_give(struct fuse_session *session, struct slice request)
 {
@@ -324,7 +281,8 @@ static void asked_give(void *context, uint8_t *request, size_t size)
     if (mark.request > mount->former_last)
         mount->former_last = mark.request;
     op_ask(mark.request, false);
-    request_give(mount->former, bytes);
+    if (gate_passes(&mount->gate, mount->former, bytes))
+        request_give(mount->former, bytes);
     op_ask(0, false);
 }
 
@@ -379,12 +337,14 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
         device_ask_again(device);
     if (mount->former != NULL)
         keeper_asked_each(asked, asked_give, mount);
+    struct stat root = {.st_mode = tree->root->class->mode, .st_gid = tree->gid};
+    gate_show_owners(tree, &root);
     const struct mount_keeping keeping = {.ledger = ledger_file(kept_ledger(tree->kept)),
                                           .keep_ms = mount->settings.keep_ms,
                                           .asks_again = asks_again,
-                                          .root_mode = tree->root->class->mode,
+                                          .root_mode = root.st_mode,
                                           .uid = tree->uid,
-                                          .gid = tree->gid};
+                                          .gid = root.st_gid};
     struct failure why = {0};
     if (can_keep && mounter_keep(mount->settings.mounter, &keeping, &why) != ERROR_NONE)
         report(REPORT_WARNING, "mount_not_kept", "",
@@ -420,6 +380,7 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
     }
     (void)pthread_mutex_init(&mount->adding, NULL);
     receivers_init(&mount->receivers, wake_signal());
+    gate_start(&mount->gate, &mount->tree, settings->admission);
     *ret_mount = mount;
     return ERROR_NONE;
 }
@@ -460,7 +421,7 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
     if (error == ERROR_NONE)
         error = groups_start(settings->broker, principals);
     if (error == ERROR_NONE)
-        error = device_open(settings, &files, &kept, failure);
+        error = mount_device_open(settings, &files, &kept, failure);
     if (error != ERROR_NONE) {
         principals_free(principals);
         return error;
@@ -543,6 +504,7 @@ static void mount_end(struct mount *mount, bool leaves)
     monitor_enter(tree->monitor);
     if (leaves) /* No op may end between the freeze of the store and the end of the answers. */
         answers_drop(mount);
+    gate_stop(&mount->gate);
     op_cancel_all(tree);
     monitor_leave(tree->monitor); /* What was cancelled ends: it still looks at its open file. */
     while (atomic_load(&tree->replies_deferred) > 0)

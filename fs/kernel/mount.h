@@ -10,6 +10,7 @@
 
 #include "base/monitor.h"
 
+struct admission;
 struct broker;
 struct mount;
 struct mounter;
@@ -33,6 +34,7 @@ struct mount_settings {
     uint32_t threads_max;     /* Up to so many start when all are busy. */
     struct monitor *monitor;  /* Outlives the mount, as the broker does. */
     struct broker *broker;
+    struct admission *admission; /* It outlives the mount too. NULL: every user is admitted. */
     /* The mount ended by itself: umount(8) or fusermount3 -u. Called once, on one of its threads,
      * outside the monitor; must only set the stop of the node going (mount_close waits for that
      * thread). Not called when mount_close began first. */

@@ -3,6 +3,7 @@
 #include "fs/kernel/ops.h"
 
 #include "base/assertion.h"
+#include "fs/kernel/gate.h"
 #include "fs/kernel/mistakes.h"
 #include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
@@ -105,6 +106,7 @@ static void describe_entry(struct tree *tree, struct inode *inode, const struct 
     }
     if (inode_ops_of(inode)->describe != NULL)
         inode_ops_of(inode)->describe(inode, &entry);
+    gate_show_owners(tree, &entry.stat);
     if (inode_is_stream(inode)) {
         entry.stat_seconds = 0; /* stat(2) must not show the kernel's size. */
         if (inode->open_files > 0)
@@ -179,6 +181,7 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
         ops_toucher_lookup(request, parent, name);
         return;
     }
+    gate_finder *refusal = gate_finder_of(request, parent, name);
     struct node_op *op = name_op(request, parent, name, NULL, reply_lookup);
     if (op == NULL)
         return;
@@ -187,7 +190,7 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
         receivers_await_releases(op->op.tree->receivers);
     else
         ops_await_closes(op->op.tree, op->op.inode);
-    node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
+    node_op_run(op, NEED_SEE, refusal != NULL ? refusal : op->op.inode->class->lookup);
 }
 
 static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode)

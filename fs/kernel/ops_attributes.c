@@ -3,6 +3,7 @@
  * truncate may change. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kernel/gate.h"
 #include "fs/kernel/splice.h"
 #include "fs/kinds/kinds.h"
 #include "fs/process/size_need.h"
@@ -34,6 +35,7 @@ static bool size_as_opened(struct tree *tree, const struct inode *inode, pid_t c
     }
     if (opened != NULL) {
         guard_stat(tree, opened->caller, opened->inode, ret_stat);
+        gate_show_owners(tree, ret_stat);
         ret_stat->st_size = (off_t)opened->text.size;
     }
     monitor_leave(tree->monitor);
@@ -51,8 +53,9 @@ static bool size_misleads(struct tree *tree, const struct inode *inode, const st
 
 /* lseek(2) to the end names the file, stat(2) does not. */
 static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct inode *inode,
-                             struct open_file *file, const struct stat *stat, bool inside)
+                             struct open_file *file, struct stat *stat, bool inside)
 {
+    gate_show_owners(tree, stat);
     if (file != NULL) {
         atomic_store(&file->end_told, (uint64_t)stat->st_size);
         file->seeks = true;
@@ -175,7 +178,9 @@ static bool is_by_copier(const struct inode *inode, pid_t thread)
 static bool mode_is_accepted(const struct inode *inode, const struct tree *tree, mode_t wanted,
                              bool is_owner, bool is_copier)
 {
-    mode_t mode = inode->class->mode & PERMISSION_BITS;
+    struct stat shown = {.st_mode = inode->class->mode};
+    gate_show_owners(tree, &shown);
+    mode_t mode = shown.st_mode & PERMISSION_BITS;
     mode_t owed = mode & (tree->options.allow_other ? 0644 : 0600);
     if ((wanted & PERMISSION_BITS) == mode || (is_copier && !S_ISDIR(inode->class->mode)))
         return true;
@@ -190,6 +195,8 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
 {
     bool is_owner = caller->uid == 0 || caller->uid == tree->uid;
     bool is_copier = is_by_copier(inode, caller->pid);
+    struct stat shown = {.st_gid = tree->gid};
+    gate_show_owners(tree, &shown);
     if ((to_set & FUSE_SET_ATTR_SIZE) &&
         (inode->class->file == NULL || inode->class->file->truncate == NULL))
         return TRUNCATE_REASON;
@@ -197,8 +204,9 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
         !mode_is_accepted(inode, tree, wanted->st_mode, is_owner, is_copier))
         return "modes are not stored, so this one would not restrict access: mount with -o "
                "noallow_other to keep other users out";
+    bool keeps_group = wanted->st_gid == tree->gid || wanted->st_gid == shown.st_gid;
     if (!is_copier && (((to_set & FUSE_SET_ATTR_UID) && wanted->st_uid != tree->uid) ||
-                       ((to_set & FUSE_SET_ATTR_GID) && wanted->st_gid != tree->gid)))
+                       ((to_set & FUSE_SET_ATTR_GID) && !keeps_group)))
         return "the owner cannot be changed: all files belong to the user who mounted";
     return NULL;
 }

@@ -3,6 +3,7 @@
  * because no other caller may be given them. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kernel/gate.h"
 #include "fs/kernel/splice.h"
 #include "fs/kinds/kinds.h"
 
@@ -17,11 +18,12 @@ bool ops_is_by_toucher(fuse_req_t request)
     return notifier_is_toucher(tree_of(request), fuse_req_ctx(request)->pid);
 }
 
-static struct stat stat_of(const struct touched *touched)
+static struct stat stat_of(const struct tree *tree, const struct touched *touched)
 {
     struct stat stat = touched->stat;
     if (touched->inode != NULL && inode_is_stream(touched->inode))
         stat.st_size = (off_t)STREAM_SIZE;
+    gate_show_owners(tree, &stat);
     return stat;
 }
 
@@ -35,8 +37,9 @@ static void look_up_count(enum error error, const struct touched *touched)
 /* The kernel refuses the answer only when the mount has gone. */
 static void reply_touched(fuse_req_t request, enum error error, const struct touched *touched)
 {
-    const struct fuse_entry_param entry = {
-        .ino = touched->number, .generation = touched->generation, .attr = stat_of(touched)};
+    const struct fuse_entry_param entry = {.ino = touched->number,
+                                           .generation = touched->generation,
+                                           .attr = stat_of(tree_of(request), touched)};
     if (error == ERROR_NONE)
         (void)fuse_reply_entry(request, &entry);
     else
@@ -87,7 +90,7 @@ void ops_toucher_setattr(fuse_req_t request, fuse_ino_t number)
     struct tree *tree = tree_of(request);
     monitor_enter(tree->monitor);
     enum error error = notifier_touch(tree, number, fuse_req_ctx(request)->pid, &touched);
-    struct stat stat = stat_of(&touched);
+    struct stat stat = stat_of(tree, &touched);
     monitor_leave(tree->monitor);
     if (error == ERROR_NONE)
         (void)fuse_reply_attr(request, &stat, 0);

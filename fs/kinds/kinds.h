@@ -11,6 +11,7 @@
 #include "fs/kinds/all/search_file.h"
 #include "fs/kinds/derived/cache.h"
 #include "fs/kinds/records/notifier.h"
+#include "fs/kinds/status/refusal.h"
 #include "fs/kinds/work/queue_access.h"
 #include "fs/tree/tree.h"
 

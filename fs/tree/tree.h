@@ -45,6 +45,7 @@ struct tree {
     const struct kernel_ops *kernel;
     struct fuse_session *session;
     struct receivers *receivers; /* Private to fs/kernel/. NULL: no thread reads requests. */
+    struct admission *admission; /* See fs/kernel/gate.h. NULL: it keeps no user out. */
     const char *(*explain)(struct tree *, const struct inode *, enum error, char[REASON_BYTES]);
     const struct abilities *(*abilities)(const struct broker *);
     struct kinds_state *kinds;   /* Private to fs/kinds/. */

@@ -1,4 +1,5 @@
 foreach name : [
+    'admission_test',
     'advice_test',
     'arena_test',
     'assertion_test',

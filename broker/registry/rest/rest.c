@@ -210,6 +210,11 @@ static bool guards_pass(const struct http_request *http, struct http_response *r
     return false;
 }
 
+static bool is_anonymous(void *context, const struct http_request *http)
+{
+    return !((const struct rest *)context)->options.needs_login && http->certificate == NULL;
+}
+
 /* Outside the monitor. With SASL only the login names a client, as on the Kafka port. */
 static enum error identify(struct rest_call *call)
 {
@@ -342,8 +347,10 @@ enum error rest_open(const struct web_listener *options, struct rest **ret_rest)
     const struct http_server_options server = {
         .listener = options->socket,
         .api = HTTP_API_REGISTRY,
+        .admission = options->needs_login ? NULL : options->admission,
         .application = {.take = take,
                         .judges_heads = true,
+                        .is_anonymous = is_anonymous,
                         .write_refusal = response_refuse,
                         .tls_new = options->tls == NULL ? NULL : tls_new,
                         .context = rest},

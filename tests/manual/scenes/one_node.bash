@@ -19,9 +19,10 @@ scene_node() {
         mount -t tmpfs mounts /mnt && mkdir /mnt/kafka && topicfs "$@" /mnt/kafka >> "$NODE_LOG" 2>&1
 }
 
-# An ordinary user types the commands.
+# An ordinary user types the commands, as a member of the group that the node admits.
 scene_user() {
-    scene_node "$@" && chown nobody "$HOME" && machine '' setpriv --reuid=nobody --regid=nogroup --clear-groups
+    { grep -v '^topicfs-users:' /etc/group && echo topicfs-users:x:61000:nobody; } > "$TEST_DIR/group" && mount --bind "$TEST_DIR/group" /etc/group &&
+        scene_node "$@" && chown nobody "$HOME" && machine '' setpriv --reuid=nobody --regid=nogroup --init-groups
 }
 
 # The reader waits for retention or compaction.
