@@ -188,7 +188,8 @@ struct core {
     struct core_agreement agreement;
     struct catalog_watcher watcher; /* Of configurations that replication goes by. */
     bool watching;
-    bool is_new; /* The node has never served before this start. */
+    bool is_new;         /* The node has never served before this start. */
+    bool lacks_decision; /* The start has failed for the reason in remote_logins.h. */
 };
 
 /* Before anything else: what requests between nodes need before the core is open. core_close must

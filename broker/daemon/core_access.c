@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores the mark of a cluster that denies by default, and this node's note about its rules. Both
- * come before the registration, so a crash cannot lose them once the node has served. */
+ * come before the registration, so a crash cannot lose them once the node has served. Ends the
+ * start of a node that would offer logins without rules, unless the operator has chosen that. */
 #include "base/report.h"
-#include "catalog/agreement.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
@@ -15,18 +15,21 @@ static enum error feature_store_await(struct core *core, struct catalog_command 
     return proposal_await(&core->start, &core->broker, &command, PROPOSAL_WITHOUT_DEADLINE, NULL);
 }
 
-/* Right after an election a follower may start with an old catalog, and old notes could open it.
- * A new node could also take a cluster in use for a new one, and it decides that only once.
- * A command without effect ends only when this node has applied all earlier ones. */
-static enum error notes_refresh_await(struct core *core)
+/* Right after an election a follower may start with an old catalog. Old notes could open it, and it
+ * could take a cluster in use for an unused one. A command without effect ends only when this node
+ * has applied all earlier ones. */
+static enum error catalog_refresh_await(struct core *core)
 {
     const struct core_options *options = &core->options;
     enum enforcement_stance stored = enforcement_note_of(options->catalog, options->node_id).stance;
-    bool may_open = stored != ENFORCEMENT_UNKNOWN && stored != ENFORCEMENT_UNSET &&
-                    !access_is_configured(options->config);
+    bool has_stance = stored != ENFORCEMENT_UNKNOWN && stored != ENFORCEMENT_UNSET;
+    bool needs_notes =
+        (has_stance || options->access->has_logins) && !access_is_configured(options->config);
+    bool may_close_others = enforcement_configured(options->config) == ENFORCEMENT_ON &&
+                            enforcement_cluster_is_unused(options->catalog);
     int64_t registration = log_directory_registration(options->directory);
     bool may_lag = registration < 0 || catalog_applied_index(options->catalog) < registration;
-    if (options->caller == NULL || (!may_open && !may_lag))
+    if (options->caller == NULL || (!needs_notes && !may_close_others && !may_lag))
         return ERROR_NONE;
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of("topicfs.access.none")};
@@ -42,24 +45,20 @@ static bool is_new_node(const struct core_options *options)
            !enforcement_node_has_run(options->catalog, options->node_id);
 }
 
-/* The package starts a node alone. If that node has no topic when it first starts in a cluster, it
- * founds the cluster as a new node would. */
-static bool founds_late(const struct core_options *options, struct enforcement_note before)
+static bool enforced(enum enforcement_stance stance)
 {
-    const struct catalog_node *own = catalog_node_find(options->catalog, options->node_id);
-    const struct log_identity *identity = log_directory_identity(options->directory);
-    return options->caller != NULL && log_directory_registration(options->directory) < 0 &&
-           own != NULL && uuid_equals(&own->directory_id, &identity->directory_id) &&
-           enforcement_node_has_run(options->catalog, options->node_id) && !before.has_logins &&
-           !agreement_has_topics(options->catalog);
+    return stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
 }
 
-static enum enforcement_stance stance_choose(const struct core *core)
+static enum enforcement_stance stance_choose(const struct core *core,
+                                             enum enforcement_stance before)
 {
     const struct core_access *access = core->options.access;
     enum enforcement_stance configured = enforcement_configured(core->options.config);
     if (configured != ENFORCEMENT_UNSET || enforcement_is_default(core->options.catalog))
         return configured;
+    if (access->has_logins && enforced(before))
+        return ENFORCEMENT_HELD;
     if (access->decided != ENFORCEMENT_UNKNOWN)
         return access->decided;
     return enforcement_holder(&core->broker, core->is_new) >= 0 ? ENFORCEMENT_HELD
@@ -68,8 +67,7 @@ static enum enforcement_stance stance_choose(const struct core *core)
 
 static void opening_report(struct core *core, enum enforcement_stance before)
 {
-    if ((before != ENFORCEMENT_ON && before != ENFORCEMENT_HELD) ||
-        enforcement_is_on(&core->broker))
+    if (!enforced(before) || enforcement_is_on(&core->broker))
         return;
     report(REPORT_NOTICE, "access_rules_off", "",
            "reason=\"authorizer.class.name was removed or emptied\"");
@@ -83,19 +81,14 @@ enum error core_access_store_await(struct core *core)
     if (options->access == NULL)
         return ERROR_NONE;
     core->step = "store whether the access rules are enforced";
-    enum error error = notes_refresh_await(core);
+    enum error error = catalog_refresh_await(core);
     if (error != ERROR_NONE)
         return error;
     core->is_new = is_new_node(options);
     struct enforcement_note before = enforcement_note_of(options->catalog, options->node_id);
     struct enforcement_note note = {.has_logins = options->access->has_logins};
-    /* The data of an Apache Kafka is an existing cluster: its clients keep what they had. */
-    bool takes_over = options->caller == NULL && options->takeover != NULL && !options->fresh;
-    bool founds = options->founding != NULL;
-    note.is_first =
-        core->is_new && !takes_over && (founds || enforcement_cluster_was_new(&core->broker));
-    note.is_first |= founds_late(options, before);
-    if (note.is_first && note.has_logins && !access_is_configured(options->config)) {
+    bool is_unused = enforcement_cluster_is_unused(options->catalog);
+    if (is_unused && note.has_logins && !access_is_configured(options->config)) {
         struct catalog_command mark = {.kind = CATALOG_FEATURE_SET,
                                        .feature = slice_of(ACCESS_DEFAULT_FEATURE),
                                        .feature_level = 1};
@@ -103,10 +96,15 @@ enum error core_access_store_await(struct core *core)
         if (error != ERROR_NONE)
             return error;
     }
-    note.stance = stance_choose(core);
-    note.is_first |= before.is_first &&
-                     (before.stance == note.stance || note.stance == ENFORCEMENT_HELD) &&
-                     before.has_logins == note.has_logins;
+    note.stance = stance_choose(core, before.stance);
+    core->lacks_decision = note.has_logins && note.stance == ENFORCEMENT_UNSET &&
+                           !enforcement_is_default(options->catalog) &&
+                           !enforcement_is_declined(&core->broker);
+    if (core->lacks_decision)
+        return ERROR_INVALID_CONFIG;
+    note.is_first = note.stance == ENFORCEMENT_ON &&
+                    (is_unused || (core->is_new && options->founding != NULL) ||
+                     (before.is_first && before.stance == ENFORCEMENT_ON));
     /* No node would need this note, and it would cost the first start a sync. */
     if (options->caller == NULL && before.stance == ENFORCEMENT_UNKNOWN &&
         note.stance == ENFORCEMENT_UNSET && !note.has_logins)

@@ -2,7 +2,9 @@
 /* Looks at Apache Kafka's data directory before the node writes even its lock there. */
 #include "config/node/data_origin.h"
 #include "daemon/data.h"
+#include "daemon/remote_logins.h"
 #include "daemon/takeover/kraft_log.h"
+#include "handle/security/access.h"
 #include "log/properties.h"
 
 #include <errno.h>
@@ -101,6 +103,10 @@ enum error data_survey(const struct settings *settings, const struct background 
                                "%s holds data of Apache Kafka, and only a node that runs alone can "
                                "take it over",
                                directory);
+    /* The catalog is still empty, so core_access.c would take this cluster for an unused one. */
+    if (origin.is_apache && !access_is_configured(settings->config) &&
+        remote_logins_need_decision(settings))
+        return remote_logins_refuse(failure);
     if (data_is_locked(settings))
         return failure_because(failure, ERROR_EXISTS, "%s is in use by another node", directory);
     enum error error = storage_directory_open(directory, &storage);

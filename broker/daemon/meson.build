@@ -44,6 +44,7 @@ daemon_sources = files(
     'probes.c',
     'process.c',
     'registry_port.c',
+    'remote_logins.c',
     'reserve.c',
     'service_status.c',
     'shadowed_passwords.c',

@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "catalog/agreement.h"
 #include "catalog/roles.h"
+#include "daemon/remote_logins.h"
 #include "handle/security/access.h"
 
 enum {
@@ -14,19 +15,6 @@ enum {
 };
 
 /* ---- the settings ---- */
-
-/* Whether a listener lets in clients of other machines. */
-static bool serves_other_machines(const struct node *node)
-{
-    const struct settings *settings = node->settings;
-    for (uint32_t i = 0; i < settings->listener_count; i++) {
-        if (!net_is_loopback(node->net, i) &&
-            !node_is_for_controllers(settings, settings->listeners[i].name) &&
-            (settings->insecure || settings_know_clients(settings, &settings->listeners[i])))
-            return true;
-    }
-    return false;
-}
 
 /* A node that is only a controller has no clients, but it may have a mount. */
 static bool has_users(const struct node *node)
@@ -38,13 +26,23 @@ static bool has_users(const struct node *node)
 const struct core_access *node_access_options(struct node *node)
 {
     struct core_access *options = &node->access.options;
-    options->has_logins = serves_other_machines(node) && !node->settings->insecure;
+    options->has_logins = has_users(node) && remote_logins_need_decision(node->settings);
     options->decided = has_users(node) ? node->access.next : ENFORCEMENT_UNSET;
     node->access.next = ENFORCEMENT_UNKNOWN;
     return options;
 }
 
 /* ---- reports ---- */
+
+static bool serves_other_machines(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->settings->listener_count; i++) {
+        if (!net_is_loopback(node->net, i) &&
+            !node_is_for_controllers(node->settings, node->settings->listeners[i].name))
+            return true;
+    }
+    return false;
+}
 
 /* In a container a listener is open by default, so its operator may not have chosen that. */
 static bool report_open_listener(const struct node *node)
@@ -75,20 +73,20 @@ void node_access_report(const struct node *node)
         return;
     if (node->core.broker.access != NULL && !is_default)
         report(REPORT_NOTICE, "access_rules_kept", "",
-               "reason=\"this node lacks authorizer.class.name, which other nodes have\" do=\"set "
-               "it here, or remove it from every node\"");
+               "reason=\"this node lacks authorizer.class.name, and a missing key turns no rules "
+               "off here\" do=\"set it on every node; an empty value turns the rules off\"");
     else if (node->core.broker.access != NULL)
         report(REPORT_NOTICE, "access_denied_by_default", "",
-               "reason=\"this cluster was founded for clients of other machines\" do=\"write rules "
+               "reason=\"this cluster got logins for other machines before it was used\" "
+               "do=\"write rules "
                "with echo 'RULE' > .acls, or set super.users\"");
-    else if (serves_other_machines(node))
+    else if (node->settings->insecure && serves_other_machines(node))
         report(REPORT_WARNING, "access_open", "",
                "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
                "every node and write rules with echo 'RULE' > .acls: man topicfs\"",
-               node->settings->insecure && !node->settings->container
-                   ? "replace topicfs.insecure by a SASL_SSL listener, "
-                   : "");
+               !node->settings->container ? "replace topicfs.insecure by a SASL_SSL listener, "
+                                          : "");
 }
 
 /* ---- following the cluster ---- */
@@ -97,11 +95,6 @@ static bool follows(const struct node *node)
 {
     return node->settings->cluster.node_count > 0 && !node->core.broker.only_reads &&
            has_users(node) && !access_is_configured(node->settings->config);
-}
-
-static bool must_enforce(const struct broker *broker, bool is_new)
-{
-    return enforcement_is_default(broker->catalog) || enforcement_holder(broker, is_new) >= 0;
 }
 
 static void change_run(struct control_call *call)
@@ -124,14 +117,36 @@ static void change_run(struct control_call *call)
     node_restart(node);
 }
 
+/* A node without a majority stores nothing, so core_access.c has not checked its logins. An unused
+ * cluster will enforce the rules, and has nothing to read until then. */
+static bool reading_confirm(struct node *node)
+{
+    const struct broker *broker = &node->core.broker;
+    monitor_enter(node->control.monitor);
+    bool is_decided = !node->access.options.has_logins || broker->access != NULL ||
+                      access_is_configured(node->settings->config) ||
+                      enforcement_is_declined(broker);
+    bool is_unused = enforcement_cluster_is_unused(broker->catalog);
+    monitor_leave(node->control.monitor);
+    if (is_decided)
+        return true;
+    if (is_unused && !node->alone.is_stray)
+        node_minority_wait_for_majority(node);
+    else
+        node_start_failed(node, remote_logins_refuse(&node->failure), "start");
+    return false;
+}
+
 bool node_access_confirm(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
     bool gates_are_right;
+    if (broker->only_reads && !reading_confirm(node))
+        return false;
     monitor_enter(node->control.monitor);
     /* A second look could undo the first without end. */
     node->access.flips = follows(node) && node->access.options.decided == ENFORCEMENT_UNKNOWN &&
-                         must_enforce(broker, node->core.is_new) != (broker->access != NULL);
+                         enforcement_is_due(broker, node->core.is_new) != (broker->access != NULL);
     enum error error = node_gates_compare(node, &gates_are_right);
     monitor_leave(node->control.monitor);
     if (error != ERROR_NONE)
@@ -141,7 +156,7 @@ bool node_access_confirm(struct node *node)
     return node->state == NODE_STARTING;
 }
 
-/* Whether the node enforces the rules only because of other nodes' keys. */
+/* Whether the node enforces the rules without its own key and without the mark. */
 static bool holds_rules(const struct node *node)
 {
     const struct broker *broker = &node->core.broker;
@@ -152,7 +167,7 @@ static bool holds_rules(const struct node *node)
 static bool turn_has_come(const struct broker *broker)
 {
     struct agreement agreement;
-    bool rules_end = !must_enforce(broker, false);
+    bool rules_end = !enforcement_is_due(broker, false);
     bool has_come = agreement_load(broker->catalog, &agreement) == ERROR_NONE;
     for (uint32_t i = 0; has_come && i < agreement.count; i++) {
         const struct catalog_node *node = agreement.members[i].node;
@@ -169,7 +184,7 @@ static bool may_open(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
     bool gates_are_right = true;
-    node->access.flips = holds_rules(node) && !must_enforce(broker, false);
+    node->access.flips = holds_rules(node) && !enforcement_is_due(broker, false);
     /* Without memory the node stays closed until the next look. */
     bool is_due = node_gates_compare(node, &gates_are_right) == ERROR_NONE &&
                   (node->access.flips || !gates_are_right) && turn_has_come(broker);
@@ -183,7 +198,7 @@ static void look(struct timer *timer)
     const struct broker *broker = &node->core.broker;
     bool is_open = follows(node) && broker->access == NULL;
     bool holds = holds_rules(node) || config_set_count(node->gates->held) > 0;
-    node->access.flips = is_open && must_enforce(broker, false);
+    node->access.flips = is_open && enforcement_is_due(broker, false);
     node->access.awaits_nodes = false;
     if (node->access.flips || (holds && may_open(node))) {
         node->access.change.run = change_run;

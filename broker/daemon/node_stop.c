@@ -9,6 +9,7 @@
 #include "base/report_output.h"
 #include "client/audit_log.h"
 #include "daemon/notify.h"
+#include "daemon/remote_logins.h"
 #include "handle/clients/roster.h"
 #include "handle/records/fetch_session.h"
 #include "registry/rest/rest.h"
@@ -37,6 +38,8 @@ static int64_t now_ms(const struct node *node)
 
 void node_start_failed(struct node *node, enum error error, const char *step)
 {
+    if (step == node->core_step && node->core.lacks_decision)
+        (void)remote_logins_refuse(&node->failure);
     if (node->failure.code == ERROR_NONE)
         (void)failure_at(&node->failure, error, "%s", step);
     if (step == node->core_step && error == ERROR_INCONSISTENT_CLUSTER_ID)

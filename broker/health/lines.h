@@ -17,7 +17,6 @@ enum health_audience {
 
 /* Columns: name, the words before the colon, audience. */
 #define HEALTH_KIND_ROWS(X)                                                                        \
-    X(ACCESS_OPEN, "access open", OPERATORS)                                                       \
     X(BACKUP_AHEAD, "backup ahead", OPERATORS)                                                     \
     X(BACKUP_BEHIND, "backup behind", OPERATORS)                                                   \
     X(BACKUP_FAILS, "backup fails", OPERATORS)                                                     \

@@ -31,8 +31,7 @@ struct rules_survey {
     const struct broker *broker;
     int32_t enforcing, open; /* By their heartbeats. */
     uint32_t open_count;
-    int32_t with_key, held, exposed;
-    int32_t open_to_logins; /* Also on purpose. */
+    int32_t with_key, held;
 };
 
 static void first_note(int32_t *first, int32_t node_id, bool is_such)
@@ -60,15 +59,12 @@ static void survey_node(void *context, const struct catalog_node *node)
     bool is_broker = roles_is_broker(catalog, node->id);
     first_note(&survey->open, node->id, reported == NAMING_OFF);
     survey->open_count += reported == NAMING_OFF;
-    first_note(&survey->open_to_logins, node->id, reported == NAMING_OFF && note.has_logins);
     if (enforcement_is_default(catalog))
         return;
     first_note(&survey->with_key, node->id,
                note.stance == ENFORCEMENT_ON ||
                    (note.stance == ENFORCEMENT_UNKNOWN && reported == NAMING_ON));
     first_note(&survey->held, node->id, is_broker && note.stance == ENFORCEMENT_HELD);
-    first_note(&survey->exposed, node->id,
-               note.stance == ENFORCEMENT_UNSET && note.has_logins && reported != NAMING_ON);
 }
 
 struct open_list {
@@ -96,20 +92,18 @@ static void open_nodes_add(struct text *text, const struct rules_survey *survey)
 
 static void add_difference(struct health_lines *lines, const struct rules_survey *survey)
 {
+    static const char remedy[] = "set it on every node; an empty value turns the rules off";
     if (survey->held >= 0 && survey->with_key >= 0) {
         text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
                  "node %d lacks authorizer.class.name, and enforces the access rules because node "
                  "%d has that key",
                  survey->held, survey->with_key);
-        text_add(health_remedy(lines, ": "),
-                 "set it on every node, or remove it from every node to turn the rules off");
+        text_add(health_remedy(lines, ": "), "%s", remedy);
     } else if (survey->held >= 0) {
         text_add(health_notice_add(lines, HEALTH_SETTINGS_DIFFER, survey->broker),
                  "node %d lacks authorizer.class.name, and still enforces the access rules",
                  survey->held);
-        text_add(health_remedy(lines, ": "),
-                 "it turns them off when all nodes run without that key; to do so now, restart it "
-                 "with an empty value");
+        text_add(health_remedy(lines, ": "), "%s", remedy);
         return;
     }
     if (survey->enforcing >= 0 && survey->open >= 0) {
@@ -126,29 +120,10 @@ static void add_difference(struct health_lines *lines, const struct rules_survey
 
 static struct rules_survey rules_survey_take(const struct broker *broker)
 {
-    struct rules_survey survey = {.broker = broker,
-                                  .enforcing = -1,
-                                  .open = -1,
-                                  .with_key = -1,
-                                  .held = -1,
-                                  .exposed = -1,
-                                  .open_to_logins = -1};
+    struct rules_survey survey = {
+        .broker = broker, .enforcing = -1, .open = -1, .with_key = -1, .held = -1};
     catalog_node_each(broker->catalog, survey_node, &survey);
     return survey;
-}
-
-static void add_rules(struct health_lines *lines, const struct broker *broker)
-{
-    struct rules_survey survey = rules_survey_take(broker);
-    add_difference(lines, &survey);
-    if (survey.exposed < 0)
-        return;
-    text_add(health_notice_add(lines, HEALTH_ACCESS_OPEN, broker),
-             "node %d has logins but no access rules, so every user may do everything",
-             survey.exposed);
-    text_add(health_remedy(lines, ": "),
-             "set authorizer.class.name on every node (ACCESS RULES in topicfs(1)); an empty value "
-             "keeps the cluster open");
 }
 
 /* Returns a node that allows everybody what no rule names, or -1. */
@@ -173,8 +148,6 @@ void login_state_write_access(struct text *text, const struct broker *broker)
         text_add(text, "partly open: every user may do everything on ");
         open_nodes_add(text, &survey);
         text_add(text, "\n");
-    } else if (survey.open_to_logins >= 0) {
-        text_add(text, "open: clients log in, but every user may do everything\n");
     } else if (survey.enforcing < 0 && broker->access == NULL) {
         text_add(text, "open: every client may do everything\n");
     } else if (lenient >= 0) {
@@ -189,7 +162,8 @@ void login_state_health(struct health_lines *lines, const struct broker *broker)
     struct naming_difference difference;
     for (uint32_t i = 0; i < broker->token_listener_count; i++)
         add_missing_keys(lines, broker, &broker->token_listeners[i]);
-    add_rules(lines, broker);
+    struct rules_survey survey = rules_survey_take(broker);
+    add_difference(lines, &survey);
     if (!denials_differ(broker, &difference))
         return;
     text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),

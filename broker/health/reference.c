@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 static const struct reference_entry health_lines[] = {
-    {"access open", "Clients log in, but may do everything. See the report access_open."},
     {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
                      "the records\" in topicfs-cluster(7)."},
     {"backup fails, backup behind, backup waits",

@@ -3,9 +3,9 @@
 #include "health/reference.h"
 
 const struct reference_entry reference_reports[] = {
-    {"access_open", "Clients of other machines may do everything. Turn access rules on "
-                    "(topicfs(1), ACCESS RULES). To leave them off and silence this report, set "
-                    "authorizer.class.name to an empty value."},
+    {"access_open", "With topicfs.insecure=true, clients of other machines may do everything. Turn "
+                    "access rules on (topicfs(1), ACCESS RULES). To leave them off and silence "
+                    "this report, set authorizer.class.name to an empty value."},
     {"access_rule_dead",
      "A stored access rule matches no request, so a DENY denies nobody; the line has the rule and "
      "the reason. Add the rule that was meant with echo 'RULE' >> .acls, and remove the reported "

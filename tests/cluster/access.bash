@@ -35,6 +35,12 @@ doors_are() { [ "$(doors "${@:2}")" = "$1" ]; }
 health_has() { grep -q "$2" "$(mount_of "$1")/.health"; }
 restart() { member_stop "$1" && member_start "$@"; }
 
+# Waits until node $1, which was just launched, has refused its logins.
+lacks_decision() {
+    wait_for 40 member_ended "$1" && ! wait "${member_pids[$1]}" && unset "member_pids[$1]" &&
+        tail -n 3 "$TEST_DIR/$1/node.log" | grep -q 'needs authorizer.class.name'
+}
+
 # Kills all nodes, and empties their disks.
 erase_all() {
     local number

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A new cluster denies if any of its first brokers has logins, whichever node comes first. A cluster in use stays open.
+# An unused cluster denies if any broker has logins, whichever node comes first. A cluster in use needs a decision.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/access.bash"
@@ -38,9 +38,16 @@ erase_all
 launch_controller
 start_broker 2 "$without_logins"
 populate 2
+launch_as 3 broker "advertised.listeners=PLAINTEXT://$(address_of 3)" "$with_logins"
+check 'a broker cannot bring logins into a cluster in use' lacks_decision 3
+check_equal 'which goes on as it was' open "$(doors 2)"
+member_stop 2
+start_broker 2 "$without_logins" authorizer.class.name=
 start_broker 3 "$with_logins"
-check_equal 'a cluster in use stays open when a broker with logins joins' 'open open' "$(doors 2 3)"
-for number in 1 2 3; do check "node $number says so" health_has $number '^access open: node 3 '; done
+check_equal "the broker follows the cluster's empty key" 'open open' "$(doors 2 3)"
+member_stop 3
+start_broker 3 "$with_logins"
+check_equal 'also at its next start' open "$(doors 3)"
 erase_all
 
 launch_controller
@@ -74,6 +81,18 @@ member_stop 1
 for number in 1 2 3; do member_start $number "$with_logins"; done
 populate 1
 check_equal "a cluster denies if it grows from the package's first start" 'closed closed closed' "$(doors 1 2 3)"
+erase_all
+
+for number in 1 2 3; do member_launch $number "$cluster_list" "$protocols" "$without_logins"; done
+for number in 1 2 3; do member_await $number || finish; done
+for number in 1 2 3; do member_kill $number; done
+: > "$TEST_DIR/1/node.log"
+member_launch 1 "$cluster_list" "$with_logins"
+check 'a node of an unused cluster gets logins without a majority' wait_for 30 grep -q started_without_majority "$TEST_DIR/1/node.log"
+for number in 2 3; do member_launch $number "$cluster_list" "$with_logins"; done
+for number in 1 2 3; do member_await $number || finish; done
+populate 1
+check_equal 'that cluster denies' 'closed closed closed' "$(doors 1 2 3)"
 erase_all
 
 found_with "$rules_on"

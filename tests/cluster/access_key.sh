@@ -6,7 +6,7 @@
 . "$(dirname "$0")/access.bash"
 
 cluster_open 3
-cluster_settings=(topicfs.insecure=false "$with_logins")
+cluster_settings=(topicfs.insecure=true "$with_logins") # Otherwise the logins would keep the rules on.
 for number in 1 2 3; do member_launch $number "$cluster_list" "$rules_on"; done
 for number in 1 2 3; do member_await $number || finish; done
 populate 1
@@ -53,14 +53,13 @@ member_start 1
 written=0
 write_until_healthy() {
     echo $((++written)) >&"$log" || fail "record $written is written during the change"
-    health_has 1 '^ok\|^access open' && ! health_has 1 '^settings differ\|^node down'
+    health_has 1 '^ok' && ! health_has 1 '^settings differ\|^node down'
 }
 check 'the change ends when the last node has lost the key' wait_for 60 write_until_healthy
 exec {log}>&-
 check_equal 'all nodes are open' 'open open open open' "$(doors 1 2 3 4)"
 check_equal 'an open file took every record meanwhile' "$(seq $written)" "$(cat "$(mount_of 2)/log/0")"
 check 'an event tells of it' grep -q 'node 2 no longer enforces' <(timeout 1 cat "$(mount_of 2)/.cluster/events")
-check 'and so does health' health_has 1 '^access open'
 
 restart 1 "$rules_on"
 restart 2

@@ -64,31 +64,33 @@ static void test_a_node_without_a_majority_does_not_trust_old_notes_of_others(vo
     assert_true(enforcement_is_on(&f->broker));
 }
 
-static void join_at(struct broker_fixture *f, int64_t wall_clock_ms)
-{
-    struct catalog_command command = {.kind = CATALOG_NODE_REGISTER,
-                                      .node = {.id = OTHER, .host = "b", .port = 1, .fenced = true},
-                                      .wall_clock_ms = wall_clock_ms};
-    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
-}
-
-static void test_only_a_topic_from_before_the_joining_shows_use(void **state)
+static void test_a_node_with_logins_keeps_the_rules_on_without_any_key(void **state)
 {
     struct broker_fixture *f = *state;
-    struct broker joiner = f->broker;
-    joiner.node_id = OTHER;
-    note_store(f, 1, ENFORCEMENT_UNSET, true);
-    simulated_executor_skew(f->executor, 60000);
-    int64_t created_ms = fixture_topic(f, "early", 1)->created_ms;
-    assert_false(enforcement_cluster_was_new(&joiner));
+    char name[ENFORCEMENT_NAME_BYTES];
+    const struct enforcement_note kept = {.stance = ENFORCEMENT_HELD, .has_logins = true};
+    fixture_add_node(f, OTHER);
+    for (int32_t keeper = 1; keeper <= OTHER; keeper++) {
+        note_store(f, 1, ENFORCEMENT_HELD, false);
+        note_store(f, OTHER, ENFORCEMENT_HELD, false);
+        assert_false(enforcement_is_due(&f->broker, false));
+        struct catalog_command command = enforcement_note_command(keeper, kept, name);
+        assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+        assert_true(enforcement_is_due(&f->broker, false));
+    }
+}
 
-    join_at(f, created_ms + 1);
-    assert_false(enforcement_cluster_was_new(&joiner));
-    join_at(f, created_ms - 1);
-    assert_true(enforcement_cluster_was_new(&joiner));
-
-    simulated_executor_skew(f->executor, 0); /* The topic's time was wrong. */
-    assert_false(enforcement_cluster_was_new(&joiner));
+static void test_an_empty_key_decides_only_while_no_broker_enforces(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_add_node(f, OTHER);
+    fixture_add_node(f, OTHER + 1);
+    note_store(f, 1, ENFORCEMENT_OFF, false); /* This node has lost that key. */
+    assert_false(enforcement_is_declined(&f->broker));
+    note_store(f, OTHER, ENFORCEMENT_OFF, false);
+    assert_true(enforcement_is_declined(&f->broker));
+    note_store(f, OTHER + 1, ENFORCEMENT_ON, false);
+    assert_false(enforcement_is_declined(&f->broker));
 }
 
 int main(void)
@@ -96,7 +98,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(test_the_notes_decide_whether_another_node_holds_this_one),
         WITH_BROKER(test_a_node_without_a_majority_does_not_trust_old_notes_of_others),
-        WITH_BROKER(test_only_a_topic_from_before_the_joining_shows_use),
+        WITH_BROKER(test_a_node_with_logins_keeps_the_rules_on_without_any_key),
+        WITH_BROKER(test_an_empty_key_decides_only_while_no_broker_enforces),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

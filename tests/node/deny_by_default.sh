@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A new cluster for clients of other machines denies what no rule allows. An existing one keeps what it had, and is told.
+# A node that gets logins for other machines denies what no rule allows if it is unused. A used one needs a decision.
 . "$(dirname "$0")/../harness.sh"
-needs kcat
+needs kcat openssl
 
 choose_port
 users=$PORT users_reservation=$PORT_RESERVATION
@@ -16,6 +16,13 @@ found() { # SETTING...
     start_node "$@"
     mkdir "$MOUNT/orders"
     echo "$password" > "$MOUNT/.users/ann/password"
+}
+# refuses WHAT SETTING...
+refuses() {
+    local setting overrides=()
+    for setting in "log.dirs=$TEST_DIR/data" topicfs.registry.listener=none "${@:2}"; do overrides+=(--override "$setting"); done
+    check_error "$1" 'StandardAuthorizer to enforce access rules, or to an empty value' \
+        timeout $((20 * ${PATIENCE:-1})) "$TOPICFS" -f --no-mount "${overrides[@]}"
 }
 ann_writes() {
     kcat -P -b "127.0.0.1:$users" -t orders -X security.protocol=SASL_PLAINTEXT -X sasl.mechanisms=SCRAM-SHA-256 \
@@ -40,14 +47,44 @@ found
 check 'a new node on loopback allows everything' produce orders 0 <<< order
 stop_node
 check_not 'without a warning' grep -q access_open "$NODE_LOG"
-start_node "${reachable[@]}"
-check 'it keeps that when it gets a listener for other machines' ann_writes
-check 'its health says that it is open' grep -q '^access open: .*authorizer.class.name' "$MOUNT/.health"
+refuses 'once it is used, logins for other machines need a decision' "${reachable[@]}"
+refuses 'also at the second try' "${reachable[@]}"
+openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=node -keyout "$TEST_DIR/node.pem" -out "$TEST_DIR/node.pem" 2> /dev/null
+tls=("ssl.keystore.location=$TEST_DIR/node.pem" "ssl.truststore.location=$TEST_DIR/node.pem")
+refuses 'so do certificates' "${tls[@]}" "listeners=SSL://:$users" ssl.client.auth=required
+for key in topicfs.files.listener topicfs.registry.listener; do
+    refuses "and the logins of $key" "${tls[@]}" "listeners=SASL_SSL://$BOOTSTRAP" "$key=SASL_SSL://:$users"
+done
+start_node
+check 'the refusals have changed nothing' produce orders 0 <<< order
 stop_node
-check_equal 'one line says how to secure it' 1 "$(grep -c 'access_open.*authorizer.class.name=.*man topicfs' "$NODE_LOG")"
 start_node "${reachable[@]}" authorizer.class.name=
-check_equal 'it is healthy once the operator has chosen' ok "$(cat "$MOUNT/.health")"
+check 'an empty key keeps the node open' ann_writes
+check_equal 'and healthy' ok "$(cat "$MOUNT/.health")"
 stop_node
+refuses 'the loss of that key needs a new decision' "${reachable[@]}"
+start_node "${reachable[@]}" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+stop_node
+for start in first second; do
+    start_node "${reachable[@]}"
+    check_error "enforced rules outlast the key at the $start start" 'authorization failed' ann_writes
+    stop_node
+done
+
+rm -rf "$TEST_DIR/data"
+start_node
+stop_node
+start_node "${reachable[@]}"
+mkdir "$MOUNT/orders"
+echo "$password" > "$MOUNT/.users/ann/password"
+check_error 'a node that has run once and is unused denies' 'authorization failed' ann_writes
+stop_node
+
+rm -rf "$TEST_DIR/data"
+python3 -B "$source_root/tests/takeover/kafka_directory.py" "$TEST_DIR/data"
+before=$(ls -AR "$TEST_DIR/data")
+refuses "Apache Kafka's data is a used cluster" node.id=1 "${reachable[@]}"
+check_equal 'and stays as it was' "$before" "$(ls -AR "$TEST_DIR/data")"
 
 found "${reachable[@]}" topicfs.insecure=true
 check 'topicfs.insecure=true founds an open cluster' ann_writes

@@ -201,12 +201,24 @@ static void stall(struct guarding *all, struct access_member *member)
     member->resume_ms = end_ms;
 }
 
+/* The operator takes the logins away, so that the script's keys stay as they are. */
+static void refusal_answer(struct guarding *all, struct access_member *member)
+{
+    if (!all->has_asked || member->key != ENFORCEMENT_UNSET || member->history.keeps_rules)
+        cluster_fail(all->cluster, "node %u refuses its logins without a cause",
+                     member->node->number);
+    access_seen(ACCESS_REFUSED, true);
+    member->has_logins = false;
+}
+
 void cluster_access_stepped(struct cluster_node *node)
 {
     struct guarding *all = node->cluster->guarding;
     if (all == NULL)
         return;
     struct access_member *member = &all->members[node->number];
+    if (node->core.lacks_decision)
+        refusal_answer(all, member);
     access_check(all, member);
     access_follow(member);
     if (all->is_calm || !node->founding.agreed || member->stall_events == 0)
@@ -388,11 +400,13 @@ static void lose_on_some(struct guarding *all)
 static void lose_on_all(struct guarding *all)
 {
     uint32_t first = (uint32_t)draw(all, 0, all->count - 1);
+    bool ends_logins = chance(all, 2);
     for (uint32_t i = 0; i < all->count; i++) {
         struct access_member *member = &all->members[(first + i) % all->count];
-        if (member->key == ENFORCEMENT_UNSET)
+        if (member->key == ENFORCEMENT_UNSET && !(ends_logins && member->has_logins))
             continue;
         key_change(all, member, ENFORCEMENT_UNSET);
+        member->has_logins &= !ends_logins;
         disturb(all, DELAY_MS_MAX / 2);
     }
     disturb(all, DELAY_MS_MAX);

@@ -13,9 +13,9 @@ enum { ACCESS_SEEDS = 30000, ACCESS_SEEDS_END = 40000, ACCESS_NODES = 5 };
 
 #define ACCESS_SITUATIONS(X)                                                                       \
     X(ACCESS_SEPARATE_CONTROLLER, "a first broker with logins joined a separate controller")       \
-    X(ACCESS_SLOW_FOUNDER, "a founder with logins opened after the first topic")                   \
-    X(ACCESS_SLOW_JOINER, "a broker with logins joined before the first topic, and opened after")  \
-    X(ACCESS_IN_USE, "a broker with logins joined a cluster in use, which stayed open")            \
+    X(ACCESS_REFUSED, "a broker with logins refused to start in a cluster in use")                 \
+    X(ACCESS_FOLLOWED, "a broker with logins followed an empty key")                               \
+    X(ACCESS_KEPT_FOR_LOGINS, "a broker with logins kept the rules when no node had the key")      \
     X(ACCESS_CLOSED_ITSELF, "a node started again to enforce the rules")                           \
     X(ACCESS_OPENED_ITSELF, "a node started again to turn them off")                               \
     X(ACCESS_HELD, "a node enforced them without the key")                                         \
@@ -40,9 +40,9 @@ struct access_follower {
 struct access_history {
     uint32_t opened_life; /* 0: its port has never been open. */
     bool enforced;        /* In that life. */
-    bool joined_early;    /* It was a member before a client asked for the topic. */
+    bool keeps_rules;     /* It has enforced with logins, and has had no empty key since. */
     bool came_late;       /* Its first start came after the topic. */
-    bool is_first;        /* It is certainly one of the first brokers. */
+    bool is_first;        /* A broker that founded, or served before the topic was asked for. */
     bool knows_denial;    /* This life began after the cluster had begun to deny by default. */
     bool is_bound;        /* It must enforce without the key while the keeper has that key. */
     bool stays_open;      /* A broker that was open after the founding, and never had the key. */
@@ -70,7 +70,8 @@ struct guarding {
     struct access_member *keeper; /* It loses the key last. NULL: none is chosen yet. */
     bool locks_out;               /* The keeper's key is empty at times. */
     bool is_founding, is_calm;
-    bool denies; /* The cluster certainly denies by default. */
+    bool has_emptied; /* A broker has had an empty key. */
+    bool denies;      /* The cluster certainly denies by default. */
     struct client_call call;
     struct timer tick;
     int64_t topic_ms; /* From then on a client asks for the topic. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks invariants 23 and 24 from the moment when a node's port admits clients. A broker that
- * joins while the first topic is being made may or may not be a first one, and both pass. */
+/* Checks invariants 23 and 24 from the moment when a node's port admits clients. A broker with
+ * logins that starts while the first topic is being made may deny or refuse, and both pass. */
 #include "sim/access.h"
 
 #include "sim/simulated_file.h"
@@ -42,6 +42,8 @@ static bool is_closed_for_good(const struct guarding *all, const struct access_m
 void access_check_start(struct guarding *all, struct access_member *member)
 {
     member->history.knows_denial = all->denies;
+    member->history.keeps_rules &= member->has_logins && member->key != ENFORCEMENT_OFF;
+    all->has_emptied |= access_is_broker(member) && member->key == ENFORCEMENT_OFF;
     if (member->node->life > 0)
         return;
     member->history.came_late = !is_founder(member) && access_has_topic(all);
@@ -53,28 +55,13 @@ void access_check_start(struct guarding *all, struct access_member *member)
 
 /* ---- an open port ---- */
 
-/* A later broker that has run shows that the cluster is in use. */
-static bool is_first(const struct guarding *all, const struct access_member *member)
-{
-    if (!access_is_broker(member) || is_founder(member))
-        return access_is_broker(member);
-    for (const struct access_member *other = all->members; other < all->members + all->count;
-         other++)
-        if (other->node->life > 0 && !is_founder(other) && !other->history.joined_early)
-            return false;
-    return true;
-}
-
 static void first_opening_note(struct guarding *all, struct access_member *member)
 {
-    member->history.is_first = all->is_founding && is_first(all, member);
-    bool denies = member->history.is_first && causes_denial(member);
+    member->history.is_first = access_is_broker(member) && (is_founder(member) || !all->has_asked);
+    bool denies = !all->has_asked && causes_denial(member);
     member->history.knows_denial |= denies;
     all->denies |= denies;
     access_seen(ACCESS_SEPARATE_CONTROLLER, denies && !access_is_broker(all->members));
-    access_seen(is_founder(member) ? ACCESS_SLOW_FOUNDER : ACCESS_SLOW_JOINER,
-                denies && access_has_topic(all));
-    access_seen(ACCESS_IN_USE, causes_denial(member) && !enforces(member));
 }
 
 static void opening_note(struct guarding *all, struct access_member *member)
@@ -96,7 +83,9 @@ static void opening_note(struct guarding *all, struct access_member *member)
     access_seen(ACCESS_HELD_IN_MINORITY, is_held && only_reads);
     if (only_reads)
         return;
+    access_seen(ACCESS_FOLLOWED, causes_denial(member) && !enforces(member));
     history->enforced = enforces(member);
+    history->keeps_rules |= enforces(member) && member->has_logins;
     history->is_bound |= enforces(member) || (member->key == ENFORCEMENT_OFF && !all->locks_out);
 }
 
@@ -104,8 +93,11 @@ static void opening_note(struct guarding *all, struct access_member *member)
 static const char *duty_of(const struct guarding *all, const struct access_member *member)
 {
     const struct access_history *history = &member->history;
-    if (history->is_first && all->is_founding && member->has_logins)
-        return "it is a first broker with logins";
+    if (history->keeps_rules)
+        return "it has enforced them with its logins";
+    /* Without a majority it is daemon/node_access.c that refuses the start. */
+    if (member->has_logins && !all->has_emptied && !member->node->core.broker.only_reads)
+        return "it has logins, and nobody has chosen an open cluster";
     /* A node without a majority may not have heard of the denial. */
     if (history->knows_denial && (!member->node->core.broker.only_reads || history->enforced))
         return "its cluster denies by default";
@@ -117,7 +109,6 @@ static const char *duty_of(const struct guarding *all, const struct access_membe
 void access_check(struct guarding *all, struct access_member *member)
 {
     const struct cluster_node *node = member->node;
-    member->history.joined_early |= node->founding.agreed && !all->has_asked;
     if (!core_is_open(&node->core))
         return;
     if (member->history.opened_life != node->life)
@@ -182,6 +173,13 @@ const char *access_removal_fault(const struct guarding *all, const struct access
 {
     if (!member->has_users || enforces(member) == all->denies)
         return NULL;
+    for (const struct access_member *other = all->members; other < all->members + all->count;
+         other++) {
+        if (!all->denies && other->history.keeps_rules) {
+            access_seen(ACCESS_KEPT_FOR_LOGINS, true);
+            return NULL;
+        }
+    }
     return all->denies ? "is open, though its cluster denies by default"
                        : "enforces the rules, though no node has the key";
 }

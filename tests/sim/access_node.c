@@ -32,11 +32,6 @@ void cluster_access_options(struct cluster_node *node, struct core_options *opti
 
 /* ---- following the cluster ---- */
 
-static bool must_enforce(const struct broker *broker, bool is_new)
-{
-    return enforcement_is_default(broker->catalog) || enforcement_holder(broker, is_new) >= 0;
-}
-
 static void change(struct access_member *member)
 {
     bool opens = member->node->core.broker.access != NULL;
@@ -60,7 +55,7 @@ static void turn_check(void *context, const struct catalog_node *node)
 static bool may_open(struct access_member *member)
 {
     const struct broker *broker = &member->node->core.broker;
-    struct turn turn = {.broker = broker, .has_come = !must_enforce(broker, false)};
+    struct turn turn = {.broker = broker, .has_come = !enforcement_is_due(broker, false)};
     catalog_node_each(broker->catalog, turn_check, &turn);
     member->follower.open_looks = turn.has_come ? member->follower.open_looks + 1 : 0;
     return member->follower.open_looks >= OPEN_LOOKS;
@@ -72,7 +67,7 @@ static void look(struct timer *timer)
     const struct broker *broker = &member->node->core.broker;
     if (member->node->state != NODE_SERVING)
         return;
-    if (broker->access == NULL ? must_enforce(broker, false) : may_open(member))
+    if (broker->access == NULL ? enforcement_is_due(broker, false) : may_open(member))
         change(member);
     else if (broker->access == NULL)
         member->follower.awaits_nodes = true;
@@ -97,7 +92,7 @@ void access_follow(struct access_member *member)
         return;
     follower->has_confirmed = true;
     if (follower->options.decided == ENFORCEMENT_UNKNOWN &&
-        must_enforce(&core->broker, core->is_new) != (core->broker.access != NULL)) {
+        enforcement_is_due(&core->broker, core->is_new) != (core->broker.access != NULL)) {
         change(member);
         return;
     }

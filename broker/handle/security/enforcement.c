@@ -2,6 +2,7 @@
 /* Reads the nodes' notes about authorizer.class.name, and compares them. */
 #include "handle/security/enforcement.h"
 
+#include "catalog/agreement.h"
 #include "catalog/roles.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/security/access.h"
@@ -62,40 +63,18 @@ bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id)
     return node != NULL && (!node->fenced || node->listener_count > 0 || node->stored_epoch > 0);
 }
 
-struct use {
-    const struct catalog *catalog;
-    int64_t joined_ms, now_ms;
-    bool is_found;
-};
-
-/* A time in the future comes from a wrong clock, and the topic may be old. */
-static bool topic_shows_use(void *context, const struct catalog_topic *topic)
+static void user_note(void *is_found, struct slice name, const struct config_set *credentials)
 {
-    struct use *use = context;
-    use->is_found |=
-        !topic->internal && (topic->created_ms < use->joined_ms || topic->created_ms > use->now_ms);
-    return !use->is_found;
+    (void)name;
+    (void)credentials;
+    *(bool *)is_found = true;
 }
 
-static void node_shows_use(void *context, const struct catalog_node *node)
+bool enforcement_cluster_is_unused(const struct catalog *catalog)
 {
-    struct use *use = context;
-    use->is_found |= roles_is_broker(use->catalog, node->id) &&
-                     enforcement_node_has_run(use->catalog, node->id) &&
-                     !enforcement_note_of(use->catalog, node->id).is_first;
-}
-
-bool enforcement_cluster_was_new(const struct broker *broker)
-{
-    const struct catalog *catalog = broker->catalog;
-    /* The controller has registered this node when it joined. A start may take long after that. */
-    const struct catalog_node *own = catalog_node_find(catalog, broker->node_id);
-    struct use use = {.catalog = catalog,
-                      .joined_ms = own != NULL ? own->registered_ms : INT64_MAX,
-                      .now_ms = executor_wall_clock_ms(broker->executor)};
-    catalog_held_each(catalog, topic_shows_use, &use);
-    catalog_node_each(catalog, node_shows_use, &use);
-    return !use.is_found;
+    bool is_used = agreement_has_topics(catalog);
+    catalog_resource_first(catalog, CATALOG_RESOURCE_USER, 1, user_note, &is_used);
+    return !is_used;
 }
 
 /* ---- a node without the key ---- */
@@ -115,6 +94,12 @@ static bool was_open(struct enforcement_note note)
     return note.stance == ENFORCEMENT_UNKNOWN || note.stance == ENFORCEMENT_UNSET;
 }
 
+/* A node with logins that has lost the key counts as if it still had it. */
+static bool insists(struct enforcement_note note)
+{
+    return note.stance == ENFORCEMENT_ON || (note.stance == ENFORCEMENT_HELD && note.has_logins);
+}
+
 struct search {
     const struct broker *broker;
     struct enforcement_note own;
@@ -127,7 +112,7 @@ static bool holds(const struct search *search, int32_t node_id)
     const struct catalog *catalog = search->broker->catalog;
     struct enforcement_note note = enforcement_note_of(catalog, node_id);
     int32_t reported = enforcement_reported(search->broker, node_id);
-    bool has_key = note.stance == ENFORCEMENT_ON, is_broker = roles_is_broker(catalog, node_id);
+    bool has_key = insists(note), is_broker = roles_is_broker(catalog, node_id);
     bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
     bool is_held = note.stance == ENFORCEMENT_HELD;
     /* A silent broker of an older release may have the key. */
@@ -143,7 +128,7 @@ static bool holds(const struct search *search, int32_t node_id)
         return false;
     if (search->is_new)
         return has_key || is_held || (is_older && reported == NAMING_ON);
-    return has_key && note.is_first;
+    return note.stance == ENFORCEMENT_ON && note.is_first;
 }
 
 static void holder_find(void *context, const struct catalog_node *node)
@@ -161,6 +146,36 @@ int32_t enforcement_holder(const struct broker *broker, bool is_new)
                             .holder = -1};
     catalog_node_each(broker->catalog, holder_find, &search);
     return search.holder;
+}
+
+bool enforcement_is_due(const struct broker *broker, bool is_new)
+{
+    return enforcement_is_default(broker->catalog) ||
+           insists(enforcement_note_of(broker->catalog, broker->node_id)) ||
+           enforcement_holder(broker, is_new) >= 0;
+}
+
+struct choices {
+    const struct broker *broker;
+    bool has_open, has_closed;
+};
+
+static void choice_note(void *context, const struct catalog_node *node)
+{
+    struct choices *choices = context;
+    const struct catalog *catalog = choices->broker->catalog;
+    enum enforcement_stance stance = enforcement_note_of(catalog, node->id).stance;
+    if (node->id == choices->broker->node_id || !roles_is_broker(catalog, node->id))
+        return;
+    choices->has_open |= stance == ENFORCEMENT_OFF;
+    choices->has_closed |= stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
+}
+
+bool enforcement_is_declined(const struct broker *broker)
+{
+    struct choices choices = {.broker = broker};
+    catalog_node_each(broker->catalog, choice_note, &choices);
+    return choices.has_open && !choices.has_closed;
 }
 
 bool enforcement_is_on(const struct broker *broker)

@@ -11,7 +11,7 @@
 enum enforcement_stance {
     ENFORCEMENT_UNKNOWN, /* The node has no note: it is new, or of a release before 0.7.0. */
     ENFORCEMENT_UNSET,   /* It lacks the key, and follows the cluster's default. */
-    ENFORCEMENT_HELD,    /* It lacks the key, and enforces because another node has it. */
+    ENFORCEMENT_HELD,    /* It lacks the key, and enforces for another node or for its logins. */
     ENFORCEMENT_ON,
     ENFORCEMENT_OFF, /* Its key is empty. */
 };
@@ -19,7 +19,7 @@ enum enforcement_stance {
 struct enforcement_note {
     enum enforcement_stance stance;
     bool has_logins; /* Clients of other machines log in, and topicfs.insecure is false. */
-    bool is_first;   /* It is one of the first nodes, and has not gained a key or logins. */
+    bool is_first;   /* It has had the key since the cluster was founded or unused. */
 };
 
 enum { ENFORCEMENT_NAME_BYTES = 32 };
@@ -38,13 +38,19 @@ bool enforcement_is_default(const struct catalog *catalog);
 /* For a node of a cluster. The controller also registers nodes that have never run. */
 bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id);
 
-/* For a node that has never run. Whether the cluster had no user's topic when this node joined it,
- * and has only first brokers. */
-bool enforcement_cluster_was_new(const struct broker *broker);
+/* Whether the cluster has no user and no user's topic, also not in the trash. */
+bool enforcement_cluster_is_unused(const struct catalog *catalog);
 
 /* Returns a node because of which this one must enforce without the key, or -1. `is_new` says that
  * this node has never served. */
 int32_t enforcement_holder(const struct broker *broker, bool is_new);
+
+/* Whether this node must enforce without the key. It has stored its note for this start. */
+bool enforcement_is_due(const struct broker *broker, bool is_new);
+
+/* Whether the operator has chosen an open cluster: another broker has an empty key, and no other
+ * broker enforces the rules. */
+bool enforcement_is_declined(const struct broker *broker);
 
 /* Whether this node enforces the rules if it starts with its stored note. */
 bool enforcement_is_on(const struct broker *broker);
