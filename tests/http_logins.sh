@@ -17,7 +17,7 @@ base64url() {
 # token USER SECONDS
 token() {
     local signed
-    signed=$(printf '{"alg":"RS256","kid":"one"}' | base64url).$(printf '{"sub":"%s","iat":1,"exp":%d}' "$1" $((EPOCHSECONDS + $2)) | base64url)
+    signed=$(printf '{"alg":"RS256","kid":"one"}' | base64url).$(printf '{"iss":"ours","aud":"kafka","sub":"%s","iat":1,"exp":%d}' "$1" $((EPOCHSECONDS + $2)) | base64url)
     echo "$signed.$(printf %s "$signed" | openssl dgst -sha256 -sign provider.key | base64url)"
 }
 

@@ -51,14 +51,12 @@ LISTENER_NUMBER(LONG, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", "10
                 "The longest wait between two attempts to fetch the OAuth provider's keys, in "
                 "milliseconds."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.expected.issuer", NULL, NULL, GATE,
-              "The issuer (iss) that a token must have. Not set: any token that is signed with "
-              "the provider's keys is accepted."),
+              "The issuer (iss) that a token must have. OAUTHBEARER needs it."),
 LISTENER_TEXT(LIST, "sasl.oauthbearer.expected.audience", NULL, NULL, GATE,
-              "A token's audience (aud) must be one of these. Not set: only tokens without an "
-              "audience are accepted."),
+              "A token's audience (aud) must be one of these. OAUTHBEARER needs it."),
 LISTENER_TEXT(BOOLEAN, "sasl.oauthbearer.allow.unverified.issuer", "false", BOOLEANS, OWN,
-              "With true, the node does not warn that sasl.oauthbearer.expected.issuer is not "
-              "set."),
+              "With true and without sasl.oauthbearer.expected.issuer, every token that is signed "
+              "with the provider's keys logs in, also one of another tenant."),
 LISTENER_TEXT(BOOLEAN, "sasl.oauthbearer.allow.unverified.audience", "false", BOOLEANS, WATCHED,
               "With true and without sasl.oauthbearer.expected.audience, a token for any audience "
               "logs in, also one that was issued for another service."),

@@ -59,19 +59,21 @@ static void missing_keys_report(const struct endpoint *listener)
            "do=\"set sasl.oauthbearer.jwks.endpoint.url, or use another mechanism\"");
 }
 
-/* Kafka 4.4 refuses to start so. Here the settings of earlier releases must keep working. */
-static void expectations_report(const struct settings *settings, const struct endpoint *listener)
+/* A provider may sign for all its tenants and services with the same keys. Kafka 4.4 refuses these
+ * settings too, and has the same waivers. */
+static enum error expectations_check(const struct settings *settings, const char *listener,
+                                     struct failure *failure)
 {
-    char subject[ENDPOINT_NAME_BYTES + 10];
-    (void)snprintf(subject, sizeof subject, "listener=%s", listener->name);
-    if (oauth_expectation(settings->config, listener->name, "issuer") == OAUTH_MISSING)
-        report(REPORT_WARNING, "token_issuer_unchecked", subject,
-               "reason=\"every issuer that signs with these keys can log users in\" lost=nothing "
-               "do=\"set sasl.oauthbearer.expected.issuer\"");
-    if (oauth_expectation(settings->config, listener->name, "audience") == OAUTH_MISSING)
-        report(REPORT_WARNING, "token_audience_missing", subject,
-               "reason=\"any token without an audience logs in\" lost=\"logins with all other "
-               "tokens\" do=\"set sasl.oauthbearer.expected.audience\"");
+    static const char *const claims[][2] = {{"issuer", "tenant"}, {"audience", "service"}};
+    for (size_t i = 0; i < sizeof claims / sizeof *claims; i++) {
+        if (oauth_expectation(settings->config, listener, claims[i][0]) == OAUTH_MISSING)
+            return failure_because(failure, ERROR_INVALID_CONFIG,
+                                   "listener %s: OAUTHBEARER needs sasl.oauthbearer.expected.%s, "
+                                   "or the tokens of another %s could log in; to accept that, set "
+                                   "sasl.oauthbearer.allow.unverified.%s=true",
+                                   listener, claims[i][0], claims[i][1], claims[i][0]);
+    }
+    return ERROR_NONE;
 }
 
 enum error token_keys_open(const struct settings *settings, struct token_keys *ret_keys,
@@ -86,13 +88,17 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
             missing_keys_report(listener);
             continue;
         }
-        enum error error = oauth_open(settings->config, listener->name, settings->data_directory,
-                                      keys_told, &ret_keys->listeners[i], failure);
+        /* Without keys, oauth_open has the refusal that comes first. */
+        enum error error = names_keys(settings, listener)
+                               ? expectations_check(settings, listener->name, failure)
+                               : ERROR_NONE;
+        if (error == ERROR_NONE)
+            error = oauth_open(settings->config, listener->name, settings->data_directory,
+                               keys_told, &ret_keys->listeners[i], failure);
         if (error != ERROR_NONE)
             return error;
         ret_keys->open[ret_keys->open_count++] = (struct token_listener){
             listener->name, ret_keys->listeners[i], oauth_groups_claim(ret_keys->listeners[i])};
-        expectations_report(settings, listener);
     }
     return ERROR_NONE;
 }

@@ -413,17 +413,10 @@ const struct reference_entry reference_reports[] = {
     {"tiered_records_given_up",
      "An operator ran topicfs backup repair --give-up. The named offsets of a tiered partition now "
      "have no records, and readers skip them. See \"Missing objects\" in topicfs-backup(7)."},
-    {"token_audience_missing",
-     "Without sasl.oauthbearer.expected.audience the listener cannot tell whether a token is meant "
-     "for this cluster. So it accepts only tokens that name no audience."},
     {"token_file_edited",
      "The token file has a byte order mark, a comment or another trace of an editor. The node uses "
      "the file's whole content as the token, except for white space at the end. If other nodes "
      "refuse this node, copy their token file byte for byte."},
-    {"token_issuer_unchecked",
-     "A provider may sign the tokens of all its tenants with the same keys, so strangers could log "
-     "in. Set sasl.oauthbearer.expected.issuer, or accept the risk with "
-     "sasl.oauthbearer.allow.unverified.issuer=true."},
     {"token_keys_missing",
      "A listener has OAUTHBEARER, but no sasl.oauthbearer.jwks.endpoint.url. It refuses all OAuth "
      "tokens, whereas Kafka would accept unsigned ones. Other logins work."},

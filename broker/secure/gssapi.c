@@ -154,6 +154,30 @@ static enum error status_check(const struct gss *gss, uint32_t major, uint32_t m
     }
 }
 
+/* A rule such as RULE:[1:$1] would give our admin's name to the admin of every realm that the KDC
+ * trusts. Such a rule gives the same name in a realm that does not exist. */
+static enum error realm_check(const struct gssapi *gssapi, struct slice principal, const char *user,
+                              struct failure *failure)
+{
+    const char *default_realm = gssapi->keytab.default_realm;
+    char other_user[USER_NAME_BYTES_MAX + 1];
+    struct kerberos_name name = {0};
+    struct text other = {0};
+    if (kerberos_name_parse(principal, &name) && slice_equals_text(name.realm, default_realm))
+        return ERROR_NONE;
+    text_add_bytes(&other, principal.data, principal.size - name.realm.size);
+    text_add(&other, "NO-SUCH-REALM.INVALID");
+    enum error error =
+        other.failed ? ERROR_OUT_OF_MEMORY
+                     : kerberos_rules_apply(gssapi->rules, default_realm,
+                                            slice_from(other.bytes, other.size), other_user, NULL);
+    text_done(&other);
+    if (error == ERROR_NONE && strcmp(user, other_user) == 0)
+        return refuse(
+            failure, "a rule fits every realm: name the realm in each rule of " KERBEROS_RULES_KEY);
+    return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
+}
+
 static enum error user_name(struct gssapi_session *session, void *client, struct failure *failure)
 {
     static const char anonymous[] = "WELLKNOWN/ANONYMOUS@"; /* RFC 8062 */
@@ -169,6 +193,8 @@ static enum error user_name(struct gssapi_session *session, void *client, struct
             ? refuse(failure, "an anonymous ticket names no user")
             : kerberos_rules_apply(gssapi->rules, gssapi->keytab.default_realm,
                                    slice_from(name.bytes, name.size), session->user, failure);
+    if (error == ERROR_NONE)
+        error = realm_check(gssapi, slice_from(name.bytes, name.size), session->user, failure);
     if (error != ERROR_NONE)
         (void)failure_at(failure, error, "principal %.*s", (int)(name.size < 100 ? name.size : 100),
                          (const char *)name.bytes);

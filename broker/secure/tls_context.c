@@ -104,6 +104,26 @@ static int issuer_check(int is_valid, X509_STORE_CTX *check)
     return 0;
 }
 
+/* Whether the store is a system's or Java's list of public authorities, or a copy with additions.
+ * An operator who chooses a public authority for the clients has no need of three. */
+static bool is_public_list(const struct tls_store *store)
+{
+    enum { OPERATORS_MIN = 3 };
+    static const char *const roots[] = {"ISRG Root X1", "DigiCert Global Root G2",
+                                        "Amazon Root CA 1", "GTS Root R1",
+                                        "USERTrust RSA Certification Authority"};
+    unsigned found = 0;
+    for (int i = 0; i < sk_X509_num(store->certificates); i++) {
+        char name[64];
+        if (X509_NAME_get_text_by_NID(X509_get_subject_name(sk_X509_value(store->certificates, i)),
+                                      NID_commonName, name, sizeof name) <= 0)
+            continue;
+        for (size_t root = 0; root < sizeof roots / sizeof *roots; root++)
+            found |= (unsigned)(strcmp(name, roots[root]) == 0) << root;
+    }
+    return __builtin_popcount(found) >= OPERATORS_MIN;
+}
+
 /* Every certificate there is trusted by itself, as in Java, whoever issued it. */
 static enum error trust(const struct tls_settings *settings, SSL_CTX *made, struct failure *failure)
 {
@@ -114,6 +134,11 @@ static enum error trust(const struct tls_settings *settings, SSL_CTX *made, stru
     X509_STORE *trusted = SSL_CTX_get_cert_store(made);
     (void)X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
     X509_STORE_set_verify_cb(trusted, issuer_check);
+    if (settings->client_auth != TLS_CLIENTS_UNKNOWN && is_public_list(&store))
+        error = failure_because(failure, ERROR_INVALID_CONFIG,
+                                "ssl.truststore has the public authorities, so any of their "
+                                "customers could log in: keep only the authorities of your "
+                                "clients and nodes in it");
     for (int i = 0; error == ERROR_NONE && i < sk_X509_num(store.certificates); i++) {
         X509 *certificate = sk_X509_value(store.certificates, i);
         if (X509_STORE_add_cert(trusted, certificate) != 1 ||

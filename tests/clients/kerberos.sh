@@ -87,6 +87,18 @@ check_equal 'a new keytab needs no restart' accepted "$(exchange)"
 stop_node
 check_not 'right settings get no warning' grep -E 'kerberos_off|keytab_lacks_host|without_effect' "$NODE_LOG"
 
+# shellcheck disable=SC2016 # The dollars belong to the rules.
+for rule in 'RULE:[1:$1]' 'RULE:[1:$1@$0](.*)s/@.*//'; do
+    start_node "${settings[@]}" "$rules=$rule"
+    become admin
+    check_equal "$rule lets our admin in" accepted "$(exchange)"
+    become admin@PARTNER.TEST
+    : > "$NODE_LOG"
+    refused "but not another realm's" 'principal admin@PARTNER.TEST: a rule fits every realm'
+    stop_node
+done
+become admin
+
 # ---- wrong settings ----
 
 does_not_start() {

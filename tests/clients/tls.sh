@@ -124,4 +124,8 @@ stop_node
 check_error 'without certificates of clients only loopback is served' 'topicfs.insecure=true' \
     "$TOPICFS" -f --no-mount --override "log.dirs=$TEST_DIR/other" --override listeners=SSL://[::]:0 \
     --override ssl.keystore.location=stores/keystore.pem
+cat /etc/ssl/certs/ca-certificates.crt stores/authority.pem > stores/public.pem
+check_error "the system's authorities log nobody in" 'has the public authorities' \
+    timeout 60 "$TOPICFS" -f --no-mount --override "log.dirs=$TEST_DIR/other" --override listeners=SSL://127.0.0.1:0 \
+    --override=ssl.{keystore.location=stores/keystore.pem,truststore.location=stores/public.pem,client.auth=required}
 finish

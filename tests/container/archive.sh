@@ -65,6 +65,7 @@ start_from_archive() {
     env -i "$(command -v chroot)" "$root" /link -f --override log.dirs=/data \
         --override listeners=PLAINTEXT://node.example.net:9092,SASL_PLAINTEXT://127.0.0.1:9093 \
         --override topicfs.insecure=true --override sasl.enabled.mechanisms=OAUTHBEARER \
+        --override sasl.oauthbearer.expected.issuer=https://127.0.0.1/issuer \
         --override sasl.oauthbearer.expected.audience=kafka --override "sasl.oauthbearer.jwks.endpoint.url=$keys" \
         --override topicfs.backup.url=s3://backups --override topicfs.backup.s3.endpoint=https://127.0.0.1:9000 \
         /kafka >> "$NODE_LOG" 2>&1 &

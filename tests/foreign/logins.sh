@@ -25,7 +25,7 @@ openssl genpkey -algorithm ed25519 -out provider.key
 printf '{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"one","x":"%s"}]}' \
     "$(openssl pkey -in provider.key -pubout -outform DER | tail -c 32 | base64url)" > keys.json
 printf %s.%s "$(printf '{"alg":"EdDSA","kid":"one"}' | base64url)" \
-    "$(printf '{"sub":"ann","iat":1,"exp":%d}' $((EPOCHSECONDS + 3600)) | base64url)" > signed
+    "$(printf '{"iss":"ours","aud":"kafka","sub":"ann","iat":1,"exp":%d}' $((EPOCHSECONDS + 3600)) | base64url)" > signed
 echo "$(< signed).$(openssl pkeyutl -sign -rawin -inkey provider.key -in signed | base64url)" > token
 
 python3 "$source_root/tests/foreign/token_endpoint.py" node.pem token > endpoint.port &
@@ -36,7 +36,8 @@ trap 'kill "$endpoint"; rmdir "${reservations[@]}" 2> /dev/null; clean_up' EXIT
 choose_port
 start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,SASL_SSL://$users,SASL_PLAINTEXT://$clear" \
     "ssl.keystore.location=$PWD/node.pem" "ssl.truststore.location=$PWD/root.crt" listener.name.ssl.ssl.client.auth=required \
-    sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER "sasl.oauthbearer.jwks.endpoint.url=file://$PWD/keys.json"
+    sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER "sasl.oauthbearer.jwks.endpoint.url=file://$PWD/keys.json" \
+    sasl.oauthbearer.expected.{issuer=ours,audience=kafka}
 mkdir "$MOUNT/orders"
 echo first >> "$MOUNT/orders/0"
 printf '%s\n' 'hu\sh#1' > "$MOUNT/.users/ann/password"

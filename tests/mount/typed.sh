@@ -184,6 +184,7 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 ssl.keystore.location=$TEST_DIR/node.pem
 sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
 sasl.oauthbearer.jwks.endpoint.url=file://$TEST_DIR/keys.json
+sasl.oauthbearer.expected.issuer=https://127.0.0.1/issuer
 sasl.oauthbearer.expected.audience=kafka
 listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"# secret\";
 num.partitions=3"

@@ -19,6 +19,7 @@ start_with() {
     start_node "listeners=PLAINTEXT://127.0.0.1:$PORT,SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0" "topicfs.registry.listener=$1://127.0.0.1:0" \
         "ssl.keystore.location=$PWD/node.pem" "ssl.truststore.location=$PWD/authority.crt" listener.name.ssl.ssl.client.auth=required \
         sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER "sasl.oauthbearer.jwks.endpoint.url=file://$PWD/keys.json" \
+        sasl.oauthbearer.expected.{issuer=ours,audience=kafka} \
         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin topicfs.audit=true
     find_registry https
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node warns without an expected issuer or audience, and fetches the provider's keys with the token of a file.
+# A node needs an expected issuer and audience, and fetches the provider's keys with the token of a file.
 mount=no
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
@@ -36,13 +36,16 @@ for claim in issuer audience; do
     check 'and the report names the key' reported "login_refused.*expected.$claim"
     stop_node
 done
-check_not 'none of these nodes warns' grep -E 'token_issuer_unchecked|token_audience_missing|without_effect' "$NODE_LOG"
+check_not 'none of these nodes warns' grep without_effect "$NODE_LOG"
 
-start_node "${settings[@]}"
-check 'without an issuer the node warns' reported "token_issuer_unchecked.*$key.expected.issuer"
-check 'and without an audience' reported "token_audience_missing.*$key.expected.audience"
-check_error 'a token for some audience is refused then' invalid_token logs_in
-stop_node
+# refuses WHAT PATTERN SETTING...
+refuses() {
+    local all=("${settings[@]}" "log.dirs=$PWD/data" topicfs.{http,registry}.listener=none "${@:3}")
+    check_error "$1" "$2" timeout $((20 * ${PATIENCE:-1})) "$TOPICFS" -f --no-mount "${all[@]/#/--override=}"
+}
+refuses 'a node needs an issuer' "needs $key.expected.issuer" $key.expected.audience=kafka
+refuses 'an empty one is none' "needs $key.expected.issuer" $key.expected.{issuer=,audience=kafka}
+refuses 'it needs an audience' "needs $key.expected.audience" $key.expected.issuer=ours
 
 start_node "${settings[@]}" $key.allow.unverified.{issuer,audience}=true topicfs.mount.groups.enable=true \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true
@@ -53,7 +56,8 @@ stop_node
 check 'the provider serves' wait_for 20 test -s port
 printf hush-new > wanted.token
 echo hush-old > node.token
-settings+=("$key.jwks.endpoint.url=https://127.0.0.1:$(< port)/keys" "topicfs.oauthbearer.jwks.token.file=$PWD/node.token"
+settings+=("$key.expected.issuer=https://127.0.0.1/issuer"
+    "$key.jwks.endpoint.url=https://127.0.0.1:$(< port)/keys" "topicfs.oauthbearer.jwks.token.file=$PWD/node.token"
     "oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location=\"$PWD/server.crt\";")
 start_node "${settings[@]}" $key.expected.audience=kafka
 check 'a token that the provider refuses is reported' reported 'token_keys_refused.*401'
@@ -66,6 +70,5 @@ start_node "${settings[@]}" $key.expected.audience=kafka
 check 'a file with two lines is not sent' reported 'node.token must hold one token'
 stop_node
 check_not 'no report has a token' grep -E 'hush|eyJ' "$NODE_LOG"
-settings+=("log.dirs=$PWD/data" "$key.allow.unverified.audience=true" topicfs.{http,registry}.listener=none)
-check_error 'a token file needs an audience' "needs $key.expected.audience" "$TOPICFS" -f --no-mount "${settings[@]/#/--override=}"
+refuses 'a token file needs an audience' "token.file needs $key.expected.audience" $key.allow.unverified.audience=true
 finish

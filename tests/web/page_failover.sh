@@ -14,6 +14,7 @@ cluster_open 3
 # With tokens the node offers two kinds of login, and the browser must find its own.
 cluster_start "listeners=PLAINTEXT://:$cluster_port,SASL_SSL://:9093" topicfs.files.listener=:8082 "ssl.keystore.location=$PWD/node.pem" \
     sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER "sasl.oauthbearer.jwks.endpoint.url=file://$PWD/keys.json" \
+    sasl.oauthbearer.expected.{issuer=ours,audience=kafka} \
     super.users=User:ANONYMOUS authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 check 'a user is made' wait_for 60 append_line "$(mount_of 1)/.users/ann/password" secret
 printf 'TOPIC LITERAL orders ALLOW %s * User:ann\n' READ WRITE > "$(mount_of 1)/.acls"
