@@ -50,6 +50,7 @@ daemon_sources = files(
     'shadowed_passwords.c',
     'sole_broker.c',
     'token_keys.c',
+    'tokenless.c',
     'unused_data.c',
     'unused_keys.c',
     'web_port.c',

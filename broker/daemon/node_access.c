@@ -7,6 +7,7 @@
 #include "catalog/agreement.h"
 #include "catalog/roles.h"
 #include "daemon/remote_logins.h"
+#include "daemon/tokenless.h"
 #include "handle/security/access.h"
 
 enum {
@@ -78,8 +79,7 @@ void node_access_report(const struct node *node)
     else if (node->core.broker.access != NULL)
         report(REPORT_NOTICE, "access_denied_by_default", "",
                "reason=\"this cluster got logins for other machines before it was used\" "
-               "do=\"write rules "
-               "with echo 'RULE' > .acls, or set super.users\"");
+               "do=\"write rules with echo 'RULE' > .acls, or set super.users\"");
     else if (node->settings->insecure && serves_other_machines(node))
         report(REPORT_WARNING, "access_open", "",
                "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
@@ -137,11 +137,24 @@ static bool reading_confirm(struct node *node)
     return false;
 }
 
+/* Only the metadata tells that the rules are on without the key, or that a node has joined. */
+static bool token_confirm(struct node *node)
+{
+    const struct broker *broker = &node->core.broker;
+    monitor_enter(node->control.monitor);
+    bool is_closed = node->cluster.admits_no_node && catalog_node_count(broker->catalog) <= 1;
+    monitor_leave(node->control.monitor);
+    if (broker->access == NULL || is_closed || !tokenless_undoes_rules(node->settings))
+        return true;
+    node_start_failed(node, tokenless_refuse(&node->failure), "start");
+    return false;
+}
+
 bool node_access_confirm(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
     bool gates_are_right;
-    if (broker->only_reads && !reading_confirm(node))
+    if ((broker->only_reads && !reading_confirm(node)) || !token_confirm(node))
         return false;
     monitor_enter(node->control.monitor);
     /* A second look could undo the first without end. */

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "daemon/node.h"
+#include "daemon/tokenless.h"
 #include "handle/cluster/link_probe.h"
 #include "replicate/recovery/changeover.h"
 #include "wire/api_node_heartbeat.h"
@@ -246,7 +247,9 @@ static enum error tokens_read(struct node *node)
         error = peer_token_id(&cluster->token, &broker->tokens.current);
     if (error == ERROR_NONE)
         error = peer_token_id(cluster->token.retiring, &broker->tokens.retiring);
-    if (error == ERROR_NONE && path == NULL)
+    if (error == ERROR_NONE)
+        error = tokenless_check(node->settings, &cluster->admits_no_node, &node->failure);
+    if (error == ERROR_NONE && path == NULL && !cluster->admits_no_node)
         report(
             REPORT_WARNING, "nodes_without_token", "",
             "reason=\"every host that reaches the listeners between nodes can join this cluster\" "
@@ -531,7 +534,8 @@ bool node_admits(const struct request *request)
     switch (request->api->key) {
     case API_PEER_HELLO:
     case API_PEER_PROOF:
-        return admits_nodes(node->settings, request->requester.listener_name);
+        return !node->cluster.admits_no_node &&
+               admits_nodes(node->settings, request->requester.listener_name);
     case API_CLUSTER_QUERY:
         return true;
     case API_NODE_HEARTBEAT: /* Nodes that start together compare their clocks first. */

@@ -29,6 +29,7 @@ struct settings;
 struct node_cluster {
     struct peer_token token;
     struct peer_token retiring_token;  /* token.retiring, while the token is changed. */
+    bool admits_no_node;               /* See tokenless.h. */
     struct peer_doorkeeper doorkeeper; /* Changed inside the monitor. */
     struct founding founding;          /* The same. */
     uint64_t list_hash;
