@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The chart refuses values that drop the logins or the access rules of the installed release, unless it is told to.
+# So does a node's pod, which gets such values by a rollback.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/kubernetes/packages.sh"
 needs jq curl
@@ -32,4 +33,25 @@ check 'a release of another name is installed' upgrade --set fullnameOverride=ot
 
 installed --set 'settings.authorizer\.class\.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 check_error 'rules from the settings are not dropped either' 'turn the access rules off' upgrade
+
+# Runs the script of a node's pod with these options of Helm. Its files are below pod/, and it ends before the node starts.
+pod_starts() {
+    local words
+    words=$(helm template topicfs "$chart" "$@" | query 'the("StatefulSet").spec.template.spec.containers[0] |
+        .command[2] |= (gsub(" /(?<top>etc|mnt|tmp)/"; " pod/\(.top)/") | gsub("(?<sign>[=\"])/(?<top>etc|var)/"; "\(.sign)pod/\(.top)/") |
+            sub("exec topicfs.*"; "exit")) |
+        [.env[] | select(.value) | .name + "=" + .value] + ["TOPICFS_CLIENT_CONFIG=pod/client"] + .command | map(split("$$") | join("$")) | @sh')
+    eval "env ${words:-false}"
+}
+mkdir -p pod/{etc/topicfs-{founders,logins},mnt/shared/config,tmp,var/lib/kafka/data}
+echo controller.quorum.voters=0@node:9093 > pod/etc/topicfs-founders/server.properties
+echo secret > pod/etc/topicfs-logins/admin
+check 'a pod starts without logins' pod_starts
+check 'and then with them' pod_starts --set logins.enabled=true
+for try in first second; do check_error "it refuses a rollback at the $try try" 'turn the logins off' pod_starts; done
+check_error 'or an empty key' 'turn the rules off' pod_starts --set-json 'logins={"enabled":true},extraEnv=[{"name":"KAFKA_AUTHORIZER_CLASS_NAME","value":""}]'
+check_error 'giving up the rules does not give up the logins' 'turn the logins off' pod_starts --set logins.accessRules=false
+check 'it drops the rules by name' pod_starts --set logins.enabled=true,logins.accessRules=false
+check 'and the logins with consent' pod_starts --set logins.allowRemoval=true
+check 'which it needs only once' pod_starts
 finish

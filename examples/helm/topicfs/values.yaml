@@ -53,7 +53,7 @@ logins:
   admin: admin
   # With false, every user may do everything.
   accessRules: true
-  # An upgrade that would drop the logins or the access rules is refused, unless this is true.
+  # An upgrade or a rollback that would drop the logins or the access rules is refused, unless this is true.
   allowRemoval: false
   serviceAccounts:
     # A pod may then log in with a projected token, as the user system:serviceaccount:NAMESPACE:ACCOUNT.

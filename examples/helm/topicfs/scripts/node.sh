@@ -1,6 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Starts a node with the settings that are known only inside its pod.
+
+# A rollback and `helm template` pass by checks.yaml, so the volume remembers whether it had the guard $1. $2 is its value now.
+keep_guard() {
+    local mark=/var/lib/kafka/data/.helm.$1
+    if [ -n "$2" ]; then
+        [ -e "$mark" ] || : > "$mark"
+    elif [ -e "$mark" ]; then
+        [[ ${MAY_DROP:-} == *$1* ]] ||
+            refuse "these values would turn the $1 off: repeat the earlier values, or set logins.allowRemoval=true"
+        rm "$mark"
+    fi
+}
+keep_guard logins "$(grep ^SASL_ <<< "$PROTOCOL")"
+keep_guard rules "${KAFKA_AUTHORIZER_CLASS_NAME-$(grep '^authorizer[.]class[.]name=.' <<< "$SETTINGS")}"
+
 write_client_file
 founders=$(grep '^controller.quorum.voters=' /etc/topicfs-founders/server.properties)
 printf '%s\n' "$founders$SETTINGS" > /mnt/shared/config/server.properties

@@ -99,6 +99,9 @@ spec:
             - {name: EXTERNAL_HOST, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
             {{- end }}
             {{- end }}
+            {{- if or .Values.logins.allowRemoval (not .Values.logins.accessRules) }}
+            - {name: MAY_DROP, value: {{ if .Values.logins.allowRemoval }}logins and {{ end }}rules}
+            {{- end }}
             {{- with include "topicfs.audience" . }}
             - {name: ACCOUNTS_AUDIENCE, value: {{ quote . }}}
             {{- end }}
