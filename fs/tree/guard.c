@@ -129,7 +129,8 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
     const struct guard_row *row = guard_row_of(tree->guard.stricter_rows, inode);
     if (row == NULL)
         row = guard_row_of(tree->guard.rows, inode);
-    if (row == NULL || lacks_login(tree, caller, inode, need)) /* The root has a row. */
+    /* The root has a row. Any DENY rule may be meant for an unnamed user. */
+    if (row == NULL || lacks_login(tree, caller, inode, need) || principal_is_unnamed(caller))
         return &everything;
     if (inode->class->allows != NULL &&
         inode->class->allows(tree, principal_user(caller), inode, (int)need))
@@ -248,6 +249,13 @@ enum error guard_check(struct tree *tree, const struct principal *caller, const 
         caller == NULL ? NULL : demand_unmet(tree, caller, inode, need);
     if (unmet == NULL)
         return ERROR_NONE;
+    if (principal_is_unnamed(caller)) {
+        (void)snprintf(ret_reason, GUARD_REASON_BYTES,
+                       "the system's name service does not name %s, so the access rules cannot be "
+                       "applied: repair it, or map the uid in the principals file",
+                       principal_now(caller)->name);
+        return ERROR_SASL_AUTHENTICATION_FAILED;
+    }
     if (lacks_login(tree, caller, inode, need))
         (void)snprintf(ret_reason, GUARD_REASON_BYTES,
                        "deleted topics need a login, or the node's topicfs.trash.anonymous=true");

@@ -40,7 +40,7 @@ struct member {
 struct members {
     struct members_options options;
     char *prefix;
-    struct principal *nobody;
+    struct principal *nobody, *unnamed;
     pthread_t thread;
     pthread_mutex_t lock; /* It guards all below. */
     pthread_cond_t changed;
@@ -67,6 +67,14 @@ static bool group_add(gid_t gid, struct user_groups_draft *draft)
     return error == 0 && found != NULL;
 }
 
+/* getgrouplist(3) leaves out the groups of a service that is down, and reports no error. The search
+ * for a gid that no group has passes all services, and fails if the last one is down. */
+static bool services_answer(char *bytes)
+{
+    struct group entry, *found = NULL;
+    return getgrgid_r((gid_t)-3, &entry, bytes, ENTRY_BYTES_MIN, &found) == 0;
+}
+
 /* A directory that is down often answers that there is no such user or group. */
 static void system_ask(uid_t uid, struct user_groups_draft *draft)
 {
@@ -77,8 +85,8 @@ static void system_ask(uid_t uid, struct user_groups_draft *draft)
     bool is_listed =
         bytes != NULL && getpwuid_r(uid, &entry, bytes, ENTRY_BYTES_MIN, &found) == 0 &&
         found != NULL && getgrouplist(found->pw_name, found->pw_gid, gids, &count) >= 0;
+    draft->is_partial = !is_listed || !services_answer(bytes);
     memory_free(bytes);
-    draft->is_partial = !is_listed;
     for (int i = 0; is_listed && i < count; i++)
         if (!group_add(gids[i], draft))
             draft->is_partial = true;
@@ -248,7 +256,7 @@ static void *members_run(void *context)
 }
 
 enum error members_new(const struct members_options *options, struct principal *anonymous,
-                       struct members **ret_members)
+                       struct principal *unnamed, struct members **ret_members)
 {
     const char *prefix = options->prefix == NULL ? "" : options->prefix;
     pthread_condattr_t clock; /* None of its calls can fail on Linux. */
@@ -262,6 +270,7 @@ enum error members_new(const struct members_options *options, struct principal *
     (void)pthread_mutex_init(&members->lock, NULL);
     list_init(&members->all);
     members->options = *options;
+    members->unnamed = unnamed;
     members->options.ask = options->ask == NULL ? system_ask : options->ask;
     members->prefix = memory_copy_text(prefix, strlen(prefix));
     const struct member *nobody = member_get(members, anonymous, PRINCIPAL_NO_UID, SLICE_NULL);
@@ -296,6 +305,8 @@ void members_free(struct members *members)
 
 struct principal *members_find(struct members *members, struct principal *named, uid_t uid)
 {
+    if (principal_is_unnamed(named))
+        return named;
     if (named == members->nobody->named)
         return members->nobody;
     (void)pthread_mutex_lock(&members->lock);
@@ -305,16 +316,18 @@ struct principal *members_find(struct members *members, struct principal *named,
     if (member != NULL && clock_now_ms() > member->due_ms + OVERDUE_MS)
         groups_set(member, SLICE_NULL);
     (void)pthread_mutex_unlock(&members->lock);
-    return member == NULL ? members->nobody : member->principal;
+    return member == NULL ? members->unnamed : member->principal;
 }
 
 struct principal *members_resume(struct members *members, struct principal *named, uid_t uid,
                                  struct slice groups)
 {
+    if (principal_is_unnamed(named))
+        return named;
     if (named == members->nobody->named)
         return members->nobody;
     (void)pthread_mutex_lock(&members->lock);
     const struct member *member = member_get(members, named, uid, groups);
     (void)pthread_mutex_unlock(&members->lock);
-    return member == NULL ? members->nobody : member->principal;
+    return member == NULL ? members->unnamed : member->principal;
 }

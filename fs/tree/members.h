@@ -24,9 +24,9 @@ struct members_options {
 struct members;
 
 /* The groups of `anonymous` are always unknown: its denials would not be those of the real user.
- * OUT_OF_MEMORY. */
+ * `unnamed` stands in for a member for which there is no memory. OUT_OF_MEMORY. */
 enum error members_new(const struct members_options *options, struct principal *anonymous,
-                       struct members **ret_members);
+                       struct principal *unnamed, struct members **ret_members);
 /* Accepts NULL. */
 void members_free(struct members *members);
 

@@ -3,6 +3,7 @@
 #include "fs/tree/principals.h"
 
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/thread.h"
@@ -15,12 +16,13 @@
 #include <errno.h>
 #include <pthread.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
-    NAME_WAIT_MS = 200,       /* For a user who is asked for the first time. */
+    LABEL_WAIT_MS = 200,      /* For a new user's name, if it is only shown. */
+    NAME_WAIT_MS = 5000,      /* For a new user's name, if rules depend on it. */
     HAND_OVER_WAIT_MS = 5000, /* For the names of all users who have files open. */
     NAME_AGE_SECONDS = 60,
     NAME_RETRY_SECONDS = 1,
@@ -36,14 +38,14 @@ struct user {
     uid_t uid;
     struct principal *principal; /* NULL: not known yet. */
     bool wanted;                 /* The thread is to ask. */
-    bool late;                   /* Nobody waits for it again. */
-    int64_t asked_seconds;
+    bool late;                   /* A look-up has failed, so nobody waits for it again. */
+    int64_t added_ms, asked_seconds;
 };
 
 /* A uid with its gids. */
 struct account {
     struct list link;
-    struct principal *principal; /* Its `now` is who they are. */
+    struct principal *principal; /* Its field `now` points to the principal that the uid has now. */
     bool is_mapped;              /* A line of the file says so. */
     uid_t uid;
     size_t group_count;
@@ -64,19 +66,18 @@ struct principals {
     int owners;      /* The mount, and the thread, which may still ask a slow name service. */
     struct list all; /* struct principal. */
     struct principal *anonymous;
+    struct principal *unnamed; /* It stands in when there is no memory for another principal. */
     struct mappings mappings;
     struct user *users;
     size_t user_count;
     struct list accounts;
     size_t account_count;
-    struct timespec hand_over_until;
+    int64_t hand_over_until_ms;
 };
 
 static int64_t now_seconds(void)
 {
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
+    return clock_now_ms() / 1000;
 }
 
 static void accounts_follow(struct principals *principals);
@@ -172,8 +173,19 @@ static bool system_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
     if (known)
         memcpy(ret_name, found->pw_name, strlen(found->pw_name) + 1);
     memory_free(bytes);
-    errno = cause == ENOENT || cause == ESRCH ? 0 : cause;
+    /* glibc gives ENOENT for a service that is down, and for an image without any passwd file. */
+    if (cause == ESRCH || (cause == ENOENT && access("/etc/passwd", F_OK) != 0))
+        cause = 0;
+    errno = cause == 0 && found != NULL && !known ? ENAMETOOLONG : cause;
     return known;
+}
+
+static struct principal *unnamed_get(struct principals *principals, uid_t uid)
+{
+    char name[sizeof PRINCIPAL_UNNAMED "4294967295"];
+    (void)snprintf(name, sizeof name, PRINCIPAL_UNNAMED "%u", (unsigned)uid);
+    struct principal *found = principal_get(&principals->all, name, strlen(name));
+    return found == NULL ? principals->unnamed : found;
 }
 
 static struct user *user_find(struct principals *principals, uid_t uid)
@@ -189,7 +201,8 @@ static struct user *user_add(struct principals *principals, uid_t uid)
     if (principals->user_count == USERS_MAX)
         principals->user_count = 0;
     struct user *user = &principals->users[principals->user_count++];
-    *user = (struct user){.uid = uid, .asked_seconds = -NAME_AGE_SECONDS};
+    *user =
+        (struct user){.uid = uid, .added_ms = clock_now_ms(), .asked_seconds = -NAME_AGE_SECONDS};
     return user;
 }
 
@@ -232,23 +245,24 @@ static void user_ask(struct principals *principals, uid_t uid)
     bool has_failed = found == NULL && !is_absent;
     const struct principal *before = user->principal;
     user->late = user->late || has_failed;
-    if (!has_failed)
+    /* A directory that is down often answers that there is no such user. */
+    bool is_lost = is_absent && before != NULL && before != principals->anonymous;
+    if (is_lost)
+        user->principal = unnamed_get(principals, uid);
+    else if (!has_failed)
         user->principal = found == NULL ? principals->anonymous : found;
-    user->asked_seconds = now_seconds() - (has_failed ? NAME_AGE_SECONDS - NAME_RETRY_SECONDS : 0);
+    user->asked_seconds =
+        now_seconds() - (has_failed || is_lost ? NAME_AGE_SECONDS - NAME_RETRY_SECONDS : 0);
     user->wanted = false;
     if (user->principal != before)
         accounts_follow(principals);
     (void)pthread_cond_broadcast(&principals->known);
 }
 
-static struct timespec after_ms(int64_t ms)
+static void wait_until(struct principals *principals, pthread_cond_t *condition, int64_t when_ms)
 {
-    struct timespec when;
-    (void)clock_gettime(CLOCK_MONOTONIC, &when);
-    int64_t nanoseconds = when.tv_nsec + ms % 1000 * 1000000;
-    when.tv_sec += ms / 1000 + nanoseconds / 1000000000;
-    when.tv_nsec = nanoseconds % 1000000000;
-    return when;
+    struct timespec when = {.tv_sec = when_ms / 1000, .tv_nsec = when_ms % 1000 * 1000000};
+    (void)pthread_cond_timedwait(condition, &principals->lock, &when);
 }
 
 /* With the lock, which goes. */
@@ -290,13 +304,12 @@ static void *principals_run(void *context)
             file_look(principals);
             looked_seconds = now_seconds();
         }
-        struct timespec until = after_ms(FILE_AGE_SECONDS * 1000);
         if (principals->closing || user_wanted(principals) != NULL)
             continue;
         if (principals->path == NULL)
             (void)pthread_cond_wait(&principals->wake, &principals->lock);
         else
-            (void)pthread_cond_timedwait(&principals->wake, &principals->lock, &until);
+            wait_until(principals, &principals->wake, clock_now_ms() + FILE_AGE_SECONDS * 1000);
     }
     disown(principals);
     return NULL;
@@ -318,7 +331,7 @@ static void conditions_init(struct principals *principals)
 enum error principals_new(struct principals_file file, principals_passwd *passwd,
                           struct principals **ret_principals, struct failure *failure)
 {
-    static const char nobody[] = "User:ANONYMOUS";
+    static const char nobody[] = "User:ANONYMOUS", unnamed[] = PRINCIPAL_UNNAMED "unknown";
     const char *path = file.path;
     struct principals *principals = memory_allocate(sizeof *principals);
     if (principals == NULL)
@@ -330,11 +343,12 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
     principals->path = path == NULL ? NULL : memory_copy_text(path, strlen(path));
     principals->users = memory_allocate_array(USERS_MAX, sizeof *principals->users);
     principals->anonymous = principal_get(&principals->all, nobody, sizeof nobody - 1);
+    principals->unnamed = principal_get(&principals->all, unnamed, sizeof unnamed - 1);
     principals->earlier_data = file.earlier_data;
     principals->owners = 1;
     enum error error = ERROR_NONE;
     if ((path != NULL && principals->path == NULL) || principals->users == NULL ||
-        principals->anonymous == NULL)
+        principals->anonymous == NULL || principals->unnamed == NULL)
         error = failure_at(failure, ERROR_OUT_OF_MEMORY, "find users");
     if (error == ERROR_NONE && path != NULL)
         error = file_read_first(principals, file.is_named, failure);
@@ -371,30 +385,35 @@ bool principals_have_groups(struct principals *principals)
     return have;
 }
 
-/* The principal by the passwd name. NULL: the name service has not answered in time. */
-static struct principal *name_await(struct principals *principals, uid_t uid, struct timespec until)
+/* The principal by the passwd name. It is unnamed if the name service has not answered in time. */
+static struct principal *name_await(struct principals *principals, uid_t uid, int64_t until_ms)
 {
     for (;;) {
-        struct user *user = user_get(principals, uid);
-        if (user->principal != NULL || user->late)
+        const struct user *user = user_get(principals, uid);
+        if (user->principal != NULL)
             return user->principal;
-        if (pthread_cond_timedwait(&principals->known, &principals->lock, &until) == ETIMEDOUT) {
-            user = user_find(principals, uid); /* They may all have been forgotten. */
-            if (user != NULL)
-                user->late = true;
-        }
+        if (user->late || clock_now_ms() >= until_ms)
+            return unnamed_get(principals, uid);
+        wait_until(principals, &principals->known, until_ms);
     }
+}
+
+/* The wait counts from the uid's first call, so a silent name service delays a user only once. */
+static struct principal *find_within(struct principals *principals, uid_t uid, const gid_t *groups,
+                                     size_t group_count, int64_t wait_ms)
+{
+    (void)pthread_mutex_lock(&principals->lock);
+    struct principal *found = mappings_match(&principals->mappings, uid, groups, group_count);
+    if (found == NULL)
+        found = name_await(principals, uid, user_get(principals, uid)->added_ms + wait_ms);
+    (void)pthread_mutex_unlock(&principals->lock);
+    return found;
 }
 
 struct principal *principals_find(struct principals *principals, uid_t uid, const gid_t *groups,
                                   size_t group_count)
 {
-    (void)pthread_mutex_lock(&principals->lock);
-    struct principal *found = mappings_match(&principals->mappings, uid, groups, group_count);
-    if (found == NULL)
-        found = name_await(principals, uid, after_ms(NAME_WAIT_MS));
-    (void)pthread_mutex_unlock(&principals->lock);
-    return found == NULL ? principals->anonymous : found;
+    return find_within(principals, uid, groups, group_count, LABEL_WAIT_MS);
 }
 
 static struct principal *named_get(struct principals *principals, struct slice name)
@@ -402,7 +421,7 @@ static struct principal *named_get(struct principals *principals, struct slice n
     (void)pthread_mutex_lock(&principals->lock);
     struct principal *found = principal_get(&principals->all, (const char *)name.data, name.size);
     (void)pthread_mutex_unlock(&principals->lock);
-    return found == NULL ? principals->anonymous : found;
+    return found == NULL ? principals->unnamed : found;
 }
 
 struct principal *principals_named(struct principals *principals, const char *name)
@@ -413,7 +432,7 @@ struct principal *principals_named(struct principals *principals, const char *na
 enum error principals_read_groups(struct principals *principals,
                                   const struct members_options *options)
 {
-    return members_new(options, principals->anonymous, &principals->members);
+    return members_new(options, principals->anonymous, principals->unnamed, &principals->members);
 }
 
 struct principal *principals_member(struct principals *principals, struct principal *named,
@@ -446,8 +465,10 @@ static void account_follow(struct principals *principals, struct account *accoun
     if (!is_mapped) {
         const struct user *user = user_get(principals, account->uid);
         named = user->principal;
-        if (named == NULL && user->late && account->is_mapped) /* Its line is gone for sure. */
-            named = principals->anonymous;
+        /* The file no longer maps the uid, so it must not keep the mapped principal. */
+        if (named == NULL && account->is_mapped &&
+            (user->late || clock_now_ms() >= user->added_ms + NAME_WAIT_MS))
+            named = unnamed_get(principals, account->uid);
     }
     if (named == NULL)
         return;
@@ -510,7 +531,7 @@ static struct principal *account_get(struct principals *principals, uid_t uid, c
 struct principal *principals_account(struct principals *principals, uid_t uid, const gid_t *groups,
                                      size_t group_count)
 {
-    struct principal *named = principals_find(principals, uid, groups, group_count);
+    struct principal *named = find_within(principals, uid, groups, group_count, NAME_WAIT_MS);
     struct principal *first = principals_member(principals, named, uid);
     (void)pthread_mutex_lock(&principals->lock);
     struct principal *account = account_get(principals, uid, groups, group_count, first);
@@ -549,13 +570,13 @@ struct principal *principals_account_resume(struct principals *principals, struc
     (void)pthread_mutex_lock(&principals->lock);
     size_t count = opener_groups(principals, uid, opener, first, groups);
     struct principal *named = mappings_match(&principals->mappings, uid, groups, count);
-    if (principals->hand_over_until.tv_sec == 0)
-        principals->hand_over_until = after_ms(HAND_OVER_WAIT_MS);
+    if (principals->hand_over_until_ms == 0)
+        principals->hand_over_until_ms = clock_now_ms() + HAND_OVER_WAIT_MS;
     if (named == NULL && first == NULL) /* A user who has a name keeps it meanwhile. */
-        named = name_await(principals, uid, principals->hand_over_until);
+        named = name_await(principals, uid, principals->hand_over_until_ms);
     (void)pthread_mutex_unlock(&principals->lock);
     if (first == NULL)
-        first = principals_member(principals, named == NULL ? principals->anonymous : named, uid);
+        first = principals_member(principals, named, uid);
     (void)pthread_mutex_lock(&principals->lock);
     struct principal *account = account_get(principals, uid, groups, count, first);
     (void)pthread_mutex_unlock(&principals->lock);

@@ -4,9 +4,10 @@
  *   uid, gids --> the file of principals: "uid 1000 User:billing", "gid 200 User:ops"
  *             '-> the passwd name: "User:ann"       neither: "User:ANONYMOUS"
  *
- * Name services may take seconds to answer. A thread of its own asks them; who asks for a user for
- * the first time waits for it a moment, and is nobody until the answer has come. The file is read
- * again when it changes; while it is wrong or missing the last map stays in force.
+ * Name services may take seconds to answer. A thread of its own asks them, and a user's first calls
+ * wait for it. Without an answer the user keeps the last name, or else is *unnamed*: "Uid:1000",
+ * whom the guard refuses everything. The file is read again when it changes; while it is wrong or
+ * missing the last map stays in force.
  *
  * An open file outlasts such changes. So its caller is an *account*: a principal that stands for a
  * uid with its gids, and points to the one that they have now. Any thread; outside the monitor,
@@ -40,6 +41,14 @@ static inline const struct principal *principal_now(const struct principal *prin
 {
     const struct principal *now = principal->now;
     return now != NULL ? now : principal;
+}
+
+#define PRINCIPAL_UNNAMED "Uid:"
+
+static inline bool principal_is_unnamed(const struct principal *principal)
+{
+    return strncmp(principal_now(principal)->name, PRINCIPAL_UNNAMED,
+                   sizeof PRINCIPAL_UNNAMED - 1) == 0;
 }
 
 /* It differs after each change of who the user is, or of the user's groups. */
@@ -90,7 +99,8 @@ void principals_free(struct principals *principals);
 /* Whether groups have principals, so that it is worth finding out a caller's. */
 bool principals_have_groups(struct principals *principals);
 
-/* Never NULL. The first of the groups that has a line counts, after the user's own line. */
+/* Never NULL. The first of the groups that has a line counts, after the user's own line. It waits
+ * only a moment for the name service, so it suits names that are only shown. */
 struct principal *principals_find(struct principals *principals, uid_t uid, const gid_t *groups,
                                   size_t group_count);
 

@@ -81,6 +81,32 @@ static void rule(struct kernel *kernel, const char *line)
     kernel->caller.uid = ANN;
 }
 
+static bool passwd_is_down(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
+{
+    (void)uid;
+    ret_name[0] = '\0';
+    errno = EIO;
+    return false;
+}
+
+/* A rule for everybody must not let a user past a DENY rule for the name that is missing. */
+static void an_unnamed_user_is_refused(void **state)
+{
+    struct kernel kernel;
+    struct principals *silent, *principals = begin(&kernel, *state);
+    fixture_raise_level(*state);
+    rule(&kernel, "TOPIC LITERAL * ALLOW ALL * User:*\n");
+    assert_int_equal(principals_new((struct principals_file){0}, passwd_is_down, &silent, NULL),
+                     ERROR_NONE);
+    kernel.tree.guard.principals = silent;
+    assert_int_equal(kernel_append(&kernel, "orders/0", "two\n"), EACCES);
+    assert_int_equal(kernel_append(&kernel, "absent/0", "two\n"), EACCES);
+    kernel.tree.guard.principals = principals;
+    assert_int_equal(kernel_append(&kernel, "orders/0", "two\n"), 0);
+    end(&kernel, principals);
+    principals_free(silent);
+}
+
 /* ---- the table ---- */
 
 static void everything_in_the_root_has_a_row(void **state)
@@ -410,6 +436,7 @@ int main(void)
         WITH_BROKER(the_subjects_of_a_topic_follow_its_rights),
         WITH_BROKER(a_schema_refers_only_to_what_its_user_may_read),
         WITH_BROKER(a_refusal_names_the_rule),
+        WITH_BROKER(an_unnamed_user_is_refused),
         WITH_BROKER(failures_of_others_are_no_attribute),
         WITH_BROKER(a_revocation_ends_open_files),
         WITH_BROKER(half_a_line_is_not_stored_after_a_refusal),

@@ -78,7 +78,7 @@ static void users_are_named(void **state)
     principals_free(principals);
 }
 
-/* Nobody waits long for a name service: until it has answered the user is nobody. */
+/* Nobody waits long for a name service: until it has answered the user is unnamed. */
 static void a_slow_name_service_holds_nobody(void **state)
 {
     struct principals *principals;
@@ -86,9 +86,13 @@ static void a_slow_name_service_holds_nobody(void **state)
     struct principals_file by_default = {.path = "/nonexistent/principals"};
     assert_int_equal(principals_new(by_default, passwd, &principals, NULL), ERROR_NONE);
     (void)pthread_mutex_lock(&gate);
-    assert_string_equal(name_of(principals, SLOW, 1), "User:ANONYMOUS");
+    assert_string_equal(name_of(principals, SLOW, 1), "Uid:1002");
+    const gid_t group = 1;
+    const struct principal *account = principals_account(principals, SLOW, &group, 1);
+    assert_true(principal_is_unnamed(account));
     (void)pthread_mutex_unlock(&gate);
     wait_for_name(principals, SLOW, "User:slow");
+    assert_string_equal(principal_now(account)->name, "User:slow");
     principals_free(principals);
 }
 
@@ -108,6 +112,7 @@ static void a_failed_lookup_is_repeated(void **state)
     assert_int_equal(
         principals_new((struct principals_file){0}, passwd_fails_once, &principals, NULL),
         ERROR_NONE);
+    assert_string_not_equal(name_of(principals, ANN, 1), "User:ANONYMOUS");
     wait_for_name(principals, ANN, "User:ann");
     assert_true(time(NULL) - began < 50);
     principals_free(principals);
