@@ -19,6 +19,7 @@
 #include "handle/security/access.h"
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
+#include "handle/security/rehearsal.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/internal_topics.h"
 #include "handle/topics/tier_keys.h"
@@ -530,6 +531,8 @@ static enum error follower_make(struct broker *broker, struct broker_follower *f
     if (error == ERROR_NONE)
         error = access_new(broker, &broker->access);
     if (error == ERROR_NONE)
+        error = rehearsal_start(broker);
+    if (error == ERROR_NONE)
         error = quotas_new(broker, &broker->quotas);
     if (error == ERROR_NONE)
         error = producer_ids_new(broker, &broker->producer_ids);
@@ -548,6 +551,7 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
     if (error != ERROR_NONE) {
         quotas_free(broker->quotas);
         broker->quotas = NULL;
+        rehearsal_stop(broker);
         access_free(broker->access);
         broker->access = NULL;
         config_set_free(follower->config);
@@ -580,6 +584,7 @@ void broker_follow_stop(struct broker_follower *follower)
     proposals_drop(broker);
     quotas_free(broker->quotas);
     broker->quotas = NULL;
+    rehearsal_stop(broker);
     access_free(broker->access);
     broker->access = NULL;
     producer_ids_free(broker->producer_ids);

@@ -108,6 +108,7 @@ handle_library = build_target('handle', files(
     'security/login.c',
     'security/quota_entity.c',
     'security/quotas.c',
+    'security/rehearsal.c',
     'security/sasl_authenticate.c',
     'security/sasl_handshake.c',
     'security/user_credentials.c',

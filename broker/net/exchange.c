@@ -247,6 +247,7 @@ enum error exchange_decode(struct connection *connection, struct buffer *buffer,
 void exchange_admit(struct exchange *exchange)
 {
     ASSERT(exchange->state == EXCHANGE_WAITING);
+    roster_request_begin(&exchange->connection->seat, &exchange->request);
     exchange->prepares =
         !local_user_is_refused(exchange) && exchange->loop->net->handler.admit(&exchange->request);
 }
@@ -266,7 +267,6 @@ void exchange_dispatch(struct exchange *exchange)
     exchange->connection->holds++;
     if (exchange->request.api->key == API_SHARE_FETCH || exchange->request.api->key == API_FILES)
         exchange->connection->has_sessions = true;
-    roster_request_begin(&exchange->connection->seat, &exchange->request);
     if (local_user_is_refused(exchange))
         local_user_refuse(exchange);
     else

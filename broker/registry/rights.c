@@ -30,6 +30,13 @@ struct registry_demand registry_demand_of(enum registry_right right, struct slic
                                     slice_of(ACL_CLUSTER_NAME)};
 }
 
+struct rehearsal_question registry_question_of(enum registry_right right, struct slice subject)
+{
+    struct registry_demand demand = registry_demand_of(right, subject);
+    return (struct rehearsal_question){demand.operation, demand.resource, demand.name,
+                                       registry_demand_of(right, SLICE_NULL).operation};
+}
+
 static bool meets(const struct registry_user *user, struct registry_demand demand)
 {
     if (user->client == NULL)
@@ -43,6 +50,8 @@ static bool meets(const struct registry_user *user, struct registry_demand deman
 bool registry_allows(const struct registry_user *user, enum registry_right right,
                      struct slice subject)
 {
+    if (user->is_rehearsed)
+        return !rehearsal_refuses(user->broker, user->client, registry_question_of(right, subject));
     if (user->broker->access == NULL)
         return true;
     struct registry_demand demand = registry_demand_of(right, subject);

@@ -5,6 +5,7 @@
 #ifndef BROKER_REGISTRY_RIGHTS_H
 #define BROKER_REGISTRY_RIGHTS_H
 
+#include "handle/security/rehearsal.h"
 #include "registry/registry.h"
 #include "secure/acl.h"
 
@@ -22,6 +23,7 @@ struct registry_user {
     const struct broker *broker;
     const struct requester *client; /* NULL: a user of the mount, with this principal. */
     struct slice principal;
+    bool is_rehearsed; /* The client is judged by the stored rules of an open node. */
 };
 
 /* The narrowest rule that gives a right, for the text of a refusal. */
@@ -33,6 +35,8 @@ struct registry_demand {
 
 /* A null subject is the whole registry. */
 struct registry_demand registry_demand_of(enum registry_right right, struct slice subject);
+/* The same with the right on the cluster that would do as well. */
+struct rehearsal_question registry_question_of(enum registry_right right, struct slice subject);
 bool registry_allows(const struct registry_user *user, enum registry_right right,
                      struct slice subject);
 

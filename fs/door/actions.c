@@ -7,6 +7,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/calls.h"
+#include "fs/tree/rehearse.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -159,6 +160,9 @@ bool session_check_rights(const struct session *session, char reason[GUARD_REASO
     enum need need = file->is_writable                   ? NEED_WRITE
                      : S_ISDIR(file->inode->class->mode) ? NEED_LIST
                                                          : NEED_READ;
+    if (rehearsal_generation(session->tree->broker) != 0)
+        rehearse_need((struct rehearser){session->tree, session->caller, session->roster_id, 0},
+                      file->inode, need);
     if (guard_check(session->tree, session->caller, file->inode, need, reason) == ERROR_NONE)
         return true;
     guard_note(session->tree, session->caller, file->is_writable ? "write" : "read",

@@ -234,5 +234,5 @@ static void connection_end(struct files_service *service, uint64_t connection_id
 
 void command_service_init(struct command_service *commands, struct files_door *door)
 {
-    *commands = (struct command_service){{request_start, connection_end}, door};
+    *commands = (struct command_service){{request_start, connection_end, NULL}, door};
 }

@@ -115,7 +115,10 @@ void mistake_note_lookup(const struct op *op)
         monitor_enter(op->tree->monitor);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
     (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
-    guard_note(op->tree, op->caller, "lookup", path, op->error, reason);
+    if (op->is_hidden) /* The owner has the true reason. The caller must not see a difference. */
+        guard_note_own(op->tree, op->caller, "lookup", path, op->error, reason);
+    else
+        guard_note(op->tree, op->caller, "lookup", path, op->error, reason);
     if (!op->inside)
         monitor_leave(op->tree->monitor);
 }

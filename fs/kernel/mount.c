@@ -390,8 +390,9 @@ static struct principals_file principals_file_of(const struct mount_settings *se
     static const char key[] = "topicfs.mount.principals.file";
     const struct config_set *config = settings->broker->static_config;
     const char *path = config_node_value(config, key, NULL);
-    bool is_used = settings->broker->access != NULL && path != NULL && path[0] != '\0';
-    return (struct principals_file){.path = is_used ? path : NULL,
+    return (struct principals_file){.path = path != NULL && path[0] != '\0' ? path : NULL,
+                                    .mark_directory = settings->data_directory,
+                                    .is_deferred = settings->broker->access == NULL,
                                     .is_named = config_set_get(config, key) != NULL,
                                     .earlier_data = settings->earlier_data};
 }
@@ -403,7 +404,7 @@ static enum error groups_start(const struct broker *broker, struct principals *p
         .prefix = config_node_value(config, "topicfs.mount.groups.prefix", NULL),
         .refresh_ms = config_node_number(config, "topicfs.mount.groups.refresh.ms"),
         .wait_ms = MEMBERS_WAIT_MS};
-    if (broker->access == NULL || !config_node_boolean(config, "topicfs.mount.groups.enable"))
+    if (!config_node_boolean(config, "topicfs.mount.groups.enable"))
         return ERROR_NONE;
     return principals_read_groups(principals, &options);
 }

@@ -9,6 +9,7 @@
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/flock.h"
+#include "fs/tree/rehearse.h"
 #include "handle/broker.h"
 
 #include <fcntl.h>
@@ -224,6 +225,7 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
     }
     splice_note_use(tree, file);
     io.needs_all = read_needs_all(file, position, io.for_page_cache);
+    rehearse_file(tree, request, file, NEED_READ);
     activity_begin_file(tree, request, file);
     if (file->ops->read == NULL)
         (void)fuse_reply_err(request, EBADF);
@@ -279,6 +281,7 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         return;
     splice_note_use(tree, file);
     writer_note(tree, file, fuse_req_ctx(request)->pid, io.bytes);
+    rehearse_file(tree, request, file, NEED_WRITE);
     activity_begin_file(tree, request, file);
     if (kept_was_written(file, op_asked(), &accepted))
         (void)fuse_reply_write(request, accepted);

@@ -81,6 +81,7 @@ void ops_toucher_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
         return;
     op->finds = &op->found; /* No log is opened, and no leader is asked. */
     op->op.caller = NULL;
+    op->op.rehearsed = NULL;
     node_op_run(op, NEED_SEE, directory->class->lookup);
 }
 

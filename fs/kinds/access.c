@@ -8,6 +8,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/values/small_file.h"
+#include "handle/security/rehearsal.h"
 #include "handle/security/user_origin.h"
 #include "secure/acl_line.h"
 #include "secure/authorizer.h"
@@ -76,7 +77,8 @@ static bool user_read(const struct node_op *op, struct question *question)
     if (at->class == &type_class)
         at = at->parent;
     if (at->class != &subject_class) {
-        requester_ask_for_user(&question->user, node_op_user(op));
+        const struct principal *caller = op->op.caller != NULL ? op->op.caller : op->op.rehearsed;
+        requester_ask_for_user(&question->user, principal_user(caller));
         return true;
     }
     requester_ask_for_user(&question->user, slice_of(ACL_USER_TYPE "*"));
@@ -136,7 +138,8 @@ static enum error verdict_write(const struct broker *broker, const struct questi
 {
     struct authorizer_decision decision;
     text_add(text, "%-17s", acl_word_name(ACL_WORD_OPERATION, (int)operation));
-    if (broker->access == NULL || slice_is_null(question->user.principal)) {
+    bool is_rehearsed = rehearsal_generation(broker) != 0;
+    if ((broker->access == NULL && !is_rehearsed) || slice_is_null(question->user.principal)) {
         text_add(text, "allowed  %s\n",
                  broker->access == NULL ? "the node has no authorizer"
                                         : "root and the owner of the mount need no rule");
@@ -146,7 +149,11 @@ static enum error verdict_write(const struct broker *broker, const struct questi
                                      question->name, &decision);
     if (error != ERROR_NONE)
         return error;
-    text_add(text, "%-9s", decision.is_allowed ? "allowed" : "denied");
+    const char *verdict = decision.is_allowed ? "allowed" : "denied";
+    if (is_rehearsed)
+        text_add(text, "allowed  the node has no authorizer; would be %s: ", verdict);
+    else
+        text_add(text, "%-9s", verdict);
     if (decision.reason == AUTHORIZER_RULE && question->shows_rules)
         acl_line_format(decision.pattern, decision.rule, ACL_LINE_QUOTED, text);
     else

@@ -80,12 +80,22 @@ void activity_begin_file(struct tree *tree, struct fuse_req *request, struct ope
 
 uint64_t activity_client_of(const struct op *op)
 {
-    char address[ADDRESS_BYTES];
     const struct principal *user = op->caller != NULL ? op->caller : op->user;
     if (op->roster_id != 0 || user == NULL || op->tree->guard.visitors != NULL)
         return op->roster_id;
-    struct roster_client client = mount_client(op->tree, user, address);
-    return roster_visit(op->tree->broker->roster, &client);
+    return activity_visit(op->tree, user, 0);
+}
+
+uint64_t activity_visit(struct tree *tree, const struct principal *user, pid_t thread)
+{
+    char address[ADDRESS_BYTES];
+    struct roster_client client = mount_client(tree, user, address);
+    if (thread > 0) {
+        const struct program *program = program_of(tree, thread);
+        client.software = slice_of(program->name);
+        client.pid = program->process;
+    }
+    return roster_visit(tree->broker->roster, &client);
 }
 
 void activity_close(struct tree *tree, const struct open_file *file)
@@ -139,6 +149,16 @@ void activity_note_refusal(struct tree *tree, uint64_t roster_id, const struct i
         error = ERROR_INVALID_RECORD_STATE;
     if (roster_id != 0)
         roster_note_refusal(tree->broker->roster, roster_id, verb, topic_of(inode), error);
+}
+
+void activity_note_denial(const struct op *op, const char *verb, enum acl_resource resource,
+                          struct slice name, enum error error)
+{
+    struct roster_subject subject = ROSTER_NO_SUBJECT;
+    if (resource == ACL_TOPIC || resource == ACL_GROUP)
+        subject =
+            (struct roster_subject){resource == ACL_TOPIC ? SUBJECT_TOPIC : SUBJECT_GROUP, name};
+    roster_note_refusal(op->tree->broker->roster, activity_client_of(op), verb, subject, error);
 }
 
 bool activity_reply_records(const struct op *op, const void *bytes, size_t size)

@@ -19,6 +19,9 @@ uint64_t activity_client(void);
 /* The op's client. A user of the mount who has no open file is listed without a program's name. */
 uint64_t activity_client_of(const struct op *op);
 
+/* Lists a user of the mount with the program of `thread`, which may be 0. Returns the id. */
+uint64_t activity_visit(struct tree *tree, const struct principal *user, pid_t thread);
+
 void activity_close(struct tree *tree, const struct open_file *file);
 
 void activity_note_write(struct tree *tree, uint64_t roster_id, const struct uuid *topic_id,
@@ -28,6 +31,10 @@ void activity_note_read(struct tree *tree, uint64_t roster_id, const struct inod
 /* `verb` is a constant. */
 void activity_note_refusal(struct tree *tree, uint64_t roster_id, const struct inode *inode,
                            const char *verb, enum error error);
+
+/* The access rules have refused the op's caller this resource. */
+void activity_note_denial(const struct op *op, const char *verb, enum acl_resource resource,
+                          struct slice name, enum error error);
 
 /* Answers an op that has read records, and notes the read. */
 bool activity_reply_records(const struct op *op, const void *bytes, size_t size);

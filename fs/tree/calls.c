@@ -5,6 +5,7 @@
 #include "fs/process/proc.h"
 #include "fs/process/size_need.h"
 #include "fs/tree/open_as.h"
+#include "fs/tree/rehearse.h"
 
 struct node_op *call_on_name(struct tree *tree, struct fuse_req *request, struct inode *directory,
                              const char *name, const char *verb, bool (*reply)(struct op *op))
@@ -57,12 +58,16 @@ static bool open_forbidden(struct node_op *op, const struct inode *inode)
     char reason[GUARD_REASON_BYTES];
     enum error error = ERROR_NONE;
     int access = op->flags & O_ACCMODE;
-    if (access != O_WRONLY)
+    if (access != O_WRONLY) {
+        rehearse_need(rehearser_of(&op->op), inode, NEED_READ);
         error = guard_check(op->op.tree, op->op.caller, inode, NEED_READ, reason);
-    if (error == ERROR_NONE && (access != O_RDONLY || (op->flags & O_TRUNC)))
+    }
+    if (error == ERROR_NONE && (access != O_RDONLY || (op->flags & O_TRUNC))) {
+        rehearse_need(rehearser_of(&op->op), inode, NEED_WRITE);
         error = guard_check(op->op.tree, op->op.caller, inode, NEED_WRITE, reason);
+    }
     if (error != ERROR_NONE)
-        op_complete(&op->op, error, reason);
+        guard_refuse(&op->op, inode, error, reason);
     return error != ERROR_NONE;
 }
 

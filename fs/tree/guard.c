@@ -4,9 +4,11 @@
 
 #include "base/memory.h"
 #include "fs/formats/name.h"
+#include "fs/tree/activity.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/visitors.h"
 #include "handle/broker.h"
+#include "handle/cluster/files_request.h"
 #include "handle/security/audit.h"
 #include "handle/security/user_origin.h"
 #include "secure/acl_line.h"
@@ -16,6 +18,8 @@
 #include <sys/param.h>
 
 enum { WAITING_LOOK_MS = 10 };
+
+#define HIDDEN_REASON "the user was told that it does not exist: "
 
 /* ---- who ---- */
 
@@ -41,20 +45,34 @@ struct principal *guard_user(struct tree *tree, struct fuse_req *request)
     return principals_find(tree->guard.principals, caller.uid, groups, count);
 }
 
+static bool needs_rules(const struct tree *tree, uid_t uid)
+{
+    return tree->guard.principals != NULL &&
+           (tree->options.root_squash || (uid != 0 && uid != tree->uid));
+}
+
 static bool is_ruled(const struct tree *tree, uid_t uid)
 {
-    return tree->guard.holds && tree->guard.principals != NULL &&
-           (tree->options.root_squash || (uid != 0 && uid != tree->uid));
+    return tree->guard.holds && needs_rules(tree, uid);
+}
+
+struct principal *guard_account(struct tree *tree, struct fuse_req *request, uid_t uid)
+{
+    gid_t groups[PRINCIPAL_GROUPS_MAX];
+    if (!needs_rules(tree, uid))
+        return NULL;
+    if (!tree->guard.holds)
+        principals_read_deferred(tree->guard.principals);
+    size_t count = caller_groups(tree, request, groups);
+    return principals_account(tree->guard.principals, uid, groups, count);
 }
 
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
 {
-    gid_t groups[PRINCIPAL_GROUPS_MAX];
     struct request_origin origin = tree->kernel->origin(request);
     if (origin.visitor != NULL || !is_ruled(tree, origin.uid))
         return origin.visitor;
-    size_t count = caller_groups(tree, request, groups);
-    return principals_account(tree->guard.principals, origin.uid, groups, count);
+    return guard_account(tree, request, origin.uid);
 }
 
 struct principal *guard_caller_resume(struct tree *tree, struct slice user, uid_t uid, pid_t opener)
@@ -89,8 +107,13 @@ const struct guard_row *guard_row_of(const struct guard_row *rows, const struct 
     return NULL;
 }
 
-/* The topic or group that an inode is, or lies in; null: none. */
-static struct slice name_around(const struct inode *inode, enum acl_resource resource)
+const struct guard_row *guard_row_for(const struct tree *tree, const struct inode *inode)
+{
+    const struct guard_row *row = guard_row_of(tree->guard.stricter_rows, inode);
+    return row != NULL ? row : guard_row_of(tree->guard.rows, inode);
+}
+
+struct slice guard_name_around(const struct inode *inode, enum acl_resource resource)
 {
     if (resource == ACL_CLUSTER)
         return slice_of(ACL_CLUSTER_NAME);
@@ -107,7 +130,7 @@ static struct slice name_around(const struct inode *inode, enum acl_resource res
 static bool is_met(struct tree *tree, const struct principal *caller, const struct inode *inode,
                    const struct guard_demand *demand)
 {
-    struct slice name = name_around(inode, demand->resource);
+    struct slice name = guard_name_around(inode, demand->resource);
     return !slice_is_null(name) && access_allows_user(tree->broker, principal_user(caller),
                                                       demand->operation, demand->resource, name);
 }
@@ -126,9 +149,7 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
                                                const struct inode *inode, enum need need)
 {
     static const struct guard_demand everything = {ACL_CLUSTER, ACL_ALL};
-    const struct guard_row *row = guard_row_of(tree->guard.stricter_rows, inode);
-    if (row == NULL)
-        row = guard_row_of(tree->guard.rows, inode);
+    const struct guard_row *row = guard_row_for(tree, inode);
     /* The root has a row. Any DENY rule may be meant for an unnamed user. */
     if (row == NULL || lacks_login(tree, caller, inode, need) || principal_is_unnamed(caller))
         return &everything;
@@ -211,7 +232,7 @@ static enum error error_about(enum acl_resource resource)
 
 /* A user who may see neither the resource nor the rules does not learn whether a rule names it. */
 static void explain(struct tree *tree, const struct principal *caller,
-                    const struct guard_demand *demand, struct slice name,
+                    const struct guard_demand *demand, struct slice name, bool is_for_owner,
                     char ret_reason[GUARD_REASON_BYTES])
 {
     struct text line = {0};
@@ -219,7 +240,7 @@ static void explain(struct tree *tree, const struct principal *caller,
     struct acl_pattern pattern = {demand->resource, ACL_LITERAL, name};
     struct acl_rule rule = {ACL_ALLOW, demand->operation, slice_of("*"), slice_of(caller->name)};
     int size = -1;
-    bool may_know = name.size > 0 && (guard_sees_cluster(tree, caller) ||
+    bool may_know = name.size > 0 && (is_for_owner || guard_sees_cluster(tree, caller) ||
                                       access_allows_user(tree->broker, principal_user(caller),
                                                          ACL_DESCRIBE, demand->resource, name));
     if (may_know && access_denies_user(tree->broker, principal_user(caller), demand->operation,
@@ -260,7 +281,7 @@ enum error guard_check(struct tree *tree, const struct principal *caller, const 
         (void)snprintf(ret_reason, GUARD_REASON_BYTES,
                        "deleted topics need a login, or the node's topicfs.trash.anonymous=true");
     else
-        explain(tree, caller, unmet, name_around(inode, unmet->resource), ret_reason);
+        explain(tree, caller, unmet, guard_name_around(inode, unmet->resource), false, ret_reason);
     return guard_allows(tree, caller, inode, NEED_SEE) ? error_about(unmet->resource)
                                                        : ERROR_NOT_FOUND;
 }
@@ -293,10 +314,10 @@ static bool demand_asked(const struct op *op, struct guard_demand *ret_demand)
     return false;
 }
 
-static struct slice name_refused(const struct op *op, enum acl_resource resource, char *out)
+struct slice guard_name_of_op(const struct op *op, enum acl_resource resource, char *out)
 {
     struct slice found = name_asked(op, resource, out);
-    return slice_is_null(found) ? name_around(op->inode, resource) : found;
+    return slice_is_null(found) ? guard_name_around(op->inode, resource) : found;
 }
 
 const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTES])
@@ -305,7 +326,8 @@ const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTE
     struct guard_demand demand;
     if (!demand_asked(op, &demand))
         return NULL;
-    explain(op->tree, op->caller, &demand, name_refused(op, demand.resource, name), ret_reason);
+    explain(op->tree, op->caller, &demand, guard_name_of_op(op, demand.resource, name), false,
+            ret_reason);
     return ret_reason;
 }
 
@@ -333,7 +355,7 @@ const char *guard_explain_refusal(const struct op *op, const char *reason,
     bool names_right = reason != NULL && strstr(reason, "the mount's user") != NULL;
     if (names_right || (!demand_asked(op, &demand) && !demand_of_row(op, &demand)))
         return reason;
-    struct slice name = name_refused(op, demand.resource, buffer);
+    struct slice name = guard_name_of_op(op, demand.resource, buffer);
     (void)snprintf(ret_reason, GUARD_REASON_BYTES,
                    "the mount's user lacks %s on the %s%.*s%s%.500s",
                    acl_word_name(ACL_WORD_OPERATION, (int)demand.operation),
@@ -344,27 +366,84 @@ const char *guard_explain_refusal(const struct op *op, const char *reason,
     return ret_reason;
 }
 
+/* The door has no owner, so its refusals go to the owner of the node's mount. */
+static void owner_tell(struct tree *tree, const char *verb, const char *path, enum error error,
+                       const char *reason)
+{
+    const struct files_service *door = tree->broker->files;
+    struct error_list *list = &tree->errors;
+    if (tree->guard.visitors != NULL)
+        list = door != NULL && error_to_errno(error) == EACCES ? door->owner_errors : NULL;
+    if (list != NULL)
+        errors_add(list, executor_wall_clock_ms(tree_executor(tree)), verb, path, error, reason);
+}
+
+static void refusal_audit(struct tree *tree, struct principal *caller, const char *verb,
+                          const char *path, enum error error)
+{
+    caller = principal_with_errors(caller);
+    audit_tell(tree->broker, &(struct audit_event){.principal = slice_of(caller->name),
+                                                   .host = guard_host(caller),
+                                                   .operation = verb,
+                                                   .resource_type = "FILE",
+                                                   .resource = slice_of(path),
+                                                   .outcome = error});
+}
+
+void guard_note_own(struct tree *tree, struct principal *caller, const char *verb, const char *path,
+                    enum error error, const char *reason)
+{
+    caller = principal_with_errors(caller);
+    if (caller->errors.kept == NULL && tree->kept != NULL)
+        errors_keep(&caller->errors, tree->kept, caller->name, SLICE_EMPTY);
+    errors_add(&caller->errors, executor_wall_clock_ms(tree_executor(tree)), verb, path, error,
+               reason);
+}
+
 void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,
                 enum error error, const char *reason)
 {
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
-    if (tree->guard.visitors == NULL) /* The door has no owner who could read that list. */
-        errors_add(&tree->errors, now_ms, verb, path, error, reason);
+    owner_tell(tree, verb, path, error, reason);
     if (tree_can(tree)->failure_report != NULL)
         tree_can(tree)->failure_report(verb, path, error, reason);
     if (caller == NULL)
         return;
-    caller = principal_with_errors(caller);
-    if (caller->errors.kept == NULL && tree->kept != NULL)
-        errors_keep(&caller->errors, tree->kept, caller->name, SLICE_EMPTY);
-    errors_add(&caller->errors, now_ms, verb, path, error, reason);
+    guard_note_own(tree, caller, verb, path, error, reason);
     if (error_to_errno(error) == EACCES)
-        audit_tell(tree->broker, &(struct audit_event){.principal = slice_of(caller->name),
-                                                       .host = guard_host(caller),
-                                                       .operation = verb,
-                                                       .resource_type = "FILE",
-                                                       .resource = slice_of(path),
-                                                       .outcome = error});
+        refusal_audit(tree, caller, verb, path, error);
+}
+
+void guard_note_hidden(struct op *op, const struct inode *hidden)
+{
+    char path[1024], bytes[FILE_NAME_BYTES_MAX + 1];
+    char reason[sizeof HIDDEN_REASON + GUARD_REASON_BYTES] = HIDDEN_REASON;
+    struct tree *tree = op->tree;
+    struct guard_demand asked;
+    const struct guard_demand *demand =
+        hidden != NULL ? demand_unmet(tree, op->caller, hidden, NEED_SEE) : NULL;
+    if (hidden == NULL && (demand_asked(op, &asked) || demand_of_row(op, &asked)))
+        demand = &asked;
+    if (demand == NULL)
+        return;
+    struct slice name = hidden != NULL ? guard_name_around(hidden, demand->resource)
+                                       : guard_name_of_op(op, demand->resource, bytes);
+    const char *verb = op->verb != NULL ? op->verb : op->name != NULL ? "lookup" : "stat";
+    enum error error = error_about(demand->resource);
+    size_t size = strlen(inode_path(op->inode, path, sizeof path));
+    if (op->name != NULL)
+        (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
+    explain(tree, op->caller, demand, name, true, reason + sizeof HIDDEN_REASON - 1);
+    op->is_hidden = true;
+    owner_tell(tree, verb, path, error, reason);
+    refusal_audit(tree, op->caller, verb, path, error);
+    activity_note_denial(op, verb, demand->resource, name, error);
+}
+
+void guard_refuse(struct op *op, const struct inode *inode, enum error error, const char *reason)
+{
+    if (error == ERROR_NOT_FOUND)
+        guard_note_hidden(op, inode);
+    op_complete(op, error, reason);
 }
 
 void guard_audit(const struct op *op, const char *resource_type, struct slice resource,
@@ -445,6 +524,8 @@ void guard_start(struct tree *tree, struct principals *principals, bool holds)
                             .holds = holds,
                             .watcher = {.config_changed = rules_changed},
                             .timer = {.fire = look_at_readers}};
+    if (principals != NULL && tree->broker->files != NULL)
+        tree->broker->files->owner_errors = &tree->errors;
     if (holds)
         catalog_watch(tree->broker->catalog, &guard->watcher);
 }
@@ -456,6 +537,8 @@ void guard_stop(struct tree *tree)
         executor_timer_stop(tree_executor(tree), &guard->timer);
         catalog_unwatch(tree->broker->catalog, &guard->watcher);
     }
+    if (guard->principals != NULL && tree->broker->files != NULL)
+        tree->broker->files->owner_errors = NULL;
     guard->holds = false;
     guard->principals = NULL;
 }

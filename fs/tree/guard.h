@@ -38,8 +38,9 @@ struct guard {
     /* Without an authorizer, only a caller with a login meets these demands. May be NULL. */
     const struct guard_row *login_rows;
     struct principals *principals;
-    struct visitors *visitors; /* The door's tree has these in place of principals. */
-    bool holds;                /* There is an authorizer. */
+    struct visitors *visitors;         /* The door's tree has these in place of principals. */
+    bool holds;                        /* There is an authorizer. */
+    const struct rehearser *rehearser; /* It is set while rehearse.c calls a class's `allows`. */
     struct catalog_watcher watcher;
     struct timer timer; /* Readers that wait are looked at after a change of the rules. */
 };
@@ -61,11 +62,16 @@ void guard_stop(struct tree *tree);
 /* Who calls. Outside the monitor: it may wait a moment for a name service. */
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request);
 
-/* The same for a file that the previous program had open for `user`. Today's settings decide. */
+/* The caller that `uid` would be if the rules held. NULL: it would need no rule. Outside the
+ * monitor. */
+struct principal *guard_account(struct tree *tree, struct fuse_req *request, uid_t uid);
+
+/* The same as guard_caller for a file that the previous program had open for `user`. Today's
+ * settings decide. */
 struct principal *guard_caller_resume(struct tree *tree, struct slice user, uid_t uid,
                                       pid_t opener);
 
-/* The same for the audit: also him who may do everything. NULL only where users are not known. */
+/* The caller for the audit: also him who may do everything. NULL only where users are not known. */
 struct principal *guard_user(struct tree *tree, struct fuse_req *request);
 
 /* The user whose principal_user is the inode's name. */
@@ -118,6 +124,17 @@ void guard_stat(struct tree *tree, const struct principal *caller, struct inode 
 void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,
                 enum error error, const char *reason);
 
+/* Keeps a failure only for the caller's own `.errors`. */
+void guard_note_own(struct tree *tree, struct principal *caller, const char *verb, const char *path,
+                    enum error error, const char *reason);
+
+/* The op is about to fail as absent, because its caller may not see `hidden`. This tells the owner,
+ * the audit and the roster the true reason. `hidden` is NULL if a handler has refused the op. */
+void guard_note_hidden(struct op *op, const struct inode *hidden);
+
+/* Completes the op with what guard_check has said about `inode`. */
+void guard_refuse(struct op *op, const struct inode *inode, enum error error, const char *reason);
+
 /* Tells the audit of a change that an op has made without a handler, which would do that itself. */
 void guard_audit(const struct op *op, const char *resource_type, struct slice resource,
                  struct slice change, enum error outcome);
@@ -139,5 +156,13 @@ struct guard_row {
 
 /* The row that holds for an inode: its class's, or that of the nearest directory around it. */
 const struct guard_row *guard_row_of(const struct guard_row *rows, const struct inode *inode);
+/* The same from the rows of this tree. */
+const struct guard_row *guard_row_for(const struct tree *tree, const struct inode *inode);
+
+/* The topic or group that an inode is, or lies in; null: none. */
+struct slice guard_name_around(const struct inode *inode, enum acl_resource resource);
+/* The same for an op, which may make or remove that name. `out` has FILE_NAME_BYTES_MAX + 1 bytes.
+ */
+struct slice guard_name_of_op(const struct op *op, enum acl_resource resource, char *out);
 
 #endif

@@ -6,9 +6,11 @@
 #include "base/report.h"
 #include "base/typed_text.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct mapping {
     bool is_group;
@@ -181,4 +183,18 @@ enum error mappings_parse(struct principals_file file, struct slice text, struct
     if (ret_mappings->count > 0)
         qsort(ret_mappings->each, ret_mappings->count, sizeof(struct mapping), compare_mappings);
     return ERROR_NONE;
+}
+
+/* A node runs on a full disk too. Its next start then makes the mark. */
+void mappings_mark(const char *path, bool maps_users)
+{
+    if (path[0] == '\0')
+        return;
+    if (!maps_users) {
+        (void)unlink(path);
+        return;
+    }
+    int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (file >= 0)
+        (void)close(file);
 }

@@ -29,6 +29,10 @@ struct principal *mappings_match(const struct mappings *mappings, uid_t uid, con
 bool mappings_group_of(const struct mappings *mappings, const struct principal *principal,
                        gid_t *ret_group);
 
+/* Makes or removes the empty file that tells the next start that users were mapped. An empty `path`
+ * does nothing. */
+void mappings_mark(const char *path, bool maps_users);
+
 /* False: the word is no uid or gid. */
 bool mappings_id_parse(struct slice word, uint32_t *ret_id);
 

@@ -11,6 +11,7 @@
 #include "fs/tree/kept.h"
 #include "fs/tree/lockout.h"
 #include "fs/tree/own_inode.h"
+#include "fs/tree/rehearse.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
@@ -53,6 +54,7 @@ void op_begin(struct op *op, struct tree *tree, struct fuse_req *fuse, struct in
     op->inode = inode;
     op->verb = verb;
     op->caller = fuse == NULL ? NULL : guard_caller(tree, fuse);
+    op->rehearsed = rehearse_user(tree, fuse);
     op->roster_id = fuse == NULL ? 0 : activity_client();
     op->started_ns = executor_monotonic_ns(tree_executor(tree));
     atomic_init(&op->state, 0);
@@ -120,10 +122,14 @@ static void op_note(struct op *op, const char *reason)
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
     if (op->name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
-    guard_note(tree, op->caller, verb, path, op->error, reason);
     bool is_denied = error_to_errno(op->error) == EACCES;
-    activity_note_refusal(tree, is_denied ? activity_client_of(op) : op->roster_id, op->inode, verb,
-                          op->error);
+    if (op->is_hidden) {
+        guard_note_own(tree, op->caller, verb, path, op->error, reason);
+    } else {
+        guard_note(tree, op->caller, verb, path, op->error, reason);
+        activity_note_refusal(tree, is_denied ? activity_client_of(op) : op->roster_id, op->inode,
+                              verb, op->error);
+    }
     struct inode *shared = inode_shared(op->inode);
     memory_free(shared->error);
     const char *text = reason != NULL ? reason : error_text(op->error);
@@ -165,6 +171,7 @@ static void op_judge(struct op *op, const char **reason, char text[GUARD_REASON_
         op->error = error == ERROR_NOT_FOUND ? ERROR_TOPIC_AUTHORIZATION_FAILED : error;
         *reason = text;
     } else if (is_refusal(op->error) && op->verb == NULL) {
+        guard_note_hidden(op, NULL);
         op->error = ERROR_NOT_FOUND; /* A look-up: what may not be described is not there. */
     } else if (is_refusal(op->error)) {
         const char *found = guard_explain(op, text);
@@ -371,10 +378,11 @@ static void run_checked(struct node_op *op)
     char reason[GUARD_REASON_BYTES];
     struct tree *tree = op->op.tree;
     enum error refused = guard_check(tree, op->op.caller, op->op.inode, op->need, reason);
+    rehearse_need(rehearser_of(&op->op), op->op.inode, op->need);
     if (!inode_alive(tree, op->op.inode))
         node_op_done(op, ERROR_STALE);
     else if (refused != ERROR_NONE)
-        op_complete(&op->op, refused, reason);
+        guard_refuse(&op->op, op->op.inode, refused, reason);
     else if (op->start == NULL)
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "the node generates this directory: nothing can be made or removed here");
@@ -438,7 +446,10 @@ void node_op_found(struct node_op *op, struct inode *found)
         return;
     }
     /* Who makes something is told so, even if he may not look at it. */
+    if (op->op.verb == NULL)
+        rehearse_need(rehearser_of(&op->op), found, NEED_SEE);
     if (op->op.verb == NULL && !guard_allows(op->op.tree, op->op.caller, found, NEED_SEE)) {
+        guard_note_hidden(&op->op, found);
         inode_unref(&op->op.tree->inodes, found, 1);
         node_op_done(op, ERROR_NOT_FOUND);
         return;

@@ -37,20 +37,22 @@ struct op {
     struct inode *sized; /* The answer may raise the size that the kernel knows of it; or NULL. */
     /* For whom: see fs/tree/guard.h. NULL: he may do everything. */
     struct principal *caller;
-    const struct principal *user; /* Who changes something, for the audit; NULL: not known. */
-    uint64_t roster_id;           /* See fs/tree/activity.h; 0: the client is not known. */
-    const struct api *asked;      /* The last request made for it; NULL: none. */
-    const char *verb;             /* "write", "mkdir": for .errors. */
-    const char *name;             /* The entry's name in a directory op, else NULL. */
-    bool is_interruptible;        /* Any signal ends it, as it does a read of a pipe. */
-    bool removes_name;            /* An unlink, rmdir or rename. */
-    bool waits_for_lock;          /* It is a node_op of fs/tree/flock.h. */
-    bool complete;                /* Inside the monitor. */
-    bool inside;                  /* `reply` is being called inside the monitor. */
-    bool replies_outside;         /* Its `reply` needs no monitor, so it is deferred. */
-    bool is_late;                 /* It stores after close(2) has returned; set before op_enter. */
-    bool follows_close;           /* A release began it; set before op_enter. */
-    bool is_in_line;              /* Appends of files that are opened now come behind it anyway. */
+    const struct principal *user;      /* Who changes something, for the audit; NULL: not known. */
+    const struct principal *rehearsed; /* See fs/tree/rehearse.h. */
+    uint64_t roster_id;                /* See fs/tree/activity.h; 0: the client is not known. */
+    const struct api *asked;           /* The last request made for it; NULL: none. */
+    const char *verb;                  /* "write", "mkdir": for .errors. */
+    const char *name;                  /* The entry's name in a directory op, else NULL. */
+    bool is_interruptible;             /* Any signal ends it, as it does a read of a pipe. */
+    bool is_hidden;       /* It has failed as absent, because the caller may not see it. */
+    bool removes_name;    /* An unlink, rmdir or rename. */
+    bool waits_for_lock;  /* It is a node_op of fs/tree/flock.h. */
+    bool complete;        /* Inside the monitor. */
+    bool inside;          /* `reply` is being called inside the monitor. */
+    bool replies_outside; /* Its `reply` needs no monitor, so it is deferred. */
+    bool is_late;         /* It stores after close(2) has returned; set before op_enter. */
+    bool follows_close;   /* A release began it; set before op_enter. */
+    bool is_in_line;      /* Appends of files that are opened now come behind it anyway. */
     struct late_store late;
     struct list after_close; /* In tree->after_close, if it follows a close. */
     struct task replying;
@@ -125,6 +127,7 @@ struct node_op {
     const struct inode_class *makes; /* See partition_make. */
     bool by_maker;                   /* See restore_is_by_maker. */
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
+    bool overwrites;        /* store: the file was opened without O_APPEND. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
     bool is_resolved;       /* store: the input is what the program before gave value_resolve. */
     enum creation creation; /* Of a lookup: see restore_creation. */

@@ -2,6 +2,7 @@
 /* Requests that an op sends to handlers and to other nodes, and their refusals. */
 #include "catalog/mirroring.h"
 #include "client/await.h"
+#include "fs/tree/rehearse.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
@@ -19,6 +20,7 @@ void *node_op_request(struct node_op *op, int16_t api_key, int16_t version)
     enum error error =
         client_request_init(request, op->op.tree->broker, node_op_user(op), api_key, version);
     op->op.asked = request->api;
+    rehearse_request(&op->op);
     request->waits_for_handler = true;
     if (op->op.user != NULL)
         request->file_user = slice_of(op->op.user->name);

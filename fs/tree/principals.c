@@ -11,11 +11,12 @@
 #include "fs/process/credentials.h"
 #include "fs/tree/mappings.h"
 #include "fs/tree/members.h"
+#include "fs/tree/passwd.h"
 #include "wire/user.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <pthread.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -30,7 +31,6 @@ enum {
     USERS_MAX = 4096,    /* Remembered; then all are forgotten. */
     ACCOUNTS_MAX = 4096, /* Further users stay who they were at the open of a file. */
     FILE_BYTES_MAX = 1 << 20,
-    PASSWD_BYTES = 16 << 10,
 };
 
 /* What passwd says of a user. */
@@ -54,17 +54,19 @@ struct account {
 
 struct principals {
     char *path;             /* NULL: there is no file. */
+    char mark[PATH_MAX];    /* See mappings_mark. Empty: none is kept. */
     struct file_state file; /* When it was read. The thread's. */
     bool is_unread;         /* That read has failed, and is tried again. The thread's. */
-    bool earlier_data;
+    bool is_named, earlier_data;
     principals_passwd *passwd;
     struct members *members; /* NULL: Unix groups are not read. */
     pthread_mutex_t lock;    /* Around all below. */
     pthread_cond_t wake;     /* The thread. */
     pthread_cond_t known;    /* Who waits for a name. */
     bool closing;
-    int owners;      /* The mount, and the thread, which may still ask a slow name service. */
-    struct list all; /* struct principal. */
+    bool follows_file; /* The file was read, and the thread looks for changes. */
+    int owners;        /* The mount, and the thread, which may still ask a slow name service. */
+    struct list all;   /* struct principal. */
     struct principal *anonymous;
     struct principal *unnamed; /* It stands in when there is no memory for another principal. */
     struct mappings mappings;
@@ -110,15 +112,16 @@ static enum error mappings_take(struct principals *principals, struct slice text
 }
 
 /* Without its map a user has another name, and the DENY rules for him no longer apply. */
-static enum error file_read_first(struct principals *principals, bool is_named,
-                                  struct failure *failure)
+static enum error file_read_first(struct principals *principals, struct failure *failure)
 {
+    bool is_named = principals->is_named;
+    principals->follows_file = true;
     size_t size = 0;
     const char *path = principals->path;
     principals->file = file_state_of(path);
     if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) {
         char shown[200];
-        if (is_named && !principals->earlier_data)
+        if (is_named ? !principals->earlier_data : access(principals->mark, F_OK) == 0)
             return failure_because(failure, ERROR_INVALID_CONFIG,
                                    "topicfs.mount.principals.file: %s is missing: restore it, or "
                                    "make it empty to map nobody",
@@ -134,7 +137,29 @@ static enum error file_read_first(struct principals *principals, bool is_named,
     enum error error = text == NULL ? ERROR_INVALID_CONFIG
                                     : mappings_take(principals, slice_from(text, size), failure);
     memory_free(text);
+    if (error == ERROR_NONE)
+        mappings_mark(principals->mark, principals->mappings.count > 0);
     return error;
+}
+
+static void unread_report(const struct failure *failure)
+{
+    report(REPORT_ERROR, "principals_unread", "",
+           "why=\"%s\" lost=\"users of the mount are who they were before\" "
+           "do=\"correct or restore the file; an empty file maps nobody\"",
+           failure->where);
+}
+
+void principals_read_deferred(struct principals *principals)
+{
+    (void)pthread_mutex_lock(&principals->lock);
+    if (principals->path != NULL && !principals->follows_file) {
+        struct failure failure = {0};
+        if (file_read_first(principals, &failure) != ERROR_NONE)
+            unread_report(&failure);
+        (void)pthread_cond_signal(&principals->wake);
+    }
+    (void)pthread_mutex_unlock(&principals->lock);
 }
 
 /* With the lock, which it gives back while it reads. */
@@ -152,33 +177,21 @@ static void file_look(struct principals *principals)
         return;
     principals->is_unread = text == NULL;
     principals->file = now;
-    if (text == NULL || mappings_take(principals, slice_from(text, size), &failure) != ERROR_NONE)
-        report(REPORT_ERROR, "principals_unread", "",
-               "why=\"%s\" lost=\"users of the mount are who they were before\" "
-               "do=\"correct or restore the file; an empty file maps nobody\"",
-               failure.where);
-    else
-        accounts_follow(principals);
+    bool is_taken =
+        text != NULL && mappings_take(principals, slice_from(text, size), &failure) == ERROR_NONE;
     memory_free(text);
+    if (!is_taken) {
+        unread_report(&failure);
+        return;
+    }
+    accounts_follow(principals);
+    bool maps = principals->mappings.count > 0;
+    (void)pthread_mutex_unlock(&principals->lock);
+    mappings_mark(principals->mark, maps);
+    (void)pthread_mutex_lock(&principals->lock);
 }
 
 /* ---- names ---- */
-
-static bool system_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
-{
-    struct passwd entry, *found = NULL;
-    char *bytes = memory_allocate_raw(PASSWD_BYTES);
-    int cause = bytes == NULL ? ENOMEM : getpwuid_r(uid, &entry, bytes, PASSWD_BYTES, &found);
-    bool known = cause == 0 && found != NULL && strlen(found->pw_name) < PRINCIPAL_NAME_BYTES;
-    if (known)
-        memcpy(ret_name, found->pw_name, strlen(found->pw_name) + 1);
-    memory_free(bytes);
-    /* glibc gives ENOENT for a service that is down, and for an image without any passwd file. */
-    if (cause == ESRCH || (cause == ENOENT && access("/etc/passwd", F_OK) != 0))
-        cause = 0;
-    errno = cause == 0 && found != NULL && !known ? ENAMETOOLONG : cause;
-    return known;
-}
 
 static struct principal *unnamed_get(struct principals *principals, uid_t uid)
 {
@@ -300,13 +313,13 @@ static void *principals_run(void *context)
         const struct user *user = user_wanted(principals);
         if (user != NULL)
             user_ask(principals, user->uid);
-        if (principals->path != NULL && now_seconds() - looked_seconds >= FILE_AGE_SECONDS) {
+        if (principals->follows_file && now_seconds() - looked_seconds >= FILE_AGE_SECONDS) {
             file_look(principals);
             looked_seconds = now_seconds();
         }
         if (principals->closing || user_wanted(principals) != NULL)
             continue;
-        if (principals->path == NULL)
+        if (!principals->follows_file)
             (void)pthread_cond_wait(&principals->wake, &principals->lock);
         else
             wait_until(principals, &principals->wake, clock_now_ms() + FILE_AGE_SECONDS * 1000);
@@ -339,19 +352,22 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
     conditions_init(principals);
     list_init(&principals->all);
     list_init(&principals->accounts);
-    principals->passwd = passwd == NULL ? system_passwd : passwd;
+    principals->passwd = passwd == NULL ? passwd_name : passwd;
     principals->path = path == NULL ? NULL : memory_copy_text(path, strlen(path));
     principals->users = memory_allocate_array(USERS_MAX, sizeof *principals->users);
     principals->anonymous = principal_get(&principals->all, nobody, sizeof nobody - 1);
     principals->unnamed = principal_get(&principals->all, unnamed, sizeof unnamed - 1);
+    principals->is_named = file.is_named;
+    if (!file.is_named && file.mark_directory != NULL)
+        (void)snprintf(principals->mark, PATH_MAX, "%s/topicfs.principals", file.mark_directory);
     principals->earlier_data = file.earlier_data;
     principals->owners = 1;
     enum error error = ERROR_NONE;
     if ((path != NULL && principals->path == NULL) || principals->users == NULL ||
         principals->anonymous == NULL || principals->unnamed == NULL)
         error = failure_at(failure, ERROR_OUT_OF_MEMORY, "find users");
-    if (error == ERROR_NONE && path != NULL)
-        error = file_read_first(principals, file.is_named, failure);
+    if (error == ERROR_NONE && path != NULL && !file.is_deferred)
+        error = file_read_first(principals, failure);
     if (error == ERROR_NONE) {
         principals->owners++;
         if (!thread_start(NULL, "users", principals_run, principals)) {

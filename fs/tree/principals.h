@@ -84,8 +84,11 @@ enum { PRINCIPAL_NAME_BYTES = 256, PRINCIPAL_GROUPS_MAX = 257 };
 typedef bool principals_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES]);
 
 struct principals_file {
-    const char *path;  /* NULL: every user has his passwd name. */
-    bool is_named;     /* By the configuration, so it must exist. The default path need not. */
+    const char *path; /* NULL: every user has his passwd name. */
+    bool is_named;    /* By the configuration, so it must exist. */
+    /* The data directory. It remembers if a default file maps users, which must then exist too. */
+    const char *mark_directory;
+    bool is_deferred;  /* It is not read before principals_read_deferred. */
     bool earlier_data; /* Release 0.1 made the data directory: what it took keeps its meaning. */
 };
 
@@ -95,6 +98,9 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
                           struct principals **ret_principals, struct failure *failure);
 /* Accepts NULL. */
 void principals_free(struct principals *principals);
+
+/* An open node needs the file only once it has rules to try. A wrong file is reported. */
+void principals_read_deferred(struct principals *principals);
 
 /* Whether groups have principals, so that it is worth finding out a caller's. */
 bool principals_have_groups(struct principals *principals);

@@ -8,6 +8,7 @@
 #include "fs/tree/activity.h"
 #include "handle/broker.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -153,7 +154,11 @@ void reply_refusal(struct tree *tree, struct fuse_req *request, const struct ino
     if (name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", name);
     guard_note(tree, caller, verb, path, error, reason);
-    activity_note_refusal(tree, activity_client(), inode, verb, error);
+    uint64_t client = activity_client();
+    if (client == 0 && caller != NULL && tree->guard.visitors == NULL &&
+        error_to_errno(error) == EACCES)
+        client = activity_visit(tree, caller, 0);
+    activity_note_refusal(tree, client, inode, verb, error);
     reply_reason(tree, request, reason != NULL ? reason : error_text(error));
     monitor_leave(tree->monitor);
     (void)reply_error(tree, request, error);

@@ -78,6 +78,28 @@ static void users_are_named(void **state)
     principals_free(principals);
 }
 
+/* The DENY rules of the mapped users would miss without the file. */
+static void a_default_file_that_mapped_users_must_stay(void **state)
+{
+    char directory[] = "/tmp/topicfs-data-XXXXXX";
+    struct principals *principals;
+    struct failure failure = {0};
+    (void)state;
+    assert_non_null(mkdtemp(directory));
+    const struct principals_file by_default = {.path = path, .mark_directory = directory};
+    write_file("uid 1001 User:billing\n");
+    assert_int_equal(principals_new(by_default, passwd, &principals, NULL), ERROR_NONE);
+    principals_free(principals);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(principals_new(by_default, passwd, &principals, &failure),
+                     ERROR_INVALID_CONFIG);
+    assert_non_null(strstr(failure.where, "make it empty"));
+    write_file("");
+    assert_int_equal(principals_new(by_default, passwd, &principals, NULL), ERROR_NONE);
+    principals_free(principals);
+    assert_int_equal(rmdir(directory), 0); /* The mark is gone. */
+}
+
 /* Nobody waits long for a name service: until it has answered the user is unnamed. */
 static void a_slow_name_service_holds_nobody(void **state)
 {
@@ -198,6 +220,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(users_are_named),
+        cmocka_unit_test(a_default_file_that_mapped_users_must_stay),
         cmocka_unit_test(a_slow_name_service_holds_nobody),
         cmocka_unit_test(a_failed_lookup_is_repeated),
         cmocka_unit_test(lines_of_release_0_1_keep_their_meaning),

@@ -45,12 +45,14 @@ static void nothing_can_be_looked_at_or_changed(void **state)
         exchange_done(&exchange);
 
         fill_creations(f, &exchange.arena, exchange_begin(f, &exchange, API_CREATE_ACLS, version));
+        exchange.request.requester.listener_name = "OUTSIDE"; /* `.acls` may store rules. */
         const struct create_acls_response *created = exchange_run(f, &exchange);
         assert_int_equal(created->results_count, 2);
         assert_kafka_error(created->results[1].error_code, ERROR_SECURITY_DISABLED);
         exchange_done(&exchange);
 
         fill_filters(f, &exchange.arena, exchange_begin(f, &exchange, API_DELETE_ACLS, version));
+        exchange.request.requester.listener_name = "OUTSIDE";
         const struct delete_acls_response *deleted = exchange_run(f, &exchange);
         assert_int_equal(deleted->filter_results_count, 2);
         assert_kafka_error(deleted->filter_results[1].error_code, ERROR_SECURITY_DISABLED);

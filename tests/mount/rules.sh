@@ -23,9 +23,7 @@ dead_are() { [ "$(grep -c 'event=access_rule_dead' "$NODE_LOG")" -eq "$1" ]; }
 remove_all() { sed 's/^/remove /' "$1" > "$acls"; }
 has_rule() { rule "$1" 2> /dev/null && grep -q . "$acls"; }
 
-start_node
-check_error 'without an authorizer a rule fails' 'not supported' rule 'TOPIC LITERAL a DENY READ * User:eve'
-stop_node
+choose_port
 
 # ---- rules that release 922f401 stored ----
 if has_older_release; then

@@ -45,13 +45,13 @@ struct refusal {
 
 struct entry {
     struct entry *next, **bucket;
-    struct list by_age; /* The entry is in roster.gone while it has no connections. */
+    struct list by_age; /* The entry is in roster.gone while it has no connections or holds. */
     struct list uses;
     struct use *last_use; /* Most clients use the same topic again. May be NULL. */
     uint64_t id;
     enum roster_via via;
     int32_t pid, connections;
-    uint32_t use_count;
+    uint32_t use_count, holds, place;
     int64_t seen_ms, throttled_at_ms, throttle_ms;
     struct rate requests;
     struct refusal refusal;
@@ -62,6 +62,7 @@ struct entry {
 struct roster {
     struct leaf_lock lock;
     struct executor *executor;
+    struct rehearsal *rehearsal;
     uint64_t seed, last_id;
     uint32_t entry_count, use_count, unlisted_count;
     int64_t short_until_ms; /* Something that was dropped would have been listed until then. */
@@ -315,7 +316,7 @@ void roster_leave(struct roster *roster, uint64_t id)
         struct entry *entry = entry_lock(roster, id);
         ASSERT(entry != NULL);
         ASSERT(entry->connections > 0);
-        if (--entry->connections == 0)
+        if (--entry->connections == 0 && entry->holds == 0)
             list_push(&roster->gone, &entry->by_age);
     }
     roster_unlock(roster);
@@ -326,6 +327,57 @@ uint64_t roster_visit(struct roster *roster, const struct roster_client *client)
     uint64_t id = roster_join(roster, client);
     roster_leave(roster, id);
     return id;
+}
+
+bool roster_hold(struct roster *roster, uint64_t id)
+{
+    struct entry *entry = entry_lock(roster, id);
+    if (entry == NULL)
+        return false;
+    list_remove(&entry->by_age);
+    entry->holds++;
+    roster_unlock(roster);
+    return true;
+}
+
+/* Unlike entry_lock it leaves seen_ms, because the client itself does nothing. */
+static struct entry *held_lock(struct roster *roster, uint64_t id)
+{
+    (void)roster_lock(roster);
+    struct entry *entry = roster->slots[id % ROSTER_CLIENTS_MAX];
+    ASSERT(entry != NULL && entry->id == id && entry->holds > 0);
+    return entry;
+}
+
+void roster_release(struct roster *roster, uint64_t id)
+{
+    struct entry *entry = held_lock(roster, id);
+    if (--entry->holds == 0 && entry->connections == 0) {
+        if (executor_monotonic_ms(roster->executor) - entry->seen_ms >= ROSTER_KEEP_MS)
+            entry_free(roster, entry);
+        else
+            list_push(&roster->gone, &entry->by_age);
+    }
+    roster_unlock(roster);
+}
+
+uint32_t roster_place(struct roster *roster, uint64_t id, uint32_t *ret_holds)
+{
+    const struct entry *entry = held_lock(roster, id);
+    uint32_t place = entry->place;
+    *ret_holds = entry->holds;
+    roster_unlock(roster);
+    return place;
+}
+
+void roster_set_rehearsal(struct roster *roster, struct rehearsal *rehearsal)
+{
+    roster->rehearsal = rehearsal;
+}
+
+struct rehearsal *roster_rehearsal(const struct roster *roster)
+{
+    return roster == NULL ? NULL : roster->rehearsal;
 }
 
 void roster_note_request(struct roster *roster, uint64_t id)
@@ -497,10 +549,13 @@ bool roster_describe(struct roster *roster, struct arena *arena,
     response->lacks_clients = roster->unlisted_count > 0 || now_ms < roster->short_until_ms;
     response->clients = arena_allocate_array(arena, roster->entry_count, sizeof *response->clients);
     struct description description = {arena, now_ms, response->clients == NULL};
-    for (size_t i = 0; i < ROSTER_CLIENTS_MAX && !description.failed; i++)
-        if (roster->slots[i] != NULL)
-            entry_describe(&description, roster->slots[i],
-                           &response->clients[response->clients_count++]);
+    for (size_t i = 0; i < ROSTER_CLIENTS_MAX && !description.failed; i++) {
+        struct entry *entry = roster->slots[i];
+        if (entry == NULL)
+            continue;
+        entry->place = response->clients_count++;
+        entry_describe(&description, entry, &response->clients[entry->place]);
+    }
     roster_unlock(roster);
     return !description.failed;
 }

@@ -7,7 +7,7 @@
  * oldest entry makes room, but never a connected client, and roster_describe reports the loss.
  *
  * Any thread: the mount answers reads outside the monitor, so the roster has its own lock. Every
- * function accepts a NULL roster and the id 0. */
+ * function accepts a NULL roster and the id 0, except those for held entries. */
 #ifndef BROKER_HANDLE_ROSTER_H
 #define BROKER_HANDLE_ROSTER_H
 
@@ -17,6 +17,7 @@
 
 struct arena;
 struct executor;
+struct rehearsal;
 struct roster;
 struct text_stat_response;
 
@@ -68,6 +69,16 @@ void roster_note_throttle(struct roster *roster, uint64_t id, int64_t wait_ms);
 /* `operation` is a constant, such as "Produce" or "write". */
 void roster_note_refusal(struct roster *roster, uint64_t id, const char *operation,
                          struct roster_subject subject, enum error error);
+
+/* Keeps the entry from expiring, until roster_release. False: there is no such entry. */
+bool roster_hold(struct roster *roster, uint64_t id);
+void roster_release(struct roster *roster, uint64_t id);
+/* The index of a held entry in the response of the last roster_describe. */
+uint32_t roster_place(struct roster *roster, uint64_t id, uint32_t *ret_holds);
+
+/* See handle/security/rehearsal.h. It is set only while the node serves nobody. */
+void roster_set_rehearsal(struct roster *roster, struct rehearsal *rehearsal);
+struct rehearsal *roster_rehearsal(const struct roster *roster);
 
 /* Copies all entries into the response. False: out of memory. */
 bool roster_describe(struct roster *roster, struct arena *arena,

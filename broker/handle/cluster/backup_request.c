@@ -27,7 +27,7 @@ void handle_backup(struct request *request)
     }
     backup_response_init(request->response);
     bool looks = body->action == BACKUP_LOOK;
-    if (!access_allows(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
+    if (!access_demands(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
         audit_refusal(request, "CLUSTER", SLICE_NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED);
         backup_request_refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                               looks ? "not authorized: this needs DESCRIBE on the cluster"

@@ -55,6 +55,7 @@ struct files_service {
     /* Completes the request, whose response is allocated. */
     void (*start)(struct files_service *service, struct request *request);
     void (*disconnect)(struct files_service *service, uint64_t connection_id);
+    struct error_list *owner_errors; /* Of the node's mount, for refusals. NULL: there is none. */
 };
 
 void handle_files(struct request *request);

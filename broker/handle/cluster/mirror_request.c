@@ -35,7 +35,7 @@ void handle_mirror(struct request *request)
         return;
     }
     mirror_response_init(request->response);
-    if (!access_allows(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
+    if (!access_demands(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
         audit_refusal(request, "CLUSTER", SLICE_NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED);
         mirror_request_answer(request, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                               slice_of(looks

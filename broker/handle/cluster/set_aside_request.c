@@ -52,7 +52,7 @@ void set_aside_request_answer(struct request *request, enum error error, struct 
 static const char *refusal_of(const struct request *request)
 {
     const struct requester *by = &request->requester;
-    if (!access_allows(request, ACL_ALTER, ACL_CLUSTER, SLICE_NULL))
+    if (!access_demands(request, ACL_ALTER, ACL_CLUSTER, SLICE_NULL))
         return "not authorized: this needs ALTER on the cluster";
     if (request->broker->access == NULL && by->peer_node_id < 0 &&
         slice_equals_text(by->principal, "User:ANONYMOUS") &&

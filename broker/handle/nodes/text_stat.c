@@ -2,9 +2,9 @@
 /* TextStat: what a mount that has no replica of a partition must know of its file, from the leader;
  * and, for its fsync(2), that everything there is committed and on stable storage. */
 #include "base/assertion.h"
-#include "handle/clients/roster.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "handle/security/rehearsal.h"
 #include "log/text_era.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
@@ -190,7 +190,7 @@ static void positions_hide(const struct request *request, const struct uuid *top
                            struct text_stat_response_partition_answer *answer)
 {
     if (answer->places_count == 0 || !text_is_for_client(request) ||
-        access_allows_id(request, ACL_READ, topic_id))
+        request->broker->access == NULL || access_allows_id(request, ACL_READ, topic_id))
         return;
     for (uint32_t i = 0; i < answer->places_count; i++)
         if (answer->places[i].position != answer->text_end)
@@ -423,7 +423,7 @@ static bool clients_answer(struct request *request)
 {
     const struct text_stat_request *body = request->body;
     return !body->with_clients || request->requester.peer_node_id < 0 ||
-           roster_describe(request->broker->roster, &request->arena, request->response);
+           rehearsal_describe(request->broker, &request->arena, request->response);
 }
 
 void handle_text_stat(struct request *request)

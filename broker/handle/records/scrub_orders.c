@@ -22,7 +22,7 @@ static enum error refuse(struct request *request, enum error error, const char *
 static enum error pass_order(struct request *request)
 {
     char node[16];
-    if (!access_allows(request, ACL_ALTER, ACL_CLUSTER, slice_of(ACL_CLUSTER_NAME)))
+    if (!access_demands(request, ACL_ALTER, ACL_CLUSTER, slice_of(ACL_CLUSTER_NAME)))
         return refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                       "it needs the right Alter on the cluster");
     scrub_ask(request->broker->partitions);

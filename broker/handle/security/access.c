@@ -9,6 +9,7 @@
 #include "handle/security/audit_request.h"
 #include "handle/security/denials.h"
 #include "handle/security/enforcement.h"
+#include "handle/security/rehearsal.h"
 #include "handle/security/user_origin.h"
 #include "handle/topics/config_edit.h"
 #include "secure/authorizer.h"
@@ -107,9 +108,14 @@ static void claim_find(void *context, const char *key, const char *value)
         *(bool *)context = true;
 }
 
+static struct access *stored_rules(const struct broker *broker)
+{
+    return broker->access != NULL ? broker->access : rehearsal_rules(broker);
+}
+
 bool access_reads_groups(const struct broker *broker)
 {
-    return broker->access != NULL && broker->access->reads_groups;
+    return stored_rules(broker) != NULL && stored_rules(broker)->reads_groups;
 }
 
 bool access_is_configured(const struct config_set *config)
@@ -119,13 +125,16 @@ bool access_is_configured(const struct config_set *config)
 
 enum error access_new(struct broker *broker, struct access **ret_access)
 {
-    const struct config_set *config = broker->static_config;
     bool is_enforced = enforcement_is_on(broker);
     *ret_access = NULL;
     if (broker->naming.digests[NAMING_AUTHORIZER] != NAMING_UNKNOWN)
         broker->naming.digests[NAMING_AUTHORIZER] = is_enforced ? NAMING_ON : NAMING_OFF;
-    if (!is_enforced)
-        return ERROR_NONE;
+    return is_enforced ? access_rules_new(broker, ret_access) : ERROR_NONE;
+}
+
+enum error access_rules_new(struct broker *broker, struct access **ret_access)
+{
+    const struct config_set *config = broker->static_config;
     struct access *access = memory_allocate(sizeof *access);
     if (access == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -161,6 +170,13 @@ static bool is_trusted(const struct request *request)
     return request->broker->access == NULL ||
            (!requester->asks_for_user &&
             (requester->listener_name == NULL || requester->peer_node_id != PEER_CLIENT));
+}
+
+/* The rules neither hold for the request, nor are they tried on it. */
+static bool is_exempt(const struct request *request)
+{
+    return is_trusted(request) &&
+           (request->requester.roster_id == 0 || rehearsal_generation(request->broker) == 0);
 }
 
 static struct authorizer_subject subject_make(const struct access *access,
@@ -237,6 +253,13 @@ bool access_allows(const struct request *request, enum acl_operation operation,
     return subject_may(access, &subject, operation, resource, name);
 }
 
+bool access_demands(const struct request *request, enum acl_operation operation,
+                    enum acl_resource resource, struct slice name)
+{
+    rehearsal_try(request, (struct rehearsal_question){operation, resource, name, 0});
+    return access_allows(request, operation, resource, name);
+}
+
 bool access_allows_user(const struct broker *broker, struct slice principal,
                         enum acl_operation operation, enum acl_resource resource, struct slice name)
 {
@@ -260,8 +283,8 @@ enum error access_decide(const struct broker *broker, const struct requester *re
                          enum acl_operation operation, enum acl_resource resource,
                          struct slice name, struct authorizer_decision *ret_decision)
 {
-    const struct authorizer *authorizer = authorizer_of(broker->access);
-    struct authorizer_subject subject = subject_make(broker->access, requester);
+    const struct authorizer *authorizer = authorizer_of(stored_rules(broker));
+    struct authorizer_subject subject = subject_make(stored_rules(broker), requester);
     if (authorizer == NULL)
         return ERROR_OUT_OF_MEMORY;
     *ret_decision = authorizer_decide(authorizer, &subject, operation, resource, name);
@@ -294,8 +317,8 @@ bool access_allows_id(const struct request *request, enum acl_operation operatio
                       const struct uuid *topic_id)
 {
     const struct catalog_topic *topic =
-        is_trusted(request) ? NULL : catalog_topic_find_id(request->broker->catalog, topic_id);
-    return topic == NULL || access_allows(request, operation, ACL_TOPIC, slice_of(topic->name));
+        is_exempt(request) ? NULL : catalog_topic_find_id(request->broker->catalog, topic_id);
+    return topic == NULL || access_demands(request, operation, ACL_TOPIC, slice_of(topic->name));
 }
 
 bool access_allows_some(const struct request *request, enum acl_operation operation,
@@ -308,17 +331,21 @@ bool access_allows_some(const struct request *request, enum acl_operation operat
     return authorizer != NULL && authorizer_allows_some(authorizer, &subject, operation, resource);
 }
 
-bool access_sees(const struct request *request, enum acl_resource resource, struct slice name)
+static enum acl_operation operation_of(const struct request *request, enum acl_resource resource)
 {
-    if (is_trusted(request))
-        return true;
     for (uint32_t i = 0; i < access_row_count; i++) {
         const struct access_row *row = &access_rows[i];
         if (row->api == request->api->key && row->resource == resource)
-            return access_allows(request, row->operation, resource, name);
+            return row->operation;
     }
     ASSERT(false); /* The table says nothing of what a handler asks. */
-    return false;
+    return ACL_ALL;
+}
+
+bool access_sees(const struct request *request, enum acl_resource resource, struct slice name)
+{
+    return is_trusted(request) ||
+           access_allows(request, operation_of(request, resource), resource, name);
 }
 
 static enum error error_of(enum acl_resource resource)
@@ -350,7 +377,8 @@ static void tell_refusal(const struct request *request, enum acl_resource resour
 
 bool access_allowed(const struct request *request, enum acl_resource resource, struct slice name)
 {
-    bool allowed = access_sees(request, resource, name);
+    bool allowed = is_exempt(request) ||
+                   access_demands(request, operation_of(request, resource), resource, name);
     if (!allowed)
         tell_refusal(request, resource, name);
     return allowed;
@@ -358,6 +386,7 @@ bool access_allowed(const struct request *request, enum acl_resource resource, s
 
 bool access_may_create(const struct request *request, struct slice topic)
 {
+    rehearsal_try(request, (struct rehearsal_question){ACL_CREATE, ACL_TOPIC, topic, ACL_CREATE});
     bool allowed = access_allows(request, ACL_CREATE, ACL_CLUSTER, SLICE_NULL) ||
                    access_allows(request, ACL_CREATE, ACL_TOPIC, topic);
     if (!allowed)
@@ -410,7 +439,7 @@ static void refuse(struct request *request, const struct access_row *row)
 bool access_gate(struct request *request)
 {
     bool has_row = false;
-    if (is_trusted(request) || (int)request->api->key >= API_KEY_OWN_MIN) /* Between nodes. */
+    if (is_exempt(request) || (int)request->api->key >= API_KEY_OWN_MIN) /* Between nodes. */
         return true;
     for (uint32_t i = 0; i < access_row_count; i++) {
         const struct access_row *row = &access_rows[i];
@@ -422,13 +451,14 @@ bool access_gate(struct request *request)
         struct slice name = SLICE_NULL;
         if (row->resource != ACL_CLUSTER)
             memcpy(&name, (const uint8_t *)request->body + row->name_at, sizeof name);
-        if (!access_allows(request, row->operation, row->resource, name)) {
+        if (!access_demands(request, row->operation, row->resource, name)) {
             tell_refusal(request, row->resource, name);
             refuse(request, row);
             return false;
         }
     }
-    if (!has_row)
-        refuse(request, NULL);
-    return has_row;
+    if (has_row || is_trusted(request))
+        return true;
+    refuse(request, NULL);
+    return false;
 }

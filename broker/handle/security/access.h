@@ -30,6 +30,8 @@ bool access_is_configured(const struct config_set *config);
 /* NULL in *ret_access: no authorizer is set. OUT_OF_MEMORY. */
 struct access;
 enum error access_new(struct broker *broker, struct access **ret_access);
+/* The same whether or not the node enforces the rules, for rehearsal.h. */
+enum error access_rules_new(struct broker *broker, struct access **ret_access);
 void access_free(struct access *access);
 
 /* True when the request may go to its handler; otherwise it was answered. */
@@ -44,6 +46,9 @@ bool access_sees(const struct request *request, enum acl_resource resource, stru
 /* Another operation than the table's. */
 bool access_allows(const struct request *request, enum acl_operation operation,
                    enum acl_resource resource, struct slice name);
+/* The same where nothing else would do. An open node tries its stored rules: see rehearsal.h. */
+bool access_demands(const struct request *request, enum acl_operation operation,
+                    enum acl_resource resource, struct slice name);
 /* On some resource of that kind. */
 bool access_allows_some(const struct request *request, enum acl_operation operation,
                         enum acl_resource resource);
@@ -59,8 +64,8 @@ bool access_denies_user(const struct broker *broker, struct slice principal,
                         enum acl_operation operation, enum acl_resource resource,
                         struct slice name);
 
-/* The decision with its reason, where there is an authorizer. It is valid until the monitor is
- * left. OUT_OF_MEMORY. */
+/* The decision with its reason, where the rules are enforced or rehearsed. It is valid until the
+ * monitor is left. OUT_OF_MEMORY. */
 struct authorizer_decision;
 enum error access_decide(const struct broker *broker, const struct requester *requester,
                          enum acl_operation operation, enum acl_resource resource,

@@ -14,15 +14,9 @@
 #include "wire/api_delete_acls.h"
 #include "wire/api_describe_acls.h"
 
-static const char no_authorizer[] = "No Authorizer is configured.";
-
 enum error acls_change_problem(const struct broker *broker, const char **ret_reason)
 {
     *ret_reason = NULL;
-    if (broker->access == NULL) {
-        *ret_reason = no_authorizer;
-        return ERROR_SECURITY_DISABLED;
-    }
     if (catalog_level(broker->catalog) < CATALOG_LEVEL_SECURITY) {
         *ret_reason = "A node of the cluster cannot keep access rules yet.";
         return ERROR_UNSUPPORTED_VERSION;
@@ -33,6 +27,11 @@ enum error acls_change_problem(const struct broker *broker, const char **ret_rea
 /* NONE, or why this requester may not change rules now. */
 static enum error change_problem(const struct request *request, const char **ret_reason)
 {
+    /* `.acls`, which has no listener, stores rules before they are enforced too. */
+    if (request->broker->access == NULL && request->requester.listener_name != NULL) {
+        *ret_reason = "No Authorizer is configured.";
+        return ERROR_SECURITY_DISABLED;
+    }
     if (access_allowed(request, ACL_CLUSTER, SLICE_NULL))
         return acls_change_problem(request->broker, ret_reason);
     *ret_reason = error_text(ERROR_CLUSTER_AUTHORIZATION_FAILED);

@@ -9,6 +9,7 @@
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
+#include "handle/security/rehearsal.h"
 #include "handle/topics/internal_topics.h"
 #include "handle/topics/trash.h"
 #include "wire/api_delete_topics.h"
@@ -116,9 +117,12 @@ static enum error access_check(const struct request *request, struct named one)
 {
     const struct catalog_topic *topic = topic_of(request, one);
     bool has_name = !slice_is_null(one.name);
-    if ((!has_name && topic == NULL) || access_allows(request, ACL_DELETE, ACL_CLUSTER, SLICE_NULL))
+    if (!has_name && topic == NULL)
         return ERROR_NONE;
     struct slice name = has_name ? one.name : slice_of(topic->name);
+    rehearsal_try(request, (struct rehearsal_question){ACL_DELETE, ACL_TOPIC, name, ACL_DELETE});
+    if (access_allows(request, ACL_DELETE, ACL_CLUSTER, SLICE_NULL))
+        return ERROR_NONE;
     bool is_seen = access_allows(request, ACL_DESCRIBE, ACL_TOPIC, name);
     if (topic == NULL && is_seen)
         return ERROR_NONE;

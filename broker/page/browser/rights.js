@@ -22,7 +22,7 @@ export async function rightsOn(question, signal) {
         groups: lines.filter(line => line.startsWith('# Group:')).map(line => line.slice(2)),
         hasMoreGroups: lines.some(line => line.startsWith('# Not all groups')),
         mayCreateSome: lines.some(line => line.startsWith('# CREATE is allowed')),
-        hasRules: verdicts[0].reason !== 'the node has no authorizer',
+        hasRules: !verdicts[0].reason.startsWith('the node has no authorizer'),
         isSuperUser: verdicts[0].reason === 'the user is in super.users',
         allows: operation => verdicts.some(each => each.operation === operation && each.isAllowed),
     };

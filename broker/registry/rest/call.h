@@ -84,6 +84,10 @@ void rest_audit_refusal(const struct rest_call *call, const char *resource_type,
                         enum error error);
 /* Refuses with the rule that is missing. */
 void rest_deny(struct rest_call *call, enum registry_right right, struct slice subject);
+/* The call's user as the stored rules of an open node would see it. */
+struct registry_user rest_rehearsed(const struct rest_call *call);
+/* Lists the client in `.cluster/clients` if those rules would refuse it this right. */
+void rest_rehearse(const struct rest_call *call, enum registry_right right, struct slice subject);
 /* False: the call was denied. */
 bool rest_demand(struct rest_call *call, enum registry_right right, struct slice subject);
 

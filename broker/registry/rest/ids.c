@@ -8,6 +8,19 @@ static bool is_by_guid(const struct rest_call *call)
     return slice_equals_text(call->segments[1], "guids");
 }
 
+/* The right to read any one of the schema's subjects would do. */
+static void schema_rehearse(const struct rest_call *call, const struct registry_schema *schema)
+{
+    const struct registry_user user = rest_rehearsed(call);
+    if (!user.is_rehearsed || registry_shows_schema(call->registry, &user, schema))
+        return;
+    struct slice subject = SLICE_NULL;
+    if (!list_empty(&schema->versions))
+        subject =
+            container_of(schema->versions.next, struct registry_version, of_schema)->subject->name;
+    rest_rehearse(call, RIGHT_READ, subject);
+}
+
 /* NULL: the call was refused, or waits for a refresh. Another node may just have registered the
  * schema, or given it a subject that this user may read. `ret_version` is that of the parameter
  * subject, or NULL. */
@@ -30,6 +43,8 @@ static const struct registry_schema *schema_of(struct rest_call *call,
          (at = registry_guid_next(registry, &tag.guid, at)) != NULL;
          schema = at)
         is_shown = registry_shows_schema(registry, &call->user, at);
+    if (is_shown)
+        schema_rehearse(call, schema);
     *ret_version = is_shown && hint.size > 0 ? registry_version_with(registry, schema, hint) : NULL;
     if (is_tag && !call->is_refreshed && (!is_shown || rest_flag(call, "fetchMaxId")))
         rest_refresh(call);

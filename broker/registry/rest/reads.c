@@ -314,8 +314,12 @@ static const struct registry_version *version_of(struct rest_call *call, bool wi
     const struct registry_version *version = registry_version_find(subject, number, false);
     if (version == NULL)
         version = registry_version_anywhere(call->registry, call->subject, number, with_deleted);
-    if (version != NULL && registry_shows_version(call->registry, &call->user, version))
+    if (version != NULL && registry_shows_version(call->registry, &call->user, version)) {
+        const struct registry_user user = rest_rehearsed(call);
+        if (user.is_rehearsed && !registry_shows_version(call->registry, &user, version))
+            rest_rehearse(call, RIGHT_READ, call->subject);
         return version;
+    }
     if (!rest_demand(call, RIGHT_READ, call->subject))
         return NULL;
     if (subject == NULL)

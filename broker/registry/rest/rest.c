@@ -4,6 +4,7 @@
  */
 #include "base/monitor.h"
 #include "base/report.h"
+#include "handle/clients/requests.h"
 #include "handle/security/audit.h"
 #include "handle/security/quotas.h"
 #include "http/server.h"
@@ -168,8 +169,27 @@ void rest_deny(struct rest_call *call, enum registry_right right, struct slice s
                 SLICE_PRINT(demand.name));
 }
 
+struct registry_user rest_rehearsed(const struct rest_call *call)
+{
+    struct registry_user user = call->user;
+    user.is_rehearsed = rehearsal_generation(user.broker) != 0;
+    return user;
+}
+
+void rest_rehearse(const struct rest_call *call, enum registry_right right, struct slice subject)
+{
+    const struct registry_user user = rest_rehearsed(call);
+    if (!user.is_rehearsed || registry_allows(&user, right, subject))
+        return;
+    const struct roster_client client =
+        roster_http_client(user.client, http_request_header(call->http, "User-Agent"));
+    rehearsal_note(user.broker, user.client, roster_visit(user.broker->roster, &client),
+                   registry_question_of(right, subject));
+}
+
 bool rest_demand(struct rest_call *call, enum registry_right right, struct slice subject)
 {
+    rest_rehearse(call, right, subject);
     if (registry_allows(&call->user, right, subject))
         return true;
     rest_deny(call, right, subject);

@@ -14,6 +14,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/schemas/written.h"
 #include "fs/kinds/values/small_file.h"
+#include "fs/tree/rehearse.h"
 #include "handle/broker.h"
 #include "registry/rights.h"
 #include "schema/json_print.h"
@@ -45,8 +46,10 @@ static bool subject_allows(struct tree *tree, struct slice principal, const stru
                            int need, enum registry_right to_change)
 {
     const struct registry_user user = {.broker = tree->broker, .principal = principal};
-    return registry_allows(&user, need >= NEED_WRITE ? to_change : RIGHT_READ,
-                           subject_name(directory));
+    enum registry_right right = need >= NEED_WRITE ? to_change : RIGHT_READ;
+    if (tree->guard.rehearser != NULL)
+        rehearse_ask(tree->guard.rehearser, registry_question_of(right, subject_name(directory)));
+    return registry_allows(&user, right, subject_name(directory));
 }
 
 static bool directory_allows(struct tree *tree, struct slice principal, const struct inode *inode,
@@ -410,6 +413,8 @@ static void subject_remove_run(struct node_op *op)
     /* The class gives no right, so the guard words the refusal by the row of `.schemas`. */
     static const struct inode_class row_class = {.name = "schemas"};
     const struct inode row = {.class = &row_class};
+    const struct rehearser who = rehearser_of(&op->op);
+    rehearse_ask(&who, registry_question_of(RIGHT_DELETE, wanted.subject));
     if (op->op.caller == NULL || registry_allows(&user, RIGHT_DELETE, wanted.subject)) {
         schemas_change_await(op, &wanted);
         return;

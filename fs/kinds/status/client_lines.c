@@ -5,11 +5,13 @@
 #include "base/escape.h"
 #include "handle/clients/roster.h"
 #include "schema/json_print.h"
+#include "secure/acl_line.h"
 
 #include <stdlib.h>
 
 typedef struct text_stat_response_client told_client;
 typedef struct text_stat_response_use told_use;
+typedef struct text_stat_response_finding told_finding;
 
 enum { UTF8_BYTES_MAX = 4 };
 
@@ -160,6 +162,48 @@ static void refusal_add(struct client_lines *lines, const told_client *client)
     json_print_word(text, "}");
 }
 
+static int question_compare(const told_finding *a, const told_finding *b)
+{
+    int order =
+        a->resource != b->resource ? a->resource - b->resource : slice_compare(a->name, b->name);
+    return order != 0 ? order : a->operation - b->operation;
+}
+
+/* The latest of equal questions comes first. */
+static int finding_compare(const void *left, const void *right)
+{
+    const told_finding *a = left, *b = right;
+    int order = question_compare(a, b);
+    return order != 0 ? order : (a->age_ms > b->age_ms) - (a->age_ms < b->age_ms);
+}
+
+static void findings_add(struct client_lines *lines, const struct client_entry *entries,
+                         size_t entry_count)
+{
+    struct text *text = &lines->text;
+    told_finding *all = lines->findings;
+    size_t count = 0;
+    for (size_t i = 0; i < entry_count; i++)
+        for (uint32_t j = 0; j < entries[i].told->findings_count; j++)
+            all[count++] = entries[i].told->findings[j];
+    if (count == 0)
+        return;
+    qsort(all, count, sizeof *all, finding_compare);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && question_compare(&all[i - 1], &all[i]) == 0)
+            continue;
+        json_print_word(text, i == 0 ? ",\"would_refuse\":[" : ",");
+        string_add(
+            text, "{\"operation\":", slice_of(acl_word_name(ACL_WORD_OPERATION, all[i].operation)));
+        string_add(text,
+                   ",\"resource\":", slice_of(acl_word_name(ACL_WORD_RESOURCE, all[i].resource)));
+        string_add(text, ",\"name\":", all[i].name);
+        time_add(lines, ",\"time\":", all[i].age_ms);
+        json_print_word(text, "}");
+    }
+    json_print_word(text, "]");
+}
+
 static void names_add(struct text *text, const told_client *client)
 {
     static const char *const vias[VIA_COUNT] = {"kafka", "mount", "files", "http"};
@@ -202,6 +246,7 @@ static void line_add(struct client_lines *lines, const struct client_entry *entr
         throttle_add(lines, throttled);
     if (refused->refusal_code != 0)
         refusal_add(lines, refused);
+    findings_add(lines, entries, count);
     json_print_word(text, "}\n");
 }
 

@@ -16,8 +16,9 @@ struct client_entry {
 struct client_lines {
     struct client_entry *entries;
     size_t entry_count;
-    struct text_stat_response_use *uses; /* It has room for the uses of all entries. */
-    int64_t now_ms;                      /* Wall clock. */
+    struct text_stat_response_use *uses;         /* It has room for the uses of all entries. */
+    struct text_stat_response_finding *findings; /* The same for their findings. */
+    int64_t now_ms;                              /* Wall clock. */
     struct text text;
 };
 

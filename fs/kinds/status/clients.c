@@ -12,7 +12,9 @@
 #include "fs/kinds/values/small_file.h"
 #include "handle/clients/roster.h"
 #include "handle/security/access.h"
+#include "handle/security/enforcement.h"
 #include "handle/security/quotas.h"
+#include "handle/security/rehearsal.h"
 
 #define GAP_LINE_START "{\"incomplete\":"
 
@@ -54,13 +56,16 @@ static void node_ask(void *context, const struct catalog_node *node)
 }
 
 /* NULL: the node has told all of its clients. */
-static const char *gap_of(const struct client_request *request)
+static const char *gap_of(const struct broker *broker, const struct client_request *request)
 {
     const struct text_stat_response *response = request->response;
     if (request->error != ERROR_NONE)
         return "does not answer";
     if (!response->lists_clients)
         return "runs an older release, which keeps no list of clients";
+    if (!response->rehearses && rehearsal_generation(broker) != 0 &&
+        enforcement_reported(broker, request->target.node_id) != NAMING_ON)
+        return "runs an older release, which does not try the stored access rules";
     return response->lacks_clients ? "has dropped entries, because its list was full" : NULL;
 }
 
@@ -96,6 +101,15 @@ static bool subject_resolve(struct survey *survey, struct arena *arena, int8_t k
            may(survey, ACL_DESCRIBE, kind == SUBJECT_GROUP ? ACL_GROUP : ACL_TOPIC, *name);
 }
 
+/* A newer node may know more operations and resources. */
+static bool finding_is_shown(const struct survey *survey,
+                             const struct text_stat_response_finding *finding)
+{
+    return finding->operation >= ACL_READ && finding->operation <= ACL_TWO_PHASE_COMMIT &&
+           finding->resource >= ACL_TOPIC && finding->resource <= ACL_USER &&
+           may(survey, ACL_DESCRIBE, (enum acl_resource)finding->resource, finding->name);
+}
+
 static void entry_add(struct survey *survey, struct client_request *request,
                       struct text_stat_response_client *client, bool shows_limits)
 {
@@ -104,6 +118,11 @@ static void entry_add(struct survey *survey, struct client_request *request,
         if (subject_resolve(survey, &request->arena, client->uses[i].kind, &client->uses[i].name))
             client->uses[kept++] = client->uses[i];
     client->uses_count = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < client->findings_count; i++)
+        if (finding_is_shown(survey, &client->findings[i]))
+            client->findings[kept++] = client->findings[i];
+    client->findings_count = kept;
     if (!subject_resolve(survey, &request->arena, client->refused_kind, &client->refused_name))
         client->refused_kind = SUBJECT_NONE;
     struct client_entry *entry = &survey->lines.entries[survey->lines.entry_count++];
@@ -119,7 +138,7 @@ static void entry_add(struct survey *survey, struct client_request *request,
 
 static bool room_make(struct survey *survey)
 {
-    size_t entries = 0, uses = 0;
+    size_t entries = 0, uses = 0, findings = 0;
     list_for_each(link, &survey->gather.requests)
     {
         const struct client_request *request = container_of(link, struct client_request, link);
@@ -127,11 +146,14 @@ static bool room_make(struct survey *survey)
         for (uint32_t i = 0; request->error == ERROR_NONE && i < response->clients_count; i++) {
             entries++;
             uses += response->clients[i].uses_count;
+            findings += response->clients[i].findings_count;
         }
     }
     survey->lines.entries = memory_allocate_array(entries, sizeof *survey->lines.entries);
     survey->lines.uses = memory_allocate_array(uses, sizeof *survey->lines.uses);
-    return survey->lines.entries != NULL && survey->lines.uses != NULL;
+    survey->lines.findings = memory_allocate_array(findings, sizeof *survey->lines.findings);
+    return survey->lines.entries != NULL && survey->lines.uses != NULL &&
+           survey->lines.findings != NULL;
 }
 
 /* False: the op is complete. */
@@ -140,12 +162,13 @@ static bool answer_take_await(struct survey *survey, struct client_request *requ
     struct text_stat_response *response = request->response;
     int32_t node_id = request->target.node_id;
     bool shows_limits = may(survey, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, slice_of(ACL_CLUSTER_NAME));
-    const char *gap = gap_of(request);
+    const char *gap = gap_of(survey->broker, request);
     if (gap != NULL)
         text_add(&survey->lines.text, GAP_LINE_START "\"node %d %s\",\"node\":%d}\n", node_id, gap,
                  node_id);
     for (uint32_t i = 0; request->error == ERROR_NONE && i < response->clients_count; i++) {
-        survey->turn_items += 1 + response->clients[i].uses_count;
+        survey->turn_items +=
+            1 + response->clients[i].uses_count + response->clients[i].findings_count;
         entry_add(survey, request, &response->clients[i], shows_limits);
         if (survey->turn_items < ITEMS_IN_A_TURN)
             continue;
@@ -183,6 +206,7 @@ static void clients_render_run(struct node_op *op)
     client_gather_done(&survey.gather);
     memory_free(survey.lines.entries);
     memory_free(survey.lines.uses);
+    memory_free(survey.lines.findings);
     if (op->op.complete) {
         text_done(&survey.lines.text);
         return;

@@ -8,6 +8,7 @@
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/rehearse.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
 #include "handle/topics/topic_creation.h"
@@ -19,6 +20,7 @@
 enum { NUMBERS_TRIED = 2000 };
 
 static void go_on(struct tx *tx);
+static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_ID_BYTES]);
 
 /* ---- the end of writes ---- */
 
@@ -318,6 +320,27 @@ static void pause_begin(struct tx *tx)
     executor_timer_start(tree_executor(tx->tree), &tx->pause, LATE_LOOK_MS);
 }
 
+/* Leaders and coordinators check these rights, but an open node sends them no user. */
+static void step_rehearse(const struct write_op *write, const struct step *step)
+{
+    char id[TRANSACTION_ID_BYTES];
+    const struct rehearser who = rehearser_of(&write->op);
+    if (who.user == NULL)
+        return;
+    id_of(who.tree, write->tx->number, id);
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(who.tree->broker->catalog, &step->topic_id);
+    rehearse_ask(&who,
+                 (struct rehearsal_question){ACL_WRITE, ACL_TRANSACTIONAL_ID, slice_of(id), 0});
+    if (step->kind == STEP_BATCH && topic != NULL)
+        rehearse_ask(&who,
+                     (struct rehearsal_question){ACL_WRITE, ACL_TOPIC, slice_of(topic->name), 0});
+    if (step->kind == STEP_OFFSET || step->kind == STEP_READ) {
+        rehearse_ask(&who, (struct rehearsal_question){ACL_READ, ACL_GROUP, step->group, 0});
+        rehearse_ask(&who, (struct rehearsal_question){ACL_READ, ACL_TOPIC, step->topic, 0});
+    }
+}
+
 static void first_step_start(struct tx *tx)
 {
     struct client_transaction *producer = &tx->producer;
@@ -342,6 +365,7 @@ static void first_step_start(struct tx *tx)
         return;
     }
     struct step *step = container_of(steps->list.next, struct step, link);
+    step_rehearse(write, step);
     if (step->kind == STEP_ABORT)
         tx->broken = ERROR_NONE;
     if (write->op.complete)
@@ -432,6 +456,7 @@ struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const cha
         return NULL;
     op_begin(&write->op, tx->tree, request, tx->inode, verb);
     write->op.caller = tx->caller;
+    write->op.rehearsed = rehearse_user(tx->tree, request);
     write->op.reply = reply;
     write->op.cancel = write_cancel;
     write->op.release = write_release;
