@@ -10,6 +10,8 @@
 #include "wire/api_create_acls.h"
 #include "wire/api_delete_acls.h"
 
+#include <stdlib.h>
+
 enum {
     CREATE_ACLS_VERSION = 3,
     DELETE_ACLS_VERSION = 3,
@@ -208,16 +210,86 @@ static bool pass_await(struct node_op *op, struct typed_text reader, bool is_fir
     return true;
 }
 
+/* ---- an edited listing ----
+ *
+ * Writing only adds rules, so a line that was deleted in an editor keeps its right. The writer must
+ * hear of that. A text counts as a listing if it repeats a stored rule with the listing's tab. */
+
+struct omission {
+    const struct broker *broker;
+    uintptr_t *named; /* The addresses of the stored values of the text's rules, sorted. */
+    size_t named_count;
+    uint32_t count;
+    struct text first;
+};
+
+static int address_compare(const void *left, const void *right)
+{
+    const uintptr_t *a = left, *b = right;
+    return (*a > *b) - (*a < *b);
+}
+
+static void omission_note(void *context, const struct acl_pattern *pattern,
+                          const struct acl_rule *rule)
+{
+    struct omission *omission = context;
+    uintptr_t value = (uintptr_t)acls_value(omission->broker, pattern, rule);
+    if (bsearch(&value, omission->named, omission->named_count, sizeof value, address_compare))
+        return;
+    if (omission->count++ == 0)
+        acl_line_format(pattern, rule, ACL_LINE_QUOTED, &omission->first);
+}
+
+/* Sets the reason if the input is a listing that lacks stored rules. False: the op is complete. */
+static bool omission_find(struct node_op *op, char ret_reason[sizeof op->reason])
+{
+    struct omission omission = {.broker = op->op.tree->broker};
+    struct typed_text reader = typed_text_start(op->input, TYPED_SETTINGS), counter = reader;
+    struct acl_line line;
+    struct slice text;
+    bool is_listing = false;
+    while (typed_text_next(&counter, &text))
+        continue;
+    omission.named = node_op_allocate(op, counter.line + 1, sizeof *omission.named);
+    if (omission.named == NULL)
+        return false;
+    while (typed_text_next(&reader, &text) && acl_line_parse(text, &line) == NULL) {
+        const char *value = acls_value(omission.broker, &line.pattern, &line.rule);
+        omission.named[omission.named_count++] = (uintptr_t)value;
+        is_listing |= value != NULL && !line.removes && memchr(text.data, '\t', text.size) != NULL;
+    }
+    if (!is_listing)
+        return true;
+    qsort(omission.named, omission.named_count, sizeof *omission.named, address_compare);
+    acls_each(omission.broker, omission_note, &omission);
+    if (omission.count > 0)
+        (void)snprintf(ret_reason, sizeof op->reason,
+                       "the lines are stored, but a rule stays when its line is left out (%u "
+                       "here): append with >> to keep such rules, or remove each, as in echo "
+                       "'remove %s' > .acls",
+                       omission.count, omission.first.failed ? "RULE" : omission.first.bytes);
+    text_done(&omission.first);
+    return true;
+}
+
 static void acls_store_await(struct node_op *op)
 {
+    char omitted[sizeof op->reason] = "";
     struct acl_line line;
     struct typed_text whole = typed_text_start(op->input, TYPED_SETTINGS), rest = whole;
     if (input_refused(op))
         return;
+    /* A repeated store finds its own new rules stored. */
+    if (op->overwrites && !op->may_go_on && !op->op.is_again && !omission_find(op, omitted))
+        return;
     /* DENY rules at the top need no first pass. */
     for (bool is_at_top = true; is_at_top;)
         is_at_top = line_next(&rest, &line) && comes_first(&line);
-    if (op->only_checks || (pass_await(op, rest, true) && pass_await(op, whole, false)))
+    if (!op->only_checks && (!pass_await(op, rest, true) || !pass_await(op, whole, false)))
+        return;
+    if (omitted[0] != '\0')
+        node_op_fail(op, ERROR_INVALID_REQUEST, "%s", omitted);
+    else
         node_op_done(op, ERROR_NONE);
 }
 

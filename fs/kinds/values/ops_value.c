@@ -25,6 +25,7 @@ struct value_file {
     bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
     struct kept_value kept;    /* The fields from `request` on are up to date. */
     bool is_restored;          /* The topic is being restored: see fs/tree/restore.h. */
+    bool overwrites;           /* It is known to be opened without O_APPEND. */
     atomic_bool awaits_schema; /* It was opened to take one, and nothing is written yet. */
     size_t kept_size;          /* The bytes of text in KEPT_VALUE. */
 };
@@ -180,6 +181,7 @@ static void give_input(struct node_op *op, const struct open_file *file, struct 
     op->input_text = input;
     op->input = slice_from(input.bytes, input.size);
     op->by_maker = state_of(file)->is_restored;
+    op->overwrites = state_of(file)->overwrites;
 }
 
 /* Notes that the op has taken the value, in case the kernel repeats its request. */
@@ -520,6 +522,7 @@ static void value_open(struct node_op *op, struct inode *inode)
     if (file == NULL)
         return;
     state_of(file)->is_restored = (op->flags & O_EXCL) != 0;
+    state_of(file)->overwrites = (op->flags & O_APPEND) == 0;
     state_of(file)->awaits_schema = is_schema(file) && (op->flags & (O_TRUNC | O_APPEND)) != 0;
     small_file_render(op);
 }

@@ -42,4 +42,4 @@ done
 changes=$(in_order '' "${!wanted[@]}" && in_order 'remove ' "${!surplus[@]}" | tac)
 [ -n "$changes" ] || exit 0
 cat -n <<< "$changes" # A refusal names the number of its line.
-topicfs files write .acls <<< "$changes"
+topicfs files append .acls <<< "$changes"
