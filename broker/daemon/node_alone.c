@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A node that has never had another member, and whose list names other nodes. Either it is the
- * first node of a growing cluster, or it is a second cluster by mistake. It asks the list before it
- * serves, and again until another node has joined it.
+ * first node of a growing cluster, or it is a second cluster by mistake. Silent peers do not tell
+ * which. So a node with unused data moves it away, and starts as a new node. Any other asks the
+ * list before it serves, and again until another node has joined it.
  *
  *   no listed node is in another cluster --> it serves
- *   one is --its data is unused--> it moves that data away, and joins
- *        '---otherwise-----------> it serves only reads, and takes no node in
+ *   one is --------------------------------> it serves only reads, and takes no node in
  *
  * Only a start decides, while no client can write and no node can join. So a running node starts
  * again when the answer changes. */
@@ -230,23 +230,31 @@ static enum error asking_begin(struct node *node)
     return error;
 }
 
+static void start_as_new(struct node *node)
+{
+    enum error error = unused_data_leave(&node->data, "it now has other nodes", &node->failure);
+    if (error == ERROR_NONE)
+        node_restart(node);
+    else
+        node_start_failed(node, error, "start as a new node");
+}
+
 bool node_alone_look(struct node *node)
 {
     struct node_alone *alone = &node->alone;
     if (!alone->asks)
         return true;
+    if (alone->is_unused) {
+        start_as_new(node);
+        return false;
+    }
     enum error error = asking_begin(node);
     if (error == ERROR_NONE && !node_wait(node, &alone->looked, CONTROL_FOREVER))
         return false;
     if (error == ERROR_NONE && alone->is_stray)
-        error = alone->is_unused
-                    ? unused_data_leave(&node->data, "a node of its list is in another cluster",
-                                        &node->failure)
-                    : stored_read(node, &node->minority.catalog, &node->failure);
+        error = stored_read(node, &node->minority.catalog, &node->failure);
     if (error != ERROR_NONE)
         node_start_failed(node, error, "ask the other nodes");
-    else if (alone->is_stray && alone->is_unused)
-        node_restart(node);
     return node->state == NODE_STARTING;
 }
 

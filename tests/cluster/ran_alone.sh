@@ -77,9 +77,13 @@ check 'the way out makes it a member' wait_for 20 shows 'first second' "$one/ord
 ran_alone 1
 cut_between 1 2
 cut_between 1 3
-member_start 1 node.id=1
+member_launch 1 "$cluster_list" node.id=1
+check 'an unused node waits for silent peers, like a new one' wait_for 30 grep -q "$cluster_net.2:9092 (it does not answer" "$TEST_DIR/1/node.log"
+check_not 'and takes no record alone' kafka_writes 1 orders refused 1000
+check_equal 'because it has not started' 0 "$(starts 1)"
 heal 1
-check 'an unused node also joins when the others answer late' wait_for 30 shows 'first second' "$one/orders/0"
+member_await 1
+check 'it joins when the others answer late' wait_for 30 shows 'first second' "$one/orders/0"
 
 # Node 4 grows by a node with a lower id, which leaves no trace in the metadata when it is removed.
 member_open 4
