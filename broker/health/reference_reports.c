@@ -436,7 +436,7 @@ const struct reference_entry reference_reports[] = {
      "disk. The replica takes no writes until it is copied anew, or the node restarts."},
     {"unused_data_moved",
      "This node had only run alone and held nothing of a user, as after the package's first start. "
-     "It has moved its files to topicfs.unused.N in log.dirs, and joins the nodes of its list. You "
+     "It has moved its files to topicfs.unused.N in log.dirs, and starts as a new node. You "
      "may remove that directory."},
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "

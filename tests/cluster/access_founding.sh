@@ -78,7 +78,8 @@ erase_all
 member_launch 1 '' topicfs.token.file= listeners=PLAINTEXT://127.0.0.1:9092
 member_await 1 || finish
 member_stop 1
-for number in 1 2 3; do member_start $number "$with_logins"; done
+for number in 1 2 3; do member_launch $number "$cluster_list" "$with_logins"; done
+for number in 1 2 3; do member_await $number || finish; done
 populate 1
 check_equal "a cluster denies if it grows from the package's first start" 'closed closed closed' "$(doors 1 2 3)"
 erase_all
