@@ -55,6 +55,7 @@ static enum error topic_tell(struct request *request, const struct catalog_topic
         .batch_bytes_max = config.log.segment_bytes < config.max_message_bytes
                                ? (int32_t)config.log.segment_bytes
                                : config.max_message_bytes,
+        .retention_ms = config.log.delete_enabled ? config.log.retention_ms : -1,
         .delete_retention_ms =
             config_topic_number(broker->config, topic->config, "delete.retention.ms")};
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)

@@ -64,6 +64,11 @@ check_error 'a mistyped name is refused' 'set aside order' aside discard order -
 check_error 'and so is a mistyped kind' 'not record:' aside discard orders --accept record
 check_error 'discard needs a name' 'needs TOPIC' aside discard
 
+mkdir "$east/brief"
+echo 1s > "$east/brief/.config/retention.ms"
+check_error 'records that retention would remove are a doubt' 'orders/0 has 2 records older than retention.ms of brief' aside restore orders --into brief
+check 'and none is written' ends_at east brief 0
+echo 1d > "$east/orders/.config/retention.ms"
 for run in first second; do
     check "the $run restore" tell restore orders torn/0 accounts
     check 'gives the committed records once' has orders 'both west paid plain'
@@ -90,6 +95,7 @@ mkdir "$east/remade"
 for topic in deleted remade; do
     check_error "$topic: another topic of that name gets nothing" "$topic/0 is left out" aside restore $topic
 done
+check 'a doubt about retention can be accepted' tell restore remade --into brief --accept retention
 check 'another topic takes them' tell restore deleted remade --into found
 check 'and is made for that' has found 'lost lost'
 check 'discard' tell discard deleted

@@ -226,7 +226,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
     [OPTION_INCLUDE] = {"include", "KIND,...", .kinds = "undecided,newer,uncompared,results",
         .help = "Also restore records of these kinds"},
     [OPTION_ALL_ASIDE] = {"all", .yields = true, .help = "Take everything, in place of WHAT"},
-    [OPTION_ASIDE_ACCEPT] = ACCEPT("nodes,topics,comparison,damage,records,results,schemas"),
+    [OPTION_ASIDE_ACCEPT] =
+        ACCEPT("nodes,topics,comparison,damage,records,results,retention,schemas"),
     [OPTION_VERBOSE] = {"verbose", .letter = 'v',
         .help = "Name all newer keys and undecided records, not only 20"},
 };

@@ -36,8 +36,39 @@ static void plan_doubt(const struct aside_copy *fork, const char *label)
                   label);
 }
 
+/* The records keep their timestamps, and `discard` would count them as restored. */
+static void retention_doubt(struct aside_copy *fork, const aside_topic *target, const char *label)
+{
+    struct aside_command *command = fork->command;
+    struct aside_planning planning;
+    struct aside_records records;
+    uint64_t count = 0;
+    if (target == NULL || target->retention_ms < 0)
+        return;
+    int64_t kept_ms = wall_clock_ms() - target->retention_ms;
+    enum error error = aside_copy_plan(fork, target, &planning);
+    if (error == ERROR_NONE) {
+        aside_records_init(&records, &planning.plan);
+        while (aside_records_next(&records)) {
+            int64_t time_ms = records.cursor.record.timestamp;
+            count += aside_goes_back(*records.fate, command->included) && time_ms >= 0 &&
+                     time_ms < kept_ms;
+        }
+        error = aside_records_done(&records);
+    }
+    aside_plan_done(&planning.plan);
+    if (error != ERROR_NONE)
+        doubt_add(&command->doubts, "retention", "%s: the age of its records is not known: %s",
+                  label, aside_problem(command, error));
+    else if (count > 0)
+        doubt_add(&command->doubts, "retention",
+                  "%s has %" PRIu64 " record%s older than retention.ms of %.*s, which may remove "
+                  "them at once: raise it, or name a new topic with --into",
+                  label, count, plural((int64_t)count), SLICE_PRINT(target->name));
+}
+
 /* False: the fork is left out. */
-static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
+static bool fork_check(struct aside_copy *fork, const aside_topic *into)
 {
     struct aside_command *command = fork->command;
     const char *label = aside_copy_label(fork);
@@ -89,6 +120,7 @@ static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
                   "%s: records that were restored have expired since, and would return again",
                   label);
     plan_doubt(fork, label);
+    retention_doubt(fork, target, label);
     return true;
 }
 
