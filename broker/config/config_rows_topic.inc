@@ -61,7 +61,8 @@ TOPIC_NUMBER(LONG, "local.retention.ms", "-2", -2, INT64_MAX, "log.local.retenti
              "the bucket. With -2 the value of retention.ms applies."),
 TOPIC_NUMBER(LONG, "max.compaction.lag.ms", LONG_MAX_TEXT, 1, INT64_MAX,
              "log.cleaner.max.compaction.lag.ms",
-             "The longest time in milliseconds that a record may wait for its first compaction."),
+             "The longest time in milliseconds that a record may wait for its first compaction. "
+             "The largest value stands for a week."),
 TOPIC_NUMBER(INT, "max.decompressed.message.bytes", "2147483639", 1, INT32_MAX - 8,
              "max.decompressed.message.bytes",
              "The largest record accepted in a compressed batch, in bytes after decompression."),

@@ -8,6 +8,7 @@
 #include "log/cleaning_state.h"
 #include "log/log_state.h"
 #include "log/misdated.h"
+#include "log/overdue.h"
 
 #include <string.h>
 
@@ -50,11 +51,11 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
                    now_ms - log->config.min_compaction_lag_ms;
     if (error != ERROR_NONE || !*ret_old)
         return error;
-    if (cleanable->dirty_bytes == 0 && log->config.max_compaction_lag_ms > 0 &&
-        log->config.max_compaction_lag_ms < INT64_MAX) {
+    if (cleanable->dirty_bytes == 0 &&
+        (compaction_lag_is_set(&log->config) || compaction_lag_has_rested(log, segment, now_ms))) {
         error = first_timestamp_learn(log, segment, lookup);
         int64_t first = log_misdated_correct(log, segment->next_offset, segment->first_timestamp);
-        cleanable->overdue = first >= 0 && first < now_ms - log->config.max_compaction_lag_ms;
+        cleanable->overdue = first >= 0 && first < now_ms - compaction_lag_ms(&log->config);
     }
     cleanable->dirty_bytes += (int64_t)segment->size_bytes;
     return error;
@@ -299,13 +300,27 @@ static enum error group_replace(struct log_cleaning *cleaning, struct log *log, 
     return log_segments_replace(log, first, cleaning->group_count, cleaning->output);
 }
 
-static int64_t next_due_ms(const struct log_cleaning *cleaning)
+static int64_t released_due_ms(const struct log_cleaning *cleaning)
 {
     const struct log_cleaning_options *options = &cleaning->options;
     const struct log_purges *before = &cleaning->purges_before;
     if (is_released(before, options->purge_limit))
         return cleaning->horizon_ms;
     return before->due_ms > options->now_ms - options->expiry_lag_ms ? before->due_ms : 0;
+}
+
+/* A tombstone names its key, so a quiet log is cleaned once more to remove it. That waits for the
+ * lag: each cleaning rewrites the whole log, and may find further tombstones. */
+static int64_t next_due_ms(const struct log_cleaning *cleaning)
+{
+    int64_t due_ms = released_due_ms(cleaning), tombstone_ms;
+    if (cleaning->tombstone_ms == 0 ||
+        __builtin_add_overflow(cleaning->options.now_ms, compaction_lag_ms(&cleaning->config),
+                               &tombstone_ms))
+        return due_ms;
+    if (tombstone_ms < cleaning->tombstone_ms)
+        tombstone_ms = cleaning->tombstone_ms;
+    return due_ms > 0 && due_ms < tombstone_ms ? due_ms : tombstone_ms;
 }
 
 /* Whether the cleaning is complete, and changes what log_purging_due looks at. */

@@ -41,6 +41,14 @@ static enum record_fate fate_by_horizon(const struct cleaning_fates *fates, int6
     return RECORD_GOES;
 }
 
+static void tombstone_note(const struct cleaning_fates *fates)
+{
+    struct log_cleaning *cleaning = fates->cleaning;
+    int64_t horizon_ms = fates->horizon_ms < 0 ? cleaning->horizon_ms : fates->horizon_ms;
+    if (cleaning->tombstone_ms == 0 || horizon_ms < cleaning->tombstone_ms)
+        cleaning->tombstone_ms = horizon_ms;
+}
+
 static enum record_fate fate(const struct batch_filter *filter, const struct record *record)
 {
     const struct cleaning_fates *fates = container_of(filter, struct cleaning_fates, filter);
@@ -52,7 +60,10 @@ static enum record_fate fate(const struct batch_filter *filter, const struct rec
     if (!slice_is_null(record->value))
         return RECORD_STAYS;
     /* Everything older of the key goes in this cleaning, before it comes here. */
-    return fate_by_horizon(fates, record->offset);
+    enum record_fate result = fate_by_horizon(fates, record->offset);
+    if (result != RECORD_GOES && record->offset < cleaning->options.purge_limit)
+        tombstone_note(fates);
+    return result;
 }
 
 /* The end of a transaction of which nothing is left. */

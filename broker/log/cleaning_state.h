@@ -95,6 +95,7 @@ struct log_cleaning {
     int64_t purged_offset; /* The end of the tombstones and markers that it has removed, */
     int64_t held_offset;   /* and of those that it has kept for a replica. */
     int64_t horizon_ms;    /* The others that have no horizon yet get this one. */
+    int64_t tombstone_ms;  /* The earliest horizon of a tombstone that stays. 0: there is none. */
 
     uint32_t group_first;
     uint32_t group_count;

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/misdated.h"
+#include "log/overdue.h"
 #include "log/shared_start.h"
 #include "log/shedding.h"
 
@@ -359,6 +360,8 @@ enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct lo
     int64_t local_start = -1;
     if (count == 0 && log->tier != NULL)
         local_start = local_start_due(log, wall_clock_ms, &rolls);
+    if (count == 0 && local_start < 0 && !rolls)
+        rolls = log_active_is_overdue(log, wall_clock_ms);
     if (local_start < 0 && log->tier != NULL)
         log_lookup_end(&log->tier->lookup);
     bool only_lists = count == 0 && !rolls && local_start < 0 && !log_has_left_overs(log) &&

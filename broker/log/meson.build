@@ -62,6 +62,7 @@ log_sources = files(
     'lookup.c',
     'lookup_await.c',
     'misdated.c',
+    'overdue.c',
     'packed_table.c',
     'partition_name.c',
     'piece.c',

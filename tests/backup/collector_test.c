@@ -106,16 +106,25 @@ static void a_deleted_topic_stays_for_the_stated_time(void **state)
     assert_all_sound(scene);
 }
 
-static void an_idle_cluster_removes_nothing_and_only_lists(void **state)
+static void an_idle_cluster_loses_deleted_records_and_keeps_the_others(void **state)
 {
     struct scene *scene = *state;
-    backup_node_delete_records(scene->node, "orders", 0, 30);
-    backup_node_run(scene->node, 3 * GRACE_MS);
+    char piece[BUCKET_KEY_BYTES];
+    first_key(scene, "/pieces/", piece);
+    (void)backup_node_topic(scene->node, "kept", 1, "");
+    backup_node_fill(scene->node, "kept", 0, 40);
+    backup_node_delete_topic(scene->node, "orders", false);
+    backup_node_run(scene->node, KEEP_MS - 1000);
+    assert_non_null(simulated_store_find(scene->store, piece));
+    backup_node_run(scene->node, 5 * GRACE_MS);
+    assert_null(simulated_store_find(scene->store, piece));
+
     const struct simulated_store_counts *counts = simulated_store_counts(scene->store);
-    uint64_t others = counts->requests - counts->by_verb[BUCKET_LIST];
+    uint64_t puts = counts->by_verb[BUCKET_PUT];
     backup_node_run(scene->node, 10 * KEEP_MS);
-    assert_int_equal(counts->requests - counts->by_verb[BUCKET_LIST], others);
+    assert_in_range(counts->by_verb[BUCKET_PUT] - puts, 1, 10 * KEEP_MS / GRACE_MS);
     assert_true(count(scene, "/pieces/") > 0);
+    assert_all_sound(scene);
 }
 
 static void an_unnamed_object_goes_after_the_grace(void **state)
@@ -322,7 +331,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_set_of_ids_grows),
         WITH_SCENE(a_deleted_topic_stays_for_the_stated_time),
-        WITH_SCENE(an_idle_cluster_removes_nothing_and_only_lists),
+        WITH_SCENE(an_idle_cluster_loses_deleted_records_and_keeps_the_others),
         WITH_SCENE(an_unnamed_object_goes_after_the_grace),
         WITH_SCENE(a_clock_that_returns_removes_no_new_object),
         WITH_SCENE(a_damaged_manifest_stops_the_sweep),

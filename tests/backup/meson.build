@@ -5,6 +5,7 @@ foreach name : [
     'collector_test',
     'compacted_tiers_test',
     'checkpoint_test',
+    'erasure_test',
     'fixture_test',
     'manifest_test',
     'object_test',

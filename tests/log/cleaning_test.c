@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compaction: of each key the newest record stays, at its offset. */
 #include "log/cleaning_fixture.h"
+#include "log/purges.h"
 
 static struct keyed_records written;
 static struct keyed_records found;
@@ -84,11 +85,85 @@ static void what_is_not_settled_is_left_alone(void **state)
     fixture_done(&fixture);
 }
 
+/* Lets the time pass, and does what retention and the cleaner then would. True: it has compacted.
+ */
+static bool compacts_after(struct fixture *fixture, int64_t hours, int64_t *cleaned)
+{
+    struct log_cleanable cleanable;
+    uint32_t deleted;
+    simulated_executor_run_for(fixture->time, hours * 3600000);
+    int64_t now_ms = executor_wall_clock_ms(fixture->executor);
+    assert_int_equal(log_retention(fixture->log, now_ms, &deleted), ERROR_NONE);
+    assert_int_equal(fixture_sync(fixture->log), ERROR_NONE);
+    log_visible_advance(fixture->log, log_end_offset(fixture->log));
+    assert_int_equal(log_cleanable(fixture->log, INT64_MAX, *cleaned, now_ms, NULL, &cleanable),
+                     ERROR_NONE);
+    if (!log_cleanable_due(fixture->log, &cleanable))
+        return log_purging_due(fixture->log, &cleanable, INT64_MAX, now_ms);
+    keyed_clean_all(fixture->log, &written, &found, now_ms, cleaned);
+    return true;
+}
+
+static void a_quiet_log_loses_a_deleted_key_by_default(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct random random;
+    int64_t cleaned = -1;
+    keyed_init(&fixture, &written, &random, 1);
+    fixture.config.min_cleanable_ratio = 1;
+    log_configure(fixture.log, &fixture.config);
+    assert_int_equal(keyed_append(fixture.log, &written, (int[]){1, 2}, 2, CODEC_NONE), ERROR_NONE);
+    assert_int_equal(keyed_append(fixture.log, &written, (int[]){-2}, 1, CODEC_NONE), ERROR_NONE);
+    assert_false(compacts_after(&fixture, 6 * 24, &cleaned));
+    assert_true(compacts_after(&fixture, 2 * 24, &cleaned));
+    assert_false(found.each[0].is_there);
+    assert_true(found.each[1].is_there && found.each[2].is_there);
+    assert_false(compacts_after(&fixture, 6 * 24, &cleaned));
+    assert_true(compacts_after(&fixture, 2 * 24, &cleaned)); /* For the tombstone. */
+
+    /* The timestamps are two weeks old by now, as in a load of old records. */
+    fixture_close(&fixture, true);
+    fixture_open(&fixture, true, cleaned);
+    log_purges_note(fixture.log, (struct log_purges){0});
+    assert_int_equal(keyed_append(fixture.log, &written, (int[]){2}, 1, CODEC_NONE), ERROR_NONE);
+    assert_false(compacts_after(&fixture, 1, &cleaned));
+    assert_true(compacts_after(&fixture, 6, &cleaned));
+    fixture_done(&fixture);
+}
+
+static void rare_records_do_not_keep_an_expired_one(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct random random;
+    int64_t cleaned = -1;
+    keyed_init(&fixture, &written, &random, 1);
+    fixture.config.compact_enabled = false;
+    fixture.config.delete_enabled = true;
+    fixture.config.segment_bytes = 1 << 20;
+    log_configure(fixture.log, &fixture.config);
+    /* Each record comes before the newest one has expired. */
+    for (int64_t offset = 0; offset < 8; offset++) {
+        assert_int_equal(keyed_append(fixture.log, &written, (int[]){1}, 1, CODEC_NONE),
+                         ERROR_NONE);
+        log_visible_advance(fixture.log, offset + 1);
+        fixture.config.retention_ms = executor_wall_clock_ms(fixture.executor) +
+                                      INT64_C(2) * 3600000 - fixture_timestamp(offset);
+        log_configure(fixture.log, &fixture.config);
+        assert_false(compacts_after(&fixture, 2, &cleaned));
+        assert_in_range(offset - log_start_offset(fixture.log), 0, 2);
+    }
+    fixture_done(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_newest_record_of_each_key_stays),
         cmocka_unit_test(what_is_not_settled_is_left_alone),
+        cmocka_unit_test(a_quiet_log_loses_a_deleted_key_by_default),
+        cmocka_unit_test(rare_records_do_not_keep_an_expired_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -298,6 +298,16 @@ static enum error head_fill(struct assembly *assembly)
     return error != ERROR_NONE ? error : ahead_fill(rounds, assembly->base, next);
 }
 
+/* Checkpoints age only while newer ones are written. An idle cluster would keep deleted records in
+ * the bucket for ever. */
+static bool is_a_grace_old(const struct rounds *rounds, const struct checkpoint *base)
+{
+    int64_t now_ms = executor_expiry_clock_ms(rounds->executor);
+    if (now_ms > rounds->round.started_ms)
+        now_ms = rounds->round.started_ms;
+    return now_ms - base->name.time_ms >= rounds_setting(rounds, "topicfs.backup.grace.ms");
+}
+
 enum error assembly_make(struct rounds *rounds)
 {
     static const struct checkpoint no_base;
@@ -313,8 +323,8 @@ enum error assembly_make(struct rounds *rounds)
     if (base != NULL && !assembly.has_changed &&
         base->catalog_hash == catalog_hash(rounds->broker->catalog) &&
         (base->name.is_whole || round->is_torn) && rounds->opening.last_ms == base->name.time_ms &&
-        !gone_has_expired(rounds, base) && !ahead_has_news(rounds) &&
-        !copies_want_checkpoint(rounds)) {
+        !is_a_grace_old(rounds, base) && !gone_has_expired(rounds, base) &&
+        !ahead_has_news(rounds) && !copies_want_checkpoint(rounds)) {
         checkpoint_free(round->next);
         round->next = NULL;
         return ERROR_NONE;

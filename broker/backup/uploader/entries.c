@@ -362,6 +362,7 @@ static void gate_cleaned(struct cleaner_gate *gate, struct partition *partition)
     struct upload_entry *entry = entry_find(uploader, partition);
     if (entry == NULL)
         return;
+    entry->known.is_renewed = false;
     upload_mark(entry, false);
     if (entry->job != NULL)
         executor_timer_start(uploader->executor, &uploader->turn_timer, 0);

@@ -178,7 +178,7 @@ static void plan_whole(struct upload_job *job, const struct upload_view *view)
                         partition_cleaned_offset(partition) > kept_end(job, view);
     if (!is_compacted || log_local_start(view->log) > view->start_offset)
         return;
-    job->is_optional = !view->is_outdated && upload_has_shrunk(job->entry, view);
+    job->is_optional = !view->is_outdated && upload_needs_renewal(job->entry, view);
     job->is_whole = job->is_optional || view->is_outdated || job->kept_count == 0;
     if (job->is_whole)
         job->kept_count = 0;
@@ -276,8 +276,11 @@ static void succeed(struct upload_job *job, const struct uuid *id)
     known->checked_id = *id;
     if (job->is_whole || job->changes)
         known->is_cleaned_beyond = false;
-    if (job->is_whole)
+    if (job->is_whole) {
         known->doubt_offset = 0;
+        known->is_renewed = true;
+        known->awaits_renewal = false;
+    }
 }
 
 static enum error store_await(struct procedure *self, struct upload_job *job,

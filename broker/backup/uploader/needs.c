@@ -108,17 +108,6 @@ struct upload_view upload_view_of(struct upload_entry *entry)
     return view;
 }
 
-bool upload_has_shrunk(const struct upload_entry *entry, const struct upload_view *view)
-{
-    if (partition_damage(entry->partition) >= 0) /* Missing segments make a log smaller too. */
-        return false;
-    return partition_config(entry->partition)->log.compact_enabled && entry->known.is_measured &&
-           entry->known.from.offset == view->from_offset &&
-           entry->known.shrink_ms <= executor_monotonic_ms(entry->uploader->executor) &&
-           log_stable_offset(view->log) >= view->from_offset &&
-           view->head.batch_bytes > 2 * (log_size_bytes(view->log) - entry->backlog_bytes);
-}
-
 /* ---- how much is in no piece? ---- */
 
 static enum error measure(struct upload_entry *entry, const struct upload_view *view)
@@ -164,11 +153,10 @@ static int64_t period_ms(const struct upload_entry *entry)
 
 /* Each partition has its own moment in every period of the wall clock. That spreads the uploads,
  * and needs no memory of the age across restarts and elections. */
-static int64_t due_ms(const struct upload_entry *entry, int64_t now_ms)
+static int64_t due_ms(const struct upload_entry *entry, uint64_t period, int64_t since_ms,
+                      int64_t now_ms)
 {
     struct uuid id = partition_topic_id(entry->partition);
-    int64_t since_ms = entry->known.waiting_ms;
-    uint64_t period = (uint64_t)period_ms(entry);
     uint64_t hash = (load_be64(id.bytes) + (uint64_t)partition_index(entry->partition)) *
                     UINT64_C(0x9e3779b97f4a7c15);
     uint64_t phase = (hash ^ hash >> 29) % period;
@@ -180,7 +168,11 @@ static int64_t due_ms(const struct upload_entry *entry, int64_t now_ms)
 
 static void look_again(struct upload_entry *entry, int64_t delay_ms)
 {
-    executor_timer_start(entry->uploader->executor, &entry->timer, smaller(delay_ms, TIMER_MS_MAX));
+    struct executor *executor = entry->uploader->executor;
+    delay_ms = smaller(delay_ms, TIMER_MS_MAX);
+    if (!timer_running(&entry->timer) ||
+        entry->timer.due_ms > executor_monotonic_ms(executor) + delay_ms)
+        executor_timer_start(executor, &entry->timer, delay_ms);
 }
 
 static void flush_consider(struct upload_entry *entry, const struct upload_view *view,
@@ -194,13 +186,62 @@ static void flush_consider(struct upload_entry *entry, const struct upload_view 
     known->is_waiting = known->stable_bytes > 0;
     if (!known->is_waiting || known->flush_offset > view->from_offset)
         return;
-    int64_t wait_ms = due_ms(entry, now_ms) - now_ms;
+    int64_t wait_ms = due_ms(entry, (uint64_t)period_ms(entry), known->waiting_ms, now_ms) - now_ms;
     if (wait_ms <= 0)
         known->flush_offset = stable;
     else if (config->compact_enabled || config->remote_enabled)
         known->flush_offset = log_sealed_offset(view->log, stable);
     if (wait_ms > 0)
         look_again(entry, wait_ms);
+}
+
+/* ---- when are the pieces of a compacted log replaced? ---- */
+
+/* The log's bytes at the offsets of the pieces. -1: it is not compacted, or cannot replace them. */
+static int64_t compacted_bytes(const struct upload_entry *entry, const struct upload_view *view)
+{
+    /* Missing segments make a damaged log smaller too. */
+    if (partition_damage(entry->partition) >= 0 ||
+        !partition_config(entry->partition)->log.compact_enabled || !entry->known.is_measured ||
+        entry->known.from.offset != view->from_offset || uuid_is_zero(&view->head.id) ||
+        log_stable_offset(view->log) < view->from_offset ||
+        log_local_start(view->log) > view->start_offset)
+        return -1;
+    return log_size_bytes(view->log) - entry->backlog_bytes;
+}
+
+/* Any other size counts, because a batch grows when its tombstone gets a horizon. One upload in
+ * each topicfs.backup.keep.ms adds at most two copies of the log to the bucket. */
+static void renewal_consider(struct upload_entry *entry, const struct upload_view *view,
+                             int64_t now_ms)
+{
+    struct upload_knowledge *known = &entry->known;
+    int64_t bytes = compacted_bytes(entry, view);
+    if (bytes < 0)
+        return;
+    if (known->is_renewed || bytes == view->head.batch_bytes) {
+        known->awaits_renewal = false;
+        return;
+    }
+    const struct config_set *config = entry->uploader->backup->broker->config;
+    uint64_t period = (uint64_t)config_node_number(config, "topicfs.backup.keep.ms");
+    int64_t turn_ms = due_ms(entry, period, now_ms, now_ms);
+    known->renewal_ms = known->awaits_renewal ? smaller(known->renewal_ms, turn_ms) : turn_ms;
+    known->awaits_renewal = true;
+    int64_t wait_ms =
+        (known->renewal_ms > known->shrink_ms ? known->renewal_ms : known->shrink_ms) - now_ms;
+    if (wait_ms > 0)
+        look_again(entry, wait_ms);
+}
+
+bool upload_needs_renewal(const struct upload_entry *entry, const struct upload_view *view)
+{
+    const struct upload_knowledge *known = &entry->known;
+    int64_t bytes = compacted_bytes(entry, view);
+    int64_t now_ms = executor_monotonic_ms(entry->uploader->executor);
+    return bytes >= 0 && known->shrink_ms <= now_ms &&
+           (view->head.batch_bytes > 2 * bytes ||
+            (known->awaits_renewal && known->renewal_ms <= now_ms));
 }
 
 /* ---- a look ---- */
@@ -219,14 +260,16 @@ static void queue(struct upload_entry *entry, const struct upload_view *view, en
 {
     const struct upload_knowledge *known = &entry->known;
     int64_t now_ms = executor_monotonic_ms(entry->uploader->executor);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
         flush_consider(entry, view, now_ms);
+        renewal_consider(entry, view, now_ms);
+    }
     if (entry->job != NULL)
         return;
     bool is_due = error != ERROR_NONE || view->is_outdated || view->drops ||
                   known->stable_bytes >= entry->uploader->piece_bytes ||
                   (known->is_waiting && known->flush_offset > view->from_offset) ||
-                  upload_has_shrunk(entry, view);
+                  upload_needs_renewal(entry, view);
     bool is_ready = !list_empty(&entry->queue_link) && entry->ranked_bytes == 0;
     if (is_due && is_ready)
         return; /* It keeps its place. */
@@ -253,7 +296,9 @@ void upload_look(struct upload_entry *entry)
     }
     struct upload_view view = upload_view_of(entry);
     enum error error = ERROR_NONE;
-    if (view.log == NULL && !view.is_outdated && !view.drops &&
+    /* Only an open log tells whether it was compacted since its upload. */
+    bool is_compacted = partition_cleaned_offset(entry->partition) > view.start_offset;
+    if (view.log == NULL && !view.is_outdated && !view.drops && !is_compacted &&
         view.high_watermark == view.from_offset) {
         entry->known.from = (struct log_anchor){.offset = view.from_offset};
         entry->known.is_measured = true;

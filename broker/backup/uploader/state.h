@@ -37,7 +37,11 @@ struct upload_knowledge {
     int64_t flush_offset; /* Everything below is to be uploaded, also as a small piece. */
     int64_t retry_ms;     /* No job begins before. */
     int64_t back_off_ms;
-    int64_t shrink_ms; /* No job that only saves space begins before. */
+    int64_t shrink_ms; /* No job that only replaces pieces begins before. */
+    bool is_renewed;   /* The log was uploaded whole, and not compacted since. */
+    /* The pieces differ from the compacted log, and are replaced at `renewal_ms`. */
+    bool awaits_renewal;
+    int64_t renewal_ms;
 };
 
 /* One for each replica on this node. */
@@ -108,8 +112,9 @@ struct upload_view {
 bool upload_is_ours(const struct upload_entry *entry);
 /* Of a partition that this node leads. */
 struct upload_view upload_view_of(struct upload_entry *entry);
-/* Whether compaction has left less than half of the pieces' bytes. */
-bool upload_has_shrunk(const struct upload_entry *entry, const struct upload_view *view);
+/* Whether the pieces of a compacted log are to be replaced now: because they have twice its bytes,
+ * or because they may have deleted keys, and the partition's turn has come. */
+bool upload_needs_renewal(const struct upload_entry *entry, const struct upload_view *view);
 /* Measures the backlog, and queues the entry or sets its timer. Afterwards its lookup may be
  * pending. */
 void upload_look(struct upload_entry *entry);
@@ -147,7 +152,7 @@ struct upload_job {
     bool changes;        /* Even without a new piece. */
     bool is_whole;       /* All pieces come from one state of a compacted log. */
     bool is_flush;       /* The last piece may be small. */
-    bool is_optional;    /* It only saves space. */
+    bool is_optional;    /* It only replaces pieces. */
     int64_t next_offset; /* Pieces are cut from here to `end_offset`. */
     int64_t end_offset;
     int64_t left_bytes;
