@@ -54,8 +54,8 @@ struct restore_order {
 /* After a success restore_progress shows the job on this node. An order that repeats the running
  * job joins it, and has its failed partitions tried again. */
 void restore_begin(struct backup *backup, struct restore_order *order);
-/* Reads only `done`. The job then removes its unfinished topics and ends as RESTORE_CANCELLED.
- * A refill opens its partitions as they are instead. NOT_FOUND: no job runs. */
+/* Reads only `accept` and `done`. The job removes its unfinished topics and ends as
+ * RESTORE_CANCELLED. A refill opens its partitions as they are instead. NOT_FOUND: no job runs. */
 void restore_cancel(struct backup *backup, struct restore_order *order);
 
 enum restore_state {

@@ -10,7 +10,7 @@
 #define MIRROR_EXPOSURE_FORMAT                                                                     \
     "node %d enforces no access rules, so every client could read what the source guards. Set "    \
     "authorizer.class.name and super.users on all nodes and restart them, or mirror with "         \
-    "--no-acls (acls=false)"
+    "--no-acls (acls=false), and start with --accept rules"
 
 /* Returns a broker that does not enforce the rules which the mirror has copied, or -1. The mirror
  * copies no records meanwhile. Every node can tell that without asking the source. */

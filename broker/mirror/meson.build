@@ -11,6 +11,7 @@ mirror_sources = files(
     'control/losses.c',
     'control/misses.c',
     'control/obstacles.c',
+    'control/open_copies.c',
     'control/order.c',
     'control/origins.c',
     'control/progress.c',

@@ -146,9 +146,13 @@ static bool setting_send_await(struct node_op *op, const char *verb)
 /* "set" alone would make a removed mirror again. */
 static void setting_store_await(struct node_op *op)
 {
+    /* Only the order asks the source whether further topics would be exposed, and a shell ignores
+     * the result of close(2). So the write of that line gives the order. */
+    bool only_checks =
+        op->only_checks && !(op->may_go_on && strcmp(op->op.inode->name, "topics") == 0);
     if (op->input.size == 0) /* With an unset variable, it would copy every topic. */
         node_op_fail(op, ERROR_INVALID_REQUEST, "the value is empty: write one, or default");
-    else if (setting_send_await(op, "check") && (op->only_checks || setting_send_await(op, "set")))
+    else if (setting_send_await(op, "check") && (only_checks || setting_send_await(op, "set")))
         node_op_done(op, ERROR_NONE);
 }
 

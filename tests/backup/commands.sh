@@ -155,7 +155,7 @@ xargs rm < pieces
 check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offline verify bucket --checkpoint "$second")"
 
 # ---- the whole cluster ----
-start_node "${settings[@]}" authorizer.class.name=
+start_node "${settings[@]}" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS
 check_said 'a restore can do without damaged records' 3 '^records are missing' \
     "$(ask restore --topic orders --as rest --checkpoint "$second" --skip-damaged)"
 offline verify bucket --checkpoint "$second" > /dev/null
@@ -187,8 +187,8 @@ now > /dev/null
 check_said 'list shows the descent' 0 "restored from ${generation:0:8}" "$(offline list bucket)"
 check_said "a second restore names a user's topic" 1 'it has topic [a-z]' "$(ask restore --checkpoint "$second")"
 check_said 'a time before the restore is found in the parent' 0 "^restored topic earlier from checkpoint $second" \
-    "$(ask restore --topic orders --as earlier --checkpoint "$before_disaster")"
-check_said 'and so is a topic that was deleted then' 0 '^restored topic gone' "$(ask restore --topic gone)"
+    "$(ask restore --topic orders --as earlier --checkpoint "$before_disaster" --accept rules)"
+check_said 'and so is a topic that was deleted then' 0 '^restored topic gone' "$(ask restore --topic gone --accept rules)"
 check_equal 'with its record' purged "$(cat "$MOUNT/gone/0")"
 printf XXXX | dd of="whole/$generation/checkpoints/$second" bs=1 seek=20 conv=notrunc status=none
 check_said 'a damaged checkpoint points to the one before' 3 'the checkpoint before it, 2' "$(offline verify whole --checkpoint "$second")"

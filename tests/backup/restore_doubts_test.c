@@ -208,9 +208,35 @@ static void test_no_schema_id_is_given_twice_before_the_backup_answers(void **st
     }
 }
 
+static void test_cancelling_doubts_a_topic_that_takes_records(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(NULL);
+    struct backup_node *node = scene.old;
+    (void)backup_node_topic(node, "t", 2, "");
+    backup_node_fill(node, "t", 0, 100);
+    (void)backup_node_checkpoint(node);
+    simulated_store_faults(scene.store)->held = "/pieces/";
+    begin(node, (struct restore_order){.topic = "t", .new_name = "copy"});
+    backup_node_run(node, 2000);
+    (void)backup_node_produce(node, "copy", 1, "new=record");
+    struct restore_order order = give(node, whole, restore_cancel);
+    assert_true(order.is_doubted);
+    assert_non_null(strstr(order.notes, "copy would be deleted for good, but 1 of its 2"));
+    backup_node_run(node, 500);
+    assert_non_null(strstr(backup_node_read(node, "copy", 1, false), "new=record"));
+    order = give(node, (struct restore_order){.accept = "records"}, restore_cancel);
+    assert_int_equal(order.error, ERROR_NONE);
+    await(node, RESTORE_CANCELLED);
+    assert_null(catalog_topic_find(node->node.catalog, slice_of("copy")));
+    simulated_store_faults(scene.store)->held = NULL;
+    scene_free(&scene);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_cancelling_doubts_a_topic_that_takes_records),
         cmocka_unit_test(test_tails_without_their_checkpoint_refuse_a_restore),
         cmocka_unit_test(test_expired_records_refuse_a_restore_or_are_kept),
         cmocka_unit_test(test_a_shorter_retention_of_the_new_nodes_refuses_a_restore),

@@ -137,7 +137,8 @@ static void test_the_node_ends_or_the_job_is_cancelled_after_each_event(void **s
             backup_node_stop(fresh);
         if (nth % 3 != 2) {
             backup_node_start(fresh);
-        } else if (give(fresh, as_copy, restore_cancel).error == ERROR_NONE) {
+        } else if (give(fresh, (struct restore_order){.accept = "records"}, restore_cancel).error ==
+                   ERROR_NONE) {
             await(fresh, RESTORE_CANCELLED);
             begin(fresh, as_copy);
         }

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct restore_order whole;
+static const struct restore_order whole, accepting = {.accept = "records"};
 
 static void assert_same(struct backup_node *a, const char *a_topic, struct backup_node *b,
                         const char *b_topic, int32_t partition)
@@ -370,7 +370,7 @@ static void test_cancelling_removes_the_unfinished_topic(void **state)
     assert_non_null(topic_of(node, "copy"));
     struct checkpoint_name name;
     assert_true(restore_checkpoint(node->node.catalog, &name));
-    assert_int_equal(give(node, whole, restore_cancel).error, ERROR_NONE);
+    assert_int_equal(give(node, accepting, restore_cancel).error, ERROR_NONE);
     await(node, RESTORE_CANCELLED);
     assert_null(topic_of(node, "copy"));
     assert_non_null(topic_of(node, "orders"));
@@ -404,7 +404,7 @@ static void test_a_restore_in_part_does_not_replace_the_backup(void **state)
         if (skips) {
             restore(fresh, (struct restore_order){.skips_damage = true});
         } else {
-            assert_int_equal(give(fresh, whole, restore_cancel).error, ERROR_NONE);
+            assert_int_equal(give(fresh, accepting, restore_cancel).error, ERROR_NONE);
             await(fresh, RESTORE_CANCELLED);
         }
         pieces_damage(&scene, lost); /* The second change undoes the first. */

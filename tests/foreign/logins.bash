@@ -26,7 +26,7 @@ reserve_addresses() {
 mirror_works() {
     { cat client; echo "bootstrap.servers=$2"; } > source.properties
     mount=no site_start copy "topicfs.mirror.dir=$PWD"
-    at copy mirror start source --topics orders > /dev/null
+    at copy mirror start source --topics orders --accept rules > /dev/null
     check "$1, for a mirror" wait_for 10 is_mirrored
     site_stop copy
     rm -r copy/data

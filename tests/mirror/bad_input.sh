@@ -30,11 +30,11 @@ refused 'bytes a second' old --rate fast
 refused 'a local topic has this name' old --topics both
 check_empty 'none of them is stored' at new mirror list
 
-check 'a mirror may wait for its first topic' at new mirror start old --topics 'none-*'
+check 'a mirror may wait for its first topic' at new mirror start old --topics 'none-*' --accept rules
 check 'and says so' says new 'the pattern none-\* matches no topic'
 check_error 'but cannot switch' 'has no topics' at new mirror switch old
 
-at new mirror start old --topics '*,hidden' > "$TEST_DIR/started"
+at new mirror start old --topics '*,hidden' --accept rules > "$TEST_DIR/started"
 check_equal 'a start succeeds with skipped topics' 0 $?
 for line in 'hidden is skipped: .* DESCRIBE on' 'unset is skipped: .* DESCRIBE_CONFIGS' 'both is skipped: a local topic' \
     'a.b is skipped: .* collides' '__service is left out'; do
@@ -48,7 +48,7 @@ check_error 'and so does an unread one' 'unread/0' at new mirror switch old --to
 refused 'names this cluster itself' old -F new.properties
 check 'and the mirror keeps its client file' holds "$new/.mirrors/old/client" old.properties
 
-check 'the patterns are narrowed' at new mirror set old --topics 'g*,again,unset,__s*'
+check 'the patterns are narrowed' at new mirror start old --topics 'g*,again,unset,__s*' --accept rules
 check 'a topic outside them is named' wait_for 15 says new 'topic unread is no longer chosen'
 rmdir "$new/unread" "$old"/{gone,again}
 mkdir "$old/again" && echo two >> "$old/again/0"

@@ -16,7 +16,7 @@ site_start new
 mkdir "$old"/{secret,bulk,emptied,passed}
 for topic in secret emptied passed; do echo first >> "$old/$topic/0"; done
 printf '%s\n' "${rules[@]}" 'TOPIC LITERAL secret DENY READ * User:*' > "$old/.acls"
-check 'the mirror starts' at new mirror start old --rate 100000
+check 'the mirror starts' at new mirror start old --rate 100000 --accept rules
 check 'a missing right is named' wait_for 20 status_has 'secret.*needs READ'
 echo 'remove TOPIC LITERAL secret DENY READ * User:*' > "$old/.acls"
 check 'the copy begins once it is given' is_copied secret emptied passed

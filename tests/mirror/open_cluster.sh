@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A mirror with --acls, and a restore, bring no guarded records to a cluster that enforces no rules.
+# A mirror and a restore bring no guarded records to a cluster that enforces no rules, unless the operator accepts that.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/mirror/mirror.bash"
 needs kcat
@@ -26,17 +26,49 @@ check_error 'a cluster that only had super users is not restored' 'had access ru
 check_error 'nor one of its topics' 'every client could read secret' "$TOPICFS" backup restore -b "$BOOTSTRAP" --topic secret
 echo 'TOPIC LITERAL secret ALLOW READ * User:ann' >> old/mount/.acls
 check_error 'a start is refused with the way out' 'or mirror with --no-acls' mirror start old --acls
+check_error 'so is one with the default options' 'every client here could read the copies' mirror start old
+check_error 'also before the source has such a topic' '--accept rules' mirror start old --topics 'later-*'
 check_empty 'and leaves no mirror' mirror list
 mkdir "$MOUNT/.mirrors/old"
 echo true > "$MOUNT/.mirrors/old/acls"
 check_not 'a start through the files is refused too' put "$MOUNT/.mirrors/old/.ctl" start
 check 'with the reason' grep -q "$refusal" "$MOUNT/.errors"
-check_not 'no topic has come' test -e "$MOUNT/secret"
-check 'the way out works' mirror start old --no-acls --topics news
+echo false > "$MOUNT/.mirrors/old/acls"
+check_not 'also without that setting' put "$MOUNT/.mirrors/old/.ctl" start
+check 'the way out works' mirror start old --no-acls --topics news --accept rules
+check 'and the records arrive' arrives old news
+check_error 'a running mirror gets no further topics' 'mirror start old --accept rules' mirror set old --topics '*'
+check_not 'nor through its file' put "$MOUNT/.mirrors/old/topics" '*'
+mirror pause old && mirror set old --topics '*'
+check_error 'nor does a paused one' '--accept rules' mirror start old
+check_not 'no other topic has come' test -e "$MOUNT/secret"
+mirror set old --topics news
+check 'with its own topics it resumes' mirror start old
+stop_node
+echo later | at old produce news 0
+start_node "${own[@]}"
+check 'and goes on after a restart' arrives old news
 check_error 'a running mirror does not get the setting' "$refusal" mirror set old --acls --topics '*'
 check_not 'nor through its file' put "$MOUNT/.mirrors/old/acls" true
 check 'an open source has nothing to expose' mirror start open --acls
 check 'so its records arrive' arrives open public
+check 'and its topics may change' mirror set open --topics 'p*'
+
+restore() { "$TOPICFS" backup restore -b "$BOOTSTRAP" --topic secret "$@"; }
+stop_node
+start_node "${own[@]}" authorizer.class.name=
+check_error 'a cluster that is open by choice doubts a guarded topic too' 'every client could read secret' restore
+stop_node
+start_node "${own[@]}" "${guarded[@]}" allow.everyone.if.no.acl.found=true
+check_error 'so does one that opens topics without rules' 'let every user read secret' restore
+check_error 'also for a mirror' 'let every user read a topic named secret' mirror start old --topics '*'
+check_error 'and for its later topics' 'let every user read a topic named *' mirror set old --topics 'later-*'
+echo 'TOPIC LITERAL kept ALLOW READ * User:bob' >> "$MOUNT/.acls"
+check 'a name with rules takes the topic' restore --as kept
+echo 'TOPIC PREFIXED public- ALLOW READ * User:*' >> old/mount/.acls
+check_error 'in its own cluster a topic gets no name that is open to all' 'let every user read public-copy' at old restore --as public-copy
+check 'but any other' at old restore --as copy
+rmdir old/mount/copy
 
 stop_node
 start_node "${own[@]}" "${guarded[@]}"

@@ -334,7 +334,8 @@ static bool stall_and_cancel(struct combined *all)
     simulated_store_faults(all->store)->held = combined_chance(all, 2) ? "/pieces/" : "/tails/";
     (void)combined_controller(all);
     combined_pass(all, random_between(&all->random, 0, 500));
-    enum error error = combined_order(all, restore_cancel, &(struct restore_order){0});
+    enum error error =
+        combined_order(all, restore_cancel, &(struct restore_order){.accept = "records"});
     simulated_store_faults(all->store)->held = NULL;
     combined_await_service(all);
     return error == ERROR_NONE && combined_restore_state(all) == RESTORE_CANCELLED;

@@ -236,31 +236,47 @@ static enum error topics_check(struct ordering *ordering, struct arena *arena)
         SLICE_PRINT(slice_is_null(reason) ? slice_of("too many partitions") : reason));
 }
 
-/* A node decides at its start whether it enforces rules. A single topic comes without its rules, so
- * the operator may accept that it is open. */
-static enum error access_check(struct ordering *ordering)
+/* A single topic comes without its rules, so the operator may accept that it is open. */
+static void open_topic_doubt(struct ordering *ordering)
 {
     const struct broker *broker = ordering->broker;
+    const char *name = ordering->job.topic;
     struct uuid own = catalog_cluster_id(broker->catalog),
                 old = catalog_cluster_id(ordering->image);
-    int32_t node_id = open_broker_find(broker, OPEN_BROKERS_WITHOUT_KEY);
-    if (node_id < 0 || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0 ||
-        !saved_cluster_was_guarded(ordering->image))
-        return ERROR_NONE;
-    if (restore_job_is_whole(&ordering->job))
-        return failure_because(
-            &ordering->failure, ERROR_INVALID_REQUEST,
-            "the old cluster had access rules, and node %d enforces none. "
-            "Restart all nodes with authorizer.class.name="
-            "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or with an "
-            "empty value to let everybody in",
-            node_id);
-    if (!uuid_equals(&own, &old))
+    bool is_own = uuid_equals(&own, &old);
+    int32_t node_id = is_own ? -1 : open_broker_find(broker, OPEN_BROKERS_ALL);
+    if (node_id >= 0)
         doubt_add(&ordering->doubts, "rules",
                   "the old cluster had access rules, and node %d enforces none, so every client "
                   "could read %s: set authorizer.class.name on all nodes",
-                  node_id, ordering->job.topic);
-    return ERROR_NONE;
+                  node_id, name);
+    else if (topic_is_open_to_all(broker, slice_of(name)) &&
+             !(is_own && topic_is_open_to_all(broker, slice_of(ordering->topic))))
+        doubt_add(&ordering->doubts, "rules",
+                  "the topic comes without its access rules, and those of this cluster let every "
+                  "user read %s: first make rules for that name",
+                  name);
+}
+
+/* A node decides at its start whether it enforces rules. */
+static enum error access_check(struct ordering *ordering)
+{
+    if ((ordering->job.flags & RESTORE_BY_REFERENCE) != 0 ||
+        !saved_cluster_was_guarded(ordering->image))
+        return ERROR_NONE;
+    if (!restore_job_is_whole(&ordering->job)) {
+        open_topic_doubt(ordering);
+        return ERROR_NONE;
+    }
+    int32_t node_id = open_broker_find(ordering->broker, OPEN_BROKERS_WITHOUT_KEY);
+    if (node_id < 0)
+        return ERROR_NONE;
+    return failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
+                           "the old cluster had access rules, and node %d enforces none. "
+                           "Restart all nodes with authorizer.class.name="
+                           "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or with an "
+                           "empty value to let everybody in",
+                           node_id);
 }
 
 static enum error records_find_await(struct procedure *self, struct broker *broker,
@@ -477,8 +493,11 @@ static enum error job_cancel_await(struct procedure *self, struct ordering *orde
     }
     if (!restore_job_runs(job))
         return failure_because(&ordering->failure, ERROR_NOT_FOUND, "no restore is running");
-    if (job->state != RESTORE_CANCELLING)
+    if (job->state != RESTORE_CANCELLING) {
+        if (order_cancel_check(ordering) != ERROR_NONE)
+            return ordering->failure.code;
         job->failure = (struct failure){0};
+    }
     job->state = RESTORE_CANCELLING;
     return job_note_await(self, ordering);
 }

@@ -44,6 +44,8 @@ bool order_round_end_await(struct procedure *self, struct ordering *ordering);
 enum error order_doubts_collect_await(struct procedure *self, struct ordering *ordering);
 /* Fills restore_order.notes, and refuses the order if a doubt is not accepted. */
 enum error order_doubts_check(struct ordering *ordering);
+/* Refuses to cancel the job while that may delete records which were written since it began. */
+enum error order_cancel_check(struct ordering *ordering);
 
 /* ---- order_pieces.c, order_newer.c, order_removed.c, order_rights.c: each adds its doubts ---- */
 

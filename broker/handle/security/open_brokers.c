@@ -45,6 +45,11 @@ int32_t open_broker_find(const struct broker *broker, enum open_brokers wanted)
     return search.found;
 }
 
+bool topic_is_open_to_all(const struct broker *broker, struct slice name)
+{
+    return access_allows_user(broker, slice_of("User:"), ACL_READ, ACL_TOPIC, name);
+}
+
 struct guard_search {
     const struct catalog *saved;
     bool is_found;

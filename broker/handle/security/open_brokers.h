@@ -15,6 +15,10 @@ enum open_brokers {
  * serve the records when it returns. */
 int32_t open_broker_find(const struct broker *broker, enum open_brokers wanted);
 
+/* Whether a user whom no rule names could read a topic of that name through this node. That is so
+ * with a rule for User:*, or with allow.everyone.if.no.acl.found. */
+bool topic_is_open_to_all(const struct broker *broker, struct slice name);
+
 /* Whether the cluster of a saved catalog had access rules, or denied by default. */
 bool saved_cluster_was_guarded(const struct catalog *saved);
 

@@ -101,6 +101,15 @@ bool mirror_switch_choose(struct mirror_job *job);
 void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic *topic,
                         bool is_forced, struct mirrored_topic *note);
 
+/* Whether the order has the setting `topics`. */
+bool mirror_order_sets_topics(const struct mirror_job *job);
+
+/* ---- open_copies.c: false means that the order has ended ---- */
+
+/* After the discovery. It may add a doubt, which the caller checks. */
+bool mirror_exposure_of_start_await(struct mirror_job *job);
+bool mirror_exposure_of_set_await(struct mirror_job *job);
+
 /* ---- losses.c ---- */
 
 /* Before the chosen topics switch without the source: leaves no group with an offset that could

@@ -3,8 +3,6 @@
 #include "handle/security/open_brokers.h"
 #include "mirror/control/order.h"
 #include "mirror/exposure.h"
-#include "secure/acl.h"
-#include "wire/api_describe_acls.h"
 #include "wire/api_mirror_progress.h"
 
 enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500 };
@@ -25,6 +23,15 @@ bool mirror_settings_change(const struct broker *broker, const struct mirror_req
     if (open_id >= 0)
         text_add(reasons, MIRROR_EXPOSURE_FORMAT "\n", open_id);
     return is_valid && open_id < 0;
+}
+
+bool mirror_order_sets_topics(const struct mirror_job *job)
+{
+    const struct mirror_request *body = &job->order->body;
+    for (uint32_t i = 0; i < body->settings_count; i++)
+        if (slice_equals_text(body->settings[i].key, "topics"))
+            return true;
+    return false;
 }
 
 /* False: the order has ended. */
@@ -64,7 +71,8 @@ static bool refuse_as_switched(struct mirror_job *job)
 bool mirror_set_await(struct mirror_job *job)
 {
     bool is_new = job->note == NULL;
-    if (!settings_take(job) || !definition_store_await(job, false))
+    if (!settings_take(job) || !mirror_exposure_of_set_await(job) ||
+        !definition_store_await(job, false))
         return false;
     if (is_new) /* The name may be a typing mistake. */
         text_add(&job->order->text, "made the new mirror %s, which is paused\n",
@@ -151,9 +159,8 @@ static bool source_discover_await(struct mirror_job *job, bool unswitches)
     const struct mirror_order *order = job->order;
     unsigned flags = DISCOVER_ALL_SETTINGS | DISCOVER_ALL_ORIGINS;
     /* Only an order that chooses topics may close local ones. Resuming a mirror never does. */
-    bool chooses = job->definition.cluster_id[0] == '\0' || unswitches;
-    for (uint32_t i = 0; i < order->body.settings_count; i++)
-        chooses = chooses || slice_equals_text(order->body.settings[i].key, "topics");
+    bool chooses =
+        job->definition.cluster_id[0] == '\0' || unswitches || mirror_order_sets_topics(job);
     if (chooses)
         flags |= DISCOVER_ADOPTS;
     if (unswitches || (chooses && doubts_accept(&order->doubts, "switch")))
@@ -200,38 +207,6 @@ static bool check_findings(struct mirror_job *job, bool unswitches)
     if (unswitches && !copies_a_topic_again(job))
         return refuse_as_switched(job);
     return true;
-}
-
-static enum error rules_error(struct client_request *request)
-{
-    return error_from_kafka(((const struct describe_acls_response *)request->response)->error_code);
-}
-
-/* Refuses to copy with `acls` onto an open cluster, unless the source says that it is open too. */
-static bool exposure_check_await(struct mirror_job *job)
-{
-    int32_t node_id = open_broker_find(job->broker, OPEN_BROKERS_ALL);
-    struct client_request request;
-    if (!job->definition.copies_acls || node_id < 0)
-        return true;
-    enum error error =
-        client_request_init(&request, job->source->broker, SLICE_NULL, API_DESCRIBE_ACLS, 3);
-    if (error == ERROR_NONE) {
-        *(struct describe_acls_request *)request.body =
-            (struct describe_acls_request){.resource_type_filter = ACL_CLUSTER,
-                                           .pattern_type_filter = ACL_ANY,
-                                           .operation = ACL_ANY,
-                                           .permission_type = ACL_ANY};
-        request.error_of = rules_error;
-        error = client_request_await(&job->procedure, &request, MIRROR_SOURCE_WAIT_MS);
-    }
-    client_request_done(&request);
-    if (!mirror_job_check(job))
-        return false;
-    if (error == ERROR_SECURITY_DISABLED &&
-        mirror_exposing_broker(job->broker, &job->definition) < 0)
-        return true;
-    return mirror_order_refuse(job, ERROR_POLICY_VIOLATION, MIRROR_EXPOSURE_FORMAT, node_id);
 }
 
 static bool probes_send_await(struct mirror_job *job, struct client_gather *probes, bool is_first)
@@ -337,7 +312,7 @@ bool mirror_start_await(struct mirror_job *job)
     bool unswitches = job->definition.is_switched;
     job->definition.is_switched = false;
     if (!source_discover_await(job, unswitches) || !check_findings(job, unswitches) ||
-        !exposure_check_await(job) || !mirror_adoption_check_await(job) ||
+        !mirror_exposure_of_start_await(job) || !mirror_adoption_check_await(job) ||
         !nodes_connect_await(job))
         return false;
 
