@@ -13,6 +13,7 @@
 #include "daemon/unused_keys.h"
 #include "handle/clients/roster.h"
 #include "handle/records/produce_effort.h"
+#include "handle/share/share_fetch.h"
 #include "net/address.h"
 #include "s3/open.h"
 
@@ -128,6 +129,7 @@ static enum error port_open(struct node *node)
         .raft_accepted = in_cluster(node) ? node_cluster_raft_accepted : NULL,
         .raft_context = node,
         .peer_left = node_cluster_peer_left,
+        .answers_late = share_fetch_answers_late,
     };
     return net_open(&options, &node->net, &node->failure);
 }

@@ -7,6 +7,7 @@
 #include "base/report.h"
 #include "handle/security/login.h"
 #include "net/accept.h"
+#include "net/arrival.h"
 #include "net/budget.h"
 #include "net/frames.h"
 #include "net/mute.h"
@@ -156,6 +157,7 @@ static void connection_end(struct connection *connection)
     connection->state = CONNECTION_CLOSED;
     trial_end(connection);
     connection_mute_end(connection);
+    arrival_watch_end(connection);
     list_remove(&connection->link);
     list_remove(&connection->flush);
     buffer_unref(connection->partial);
@@ -540,6 +542,7 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
     list_init(&connection->flush);
     list_init(&connection->trial);
     list_init(&connection->muted);
+    list_init(&connection->watched);
     list_init(&connection->exchanges);
     list_init(&connection->held);
     connection->active_ms = loop_now_ms(loop);

@@ -93,6 +93,11 @@ struct connection {
     int64_t active_ms;       /* Last byte either way. */
     int64_t sent_ms;         /* Last byte taken by the peer, or start of the wait for that. */
 
+    /* Whether answers reach the peer: see arrival.h. */
+    struct list watched; /* In the loop's watched ones, or alone. */
+    uint64_t due_bytes;  /* The peer should have acknowledged so many by the next look. */
+    bool is_late;
+
     /* Records that are not in the page cache: see loading.h. The sizes count from the first unsent
      * byte. */
     bool is_loading;

@@ -85,6 +85,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
     atomic_init(&net->connections_per_ip_max, options->limits.connections_per_ip_max);
     atomic_init(&net->holds_clients, options->holds_clients);
     net->peer_left = options->peer_left;
+    net->answers_late = options->answers_late;
     net->raft_accepted = options->raft_accepted;
     net->rate_paid_ns = INT64_MIN;
     net->raft_context = options->raft_context;

@@ -139,6 +139,8 @@ struct net_options {
     /* Another node's connection has ended. `has_closed`: its own system, not a proxy, closed it in
      * order. Inside the monitor; may be NULL. */
     void (*peer_left)(struct broker *broker, int32_t node_id, bool has_closed);
+    /* See net/arrival.h. Inside the monitor; may be NULL. */
+    void (*answers_late)(struct broker *broker, uint64_t connection_id, bool is_late);
 };
 
 /* Binds and listens: clients may connect, but nothing is read before net_start. A port in use or an

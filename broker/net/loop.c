@@ -9,6 +9,7 @@
 #include "base/report.h"
 #include "handle/security/login.h"
 #include "net/accept.h"
+#include "net/arrival.h"
 #include "net/budget.h"
 #include "net/connection.h"
 #include "net/mute.h"
@@ -217,6 +218,8 @@ static void exchange_settle(struct exchange *exchange)
     struct connection *connection = exchange->connection;
     if (exchange_encode_on_pool(exchange))
         return;
+    if (exchange->request.api->key == API_SHARE_FETCH)
+        arrival_watch(connection);
     enum error error = exchange_respond(exchange);
     bool closes = exchange->closes;
     bool knocked = exchange->knocked;
@@ -308,6 +311,7 @@ static void handles_close(struct io_loop *loop)
     uv_close((uv_handle_t *)&loop->accept_retry, NULL);
     uv_close((uv_handle_t *)&loop->trim, NULL);
     uv_close((uv_handle_t *)&loop->unmute, NULL);
+    uv_close((uv_handle_t *)&loop->arrivals, NULL);
 }
 
 void loop_connection_gone(struct io_loop *loop)
@@ -432,6 +436,7 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     list_init(&loop->connections);
     list_init(&loop->trials);
     list_init(&loop->muted);
+    list_init(&loop->watched);
     list_init(&loop->starting);
     list_init(&loop->deferred);
     list_init(&loop->checking);
@@ -447,8 +452,8 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     if (uv_async_init(&loop->uv, &loop->wake, mailbox_arrived) != 0)
         goto failed_async;
     loop->wake.data = loop;
-    uv_timer_t *timers[] = {&loop->sweep, &loop->drain, &loop->accept_retry, &loop->trim,
-                            &loop->unmute};
+    uv_timer_t *timers[] = {&loop->sweep, &loop->drain,  &loop->accept_retry,
+                            &loop->trim,  &loop->unmute, &loop->arrivals};
     for (size_t i = 0; i < sizeof timers / sizeof timers[0]; i++) {
         (void)uv_timer_init(&loop->uv, timers[i]);
         timers[i]->data = loop;

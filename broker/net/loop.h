@@ -100,6 +100,7 @@ struct io_loop {
     uv_timer_t trim;         /* Many connections have gone: net/budget.h */
     uv_timer_t unmute;       /* While there are muted connections. */
     int64_t unmute_ms;       /* When it fires. */
+    uv_timer_t arrivals;     /* While there are watched connections. */
     pthread_t thread;
     pthread_t self; /* Set by the thread: known to whoever it started a request for. */
     bool started;
@@ -117,6 +118,7 @@ struct io_loop {
     struct list trials;      /* struct connection.trial, the oldest first. */
     uint32_t trial_count;
     struct list muted;    /* struct connection.muted */
+    struct list watched;  /* struct connection.watched */
     struct list starting; /* struct exchange.step */
     struct list done;     /* struct exchange.step */
     struct list flushing; /* struct connection.flush */
@@ -153,6 +155,7 @@ struct net {
     void (*raft_accepted)(void *context, int descriptor, int32_t node_id, const char *address);
     void *raft_context;
     void (*peer_left)(struct broker *broker, int32_t node_id, bool has_closed);
+    void (*answers_late)(struct broker *broker, uint64_t connection_id, bool is_late);
     struct peers peers;
     atomic_uint connection_count;
     atomic_uint client_count; /* Of them, those that have not proved to be another node's. */

@@ -1,6 +1,7 @@
 net_library = build_target('net', files(
     'accept.c',
     'address.c',
+    'arrival.c',
     'budget.c',
     'connection.c',
     'deadlines.c',
@@ -17,6 +18,7 @@ net_library = build_target('net', files(
     'peers.c',
     'starting.c',
     'stream.c',
+    'tcp_progress.c',
 ),
     include_directories: root_include, dependencies: [base_dep, wire_dep, secure_dep, handle_dep, uv, threads],
     target_type: room_type)

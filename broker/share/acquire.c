@@ -151,6 +151,7 @@ static enum error batches_acquire(struct reading *reading)
         return ERROR_OUT_OF_MEMORY;
     error =
         window_acquire(window, &reading->rules, batches, acquired->ranges, &acquired->range_count);
+    acquired->lock_until_ms = reading->rules.lock_until_ms;
     if (error == ERROR_NONE)
         records_fill(reading, parts);
     return error;

@@ -25,6 +25,7 @@ struct share_acquired {
     struct records records; /* The batches that hold them. Each part counts its segment. */
     int64_t offset_count;
     int64_t bytes;
+    int64_t lock_until_ms;
 };
 
 /* For the waiter whose turn it is. NONE also when there was nothing to acquire. PENDING: call it

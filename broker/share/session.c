@@ -139,6 +139,42 @@ enum error share_entry_attach(struct share_session *session, struct share_entry 
     return ERROR_NONE;
 }
 
+/* ---- answers that go astray ---- */
+
+static void last_answer_mark(struct share_session *session, bool is_astray)
+{
+    for (struct share_entry *entry = session->entries; entry != NULL; entry = entry->hh.next) {
+        if (entry->acquired_in == session->fetch_count && entry->share != NULL)
+            window_mark_astray(&entry->share->window, session->owner, entry->lock_until_ms,
+                               is_astray);
+    }
+}
+
+static void last_answer_forget(struct share_session *session)
+{
+    session->fetch_count++;
+    session->is_answer_late = false;
+}
+
+void share_session_confirm_answer(struct share_session *session)
+{
+    if (session->is_answer_late)
+        last_answer_mark(session, false);
+    last_answer_forget(session);
+}
+
+void share_sessions_mark_late(struct share_leader *leader, uint64_t connection_id, bool is_late)
+{
+    ASSERT(connection_id != 0);
+    for (struct share_session *session = leader->sessions; session != NULL;
+         session = session->hh.next) {
+        if (session->fetched_on_id != connection_id)
+            continue;
+        session->is_answer_late = is_late;
+        last_answer_mark(session, is_late);
+    }
+}
+
 /* ---- sessions ---- */
 
 static void name_write(uint8_t *name, struct slice group_id, struct slice member_id)
@@ -226,6 +262,7 @@ enum error share_session_open(struct share_leader *leader, const struct share_op
     if (session == NULL)
         return ERROR_OUT_OF_MEMORY;
     share_session_set_fetch(session, NULL);
+    last_answer_forget(session);
     share_session_end_rests(session);
     list_for_each(link, &session->order) entry_forget(container_of(link, struct share_entry, link));
     /* From now on the end of the former connection leaves the session alone (KAFKA-19950). */

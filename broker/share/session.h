@@ -31,6 +31,8 @@ struct share_entry {
     struct share_partition *share; /* Counted; NULL: none yet. */
     uint64_t read;                 /* For persist_verify; 0: the state has to be read again. */
     bool is_forgotten;             /* It is not fetched, and stays only while it has locks. */
+    uint64_t acquired_in;          /* The session's fetch_count when it last gave records, */
+    int64_t lock_until_ms;         /* and the end of their locks. */
 };
 
 /* The session's fetch that is under way. */
@@ -47,6 +49,8 @@ struct share_session {
     struct slice group_id;
     uint64_t owner;
     uint64_t exchange_count; /* Counts its requests. */
+    uint64_t fetch_count;    /* Counts its ShareFetch requests. */
+    bool is_answer_late;     /* See share_sessions_mark_late. */
     uint64_t connection_id;  /* The connection that opened it; 0: this node's mount. */
     int32_t epoch;           /* Expected in the next request. */
     struct share_entry *entries;
@@ -67,8 +71,8 @@ struct share_opening {
     uint32_t sessions_max;
 };
 
-/* Opens a session, or empties the one that the member has. The member keeps its locks.
- * SHARE_SESSION_LIMIT_REACHED, OUT_OF_MEMORY. */
+/* Opens a session, or empties the one that the member has. The member keeps its locks, and an
+ * answer that is astray stays so. SHARE_SESSION_LIMIT_REACHED, OUT_OF_MEMORY. */
 enum error share_session_open(struct share_leader *leader, const struct share_opening *opening,
                               struct share_session **ret_session);
 
@@ -82,6 +86,13 @@ void share_session_end(struct share_session *session);
 
 /* Ends the sessions that this connection opened last. */
 void share_sessions_disconnect(struct share_leader *leader, uint64_t connection_id);
+
+/* Says whether the network holds back what this node has sent on the connection. While it does, the
+ * last answer of each session there counts as astray. */
+void share_sessions_mark_late(struct share_leader *leader, uint64_t connection_id, bool is_late);
+
+/* For each further ShareFetch. A member sends it only when it has the answer to the one before. */
+void share_session_confirm_answer(struct share_session *session);
 
 /* Detaches the fetch before it. */
 void share_session_set_fetch(struct share_session *session, struct share_session_fetch *fetch);

@@ -69,7 +69,7 @@ static bool are_alike(const struct window_run *a, const struct window_run *b)
 {
     return a->state == b->state && a->count == b->count && a->write == b->write &&
            a->owner == b->owner && a->lock_until_ms == b->lock_until_ms && a->spread == b->spread &&
-           a->is_rejected == b->is_rejected;
+           a->is_rejected == b->is_rejected && a->is_astray == b->is_astray;
 }
 
 /* Finished runs would pile up without limit behind a waiting record. The joined run has the higher
@@ -120,6 +120,7 @@ static void become(struct window *window, struct window_run *run, enum delivery_
     run->state = (uint8_t)state;
     run->owner = 0;
     run->lock_until_ms = 0;
+    run->is_astray = false;
     if (window_run_is_finished(run)) {
         run->spread = 0;
         run->is_rejected = false;
@@ -279,20 +280,35 @@ static void give_back(struct window *window, const struct window_rules *rules,
         backoff_after((uint32_t)run->count - 1, rules->retry_delay_ms, SHARE_DELAY_MS_MAX));
 }
 
+/* An acquisition is not stored, so undoing it needs no write. */
+static void delivery_undo(struct window_run *run)
+{
+    run->state = DELIVERY_AVAILABLE;
+    run->owner = 0;
+    run->lock_until_ms = 0;
+    run->is_astray = false;
+    if (--run->count == 0)
+        run->spread = 0;
+}
+
+/* Ends a lock that its owner has not settled. */
+static void take_back(struct window *window, const struct window_rules *rules,
+                      struct window_run *run)
+{
+    if (run->is_astray)
+        delivery_undo(run);
+    else
+        give_back(window, rules, run);
+}
+
 static void release_on_terms(struct window *window, const struct window_rules *rules,
                              struct window_run *run, const struct window_release_terms *terms)
 {
     rules->counts->released += (uint64_t)window_run_size(run);
-    if (!terms->is_unread) {
+    if (terms->is_unread)
+        delivery_undo(run);
+    else
         give_back_for(window, rules, run, terms->delay_ms);
-        return;
-    }
-    /* An acquisition is not stored, so undoing it needs no write. */
-    run->state = DELIVERY_AVAILABLE;
-    run->owner = 0;
-    run->lock_until_ms = 0;
-    if (--run->count == 0)
-        run->spread = 0;
 }
 
 bool window_acknowledgements_valid(const struct window_acknowledgement *list, uint32_t count,
@@ -376,6 +392,7 @@ static void run_acknowledge(struct window *window, const struct window_rules *ru
         break;
     case ACKNOWLEDGE_RENEW:
         run->lock_until_ms = rules->lock_until_ms;
+        run->is_astray = false;
         break;
     }
 }
@@ -417,6 +434,17 @@ enum error window_acknowledge(struct window *window, const struct window_rules *
     return ERROR_NONE;
 }
 
+void window_mark_astray(struct window *window, uint64_t owner, int64_t lock_until_ms,
+                        bool is_astray)
+{
+    ASSERT(owner != 0);
+    for (uint32_t i = 0; i < window->count; i++) {
+        struct window_run *run = &window->runs[i];
+        if (run->owner == owner && run->lock_until_ms == lock_until_ms)
+            run->is_astray = is_astray;
+    }
+}
+
 bool window_holds(const struct window *window, uint64_t owner)
 {
     for (uint32_t i = 0; i < window->count; i++) {
@@ -430,8 +458,11 @@ void window_release(struct window *window, const struct window_rules *rules, uin
 {
     ASSERT(owner != 0);
     for (uint32_t i = 0; i < window->count; i++) {
-        if (window->runs[i].owner == owner)
-            run_acknowledge(window, rules, &window->runs[i], ACKNOWLEDGE_RELEASE);
+        struct window_run *run = &window->runs[i];
+        if (run->owner != owner)
+            continue;
+        rules->counts->released += (uint64_t)window_run_size(run);
+        take_back(window, rules, run);
     }
     runs_settle(window);
 }
@@ -445,7 +476,7 @@ void window_expire(struct window *window, const struct window_rules *rules, int6
         if (run->state != DELIVERY_ACQUIRED || run->lock_until_ms > now_ms)
             continue;
         rules->counts->expired += (uint64_t)window_run_size(run);
-        give_back(window, rules, run);
+        take_back(window, rules, run);
     }
     runs_settle(window);
 }

@@ -52,7 +52,8 @@ struct window_run {
     int32_t spread; /* The number of offsets that were first acquired together. */
     int16_t count;  /* Deliveries so far. */
     uint8_t state;
-    bool is_rejected;
+    bool is_rejected : 1;
+    bool is_astray : 1; /* Acquired, but the answer has not reached the owner. */
 };
 
 static inline int64_t window_run_size(const struct window_run *run)
@@ -197,6 +198,11 @@ bool window_acknowledgements_valid(const struct window_acknowledgement *list, ui
 enum error window_acknowledge(struct window *window, const struct window_rules *rules,
                               uint64_t owner, const struct window_acknowledgement *list,
                               uint32_t count);
+
+/* Says whether the answer with the locks that `owner` has until `lock_until_ms` has gone astray. If
+ * such a lock expires or its session ends, the delivery does not count. */
+void window_mark_astray(struct window *window, uint64_t owner, int64_t lock_until_ms,
+                        bool is_astray);
 
 bool window_holds(const struct window *window, uint64_t owner);
 void window_release(struct window *window, const struct window_rules *rules, uint64_t owner);

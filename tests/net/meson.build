@@ -1,4 +1,4 @@
-foreach name : ['accept_test', 'budget_test', 'connection_test', 'frames_test', 'order_test', 'outbox_test', 'starting_test', 'storm_test']
+foreach name : ['accept_test', 'arrival_test', 'budget_test', 'connection_test', 'frames_test', 'order_test', 'outbox_test', 'starting_test', 'storm_test']
     test(name, executable(name, name + '.c', 'node.c', 'cold_disk.c', dependencies: [net_dep, cmocka, threads]), suite: 'unit',
         timeout: 120)
 endforeach

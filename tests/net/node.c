@@ -147,7 +147,8 @@ static void fetch_start(struct node *node, struct request *request)
 static bool node_supports(int16_t api_key)
 {
     return api_key == API_HEARTBEAT || api_key == API_PRODUCE || api_key == API_FETCH ||
-           api_key == API_DELETE_RECORDS || api_key == API_OFFSET_COMMIT;
+           api_key == API_DELETE_RECORDS || api_key == API_OFFSET_COMMIT ||
+           api_key == API_SHARE_FETCH;
 }
 
 static bool node_admit(struct request *request)
@@ -183,8 +184,18 @@ static void node_start_request(struct request *request)
         produce_start(node, request);
     else if (request->api->key == API_FETCH)
         fetch_start(node, request);
+    else if (request->api->key == API_SHARE_FETCH)
+        request_end(request, request_response(request) != NULL);
     else
         park(node, request);
+}
+
+static void node_answers_late(struct broker *broker, uint64_t connection_id, bool is_late)
+{
+    struct node *node = container_of(broker, struct node, broker);
+    (void)connection_id;
+    node->is_late = is_late;
+    node->late_count += is_late;
 }
 
 /* ---- the node ---- */
@@ -223,6 +234,7 @@ void node_start_secure(struct node *node, const struct net_limits *limits, struc
         .listeners = listeners,
         .listener_count = tls == NULL ? 1 : 2,
         .limits = *limits,
+        .answers_late = node_answers_late,
     };
     struct failure failure = {0};
     assert_int_equal(net_open(&options, &node->net, &failure), ERROR_NONE);

@@ -7,6 +7,7 @@
  *   Produce     waits too while `parks_produce`; counted; answered with no topics; timeout -1
  *               with acks 0 closes the connection
  *   Fetch       session id bytes of the test's file from position max wait, as records
+ *   ShareFetch  answered at once, without records
  */
 #ifndef TESTS_NET_NODE_H
 #define TESTS_NET_NODE_H
@@ -48,6 +49,8 @@ struct node {
     int32_t throttle_ms; /* Of every Heartbeat's answer. */
     atomic_int holders_given;
     atomic_int holders_released;
+    atomic_bool is_late; /* As answers_late has last said. */
+    atomic_int late_count;
     atomic_bool closed;
 };
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Share fetches after a read error, after the loss of their state, and at a new leader. */
+/* Share fetches after a read error, after the loss of their state or an answer, and at a new
+ * leader. */
 #include "group/group.h"
 #include "group/share/requests.h"
+#include "handle/share/share_fetch.h"
 #include "log/log_state.h"
 #include "share/member_fixture.h"
 
@@ -134,6 +136,84 @@ static void a_new_leader_starts_no_group_before_the_end(void **state)
     expect_state(rig, "31");
 }
 
+enum { LOCK_OVER_MS = 31000, BEYOND_THE_LIMIT = 12 };
+
+static void answers_late(const struct member *member, bool is_late)
+{
+    share_fetch_answers_late(&member->rig->f->broker, member->connection_id, is_late);
+}
+
+static void an_answer_that_the_network_holds_back_is_no_delivery(void **state)
+{
+    struct share_rig *rig = *state;
+    (void)fill(rig);
+    rig_set(rig, "topicfs.share.retry.delay.ms", "60000");
+    for (uint64_t i = 1; i <= BEYOND_THE_LIMIT; i++) {
+        struct member ann = member_of(rig, "ann", i);
+        expect(member_fetch(&ann), "0:0-29x1");
+        answers_late(&ann, true);
+        if (i % 2 == 0)
+            rig_run_for(rig, LOCK_OVER_MS);
+        handle_disconnect(&rig->f->broker, i);
+    }
+    expect_state(rig, "0");
+}
+
+static void an_answer_stays_lost_if_its_member_opens_the_session_again(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    (void)fill(rig);
+    ann.asked.max_records = 10;
+    expect(member_fetch(&ann), "0:0-9x1");
+    rig_run_for(rig, 10);
+    expect(member_fetch(&ann), "0:10-19x1");
+    answers_late(&ann, true);
+    ann.epoch = 0;
+    expect(member_fetch(&ann), "0:20-29x1");
+    answers_late(&ann, false); /* This is about the new answer only. */
+    rig_run_for(rig, LOCK_OVER_MS);
+    expect_state(rig, "0 0-9x1=0 20-29x1=0");
+    ann.asked.max_records = 30;
+    expect(member_fetch(&ann), "0:0-9x2,10-19x1,20-29x2");
+}
+
+/* Else a record that crashes its consumer would never reach the limit. */
+static void an_answer_that_has_arrived_counts_on_a_bad_network_too(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
+    fixture_append(rig->f, "orders", 0, 1, -1);
+    expect(member_fetch(&ann), "0:0-0x1");
+    answers_late(&ann, true);
+    answers_late(&ann, false);
+    answers_late(&bob, true);
+    rig_run_for(rig, LOCK_OVER_MS);
+
+    expect(member_fetch(&ann), "0:0-0x2");
+    answers_late(&ann, true);
+    expect(member_fetch(&ann), ""); /* The next fetch confirms the answer. */
+    answers_late(&ann, true);
+    rig_run_for(rig, LOCK_OVER_MS);
+
+    expect(member_fetch(&ann), "0:0-0x3");
+    answers_late(&ann, true);
+    rig_run_for(rig, 10);
+    ann.asked.is_renew_ack = true;
+    expect(member_ack(&ann, 0, 0, ACKNOWLEDGE_RENEW), "");
+    ann.asked.is_renew_ack = false;
+    answers_late(&ann, true);
+    rig_run_for(rig, LOCK_OVER_MS);
+
+    expect(member_fetch(&ann), "0:0-0x4");
+    answers_late(&ann, true);
+    expect(member_ack(&ann, 0, 0, ACKNOWLEDGE_RELEASE), "");
+
+    expect(member_fetch(&ann), "0:0-0x5");
+    handle_disconnect(&rig->f->broker, 1);
+    expect_state(rig, "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +222,9 @@ int main(void)
         WITH_SHARES(setting_the_start_offset_repairs_a_lost_state),
         WITH_SHARES(a_new_leader_does_not_tell_a_mount_that_a_record_is_gone),
         WITH_SHARES(a_new_leader_starts_no_group_before_the_end),
+        WITH_SHARES(an_answer_that_the_network_holds_back_is_no_delivery),
+        WITH_SHARES(an_answer_stays_lost_if_its_member_opens_the_session_again),
+        WITH_SHARES(an_answer_that_has_arrived_counts_on_a_bad_network_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

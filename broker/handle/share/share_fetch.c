@@ -4,6 +4,7 @@
  *   session -> acknowledgements stored -> a round over the session's partitions -> records? answer
  *                                            ^-- woken: append, release, a timer <-------- no --'
  */
+#include "handle/share/share_fetch.h"
 #include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
 #include "handle/security/quotas.h"
@@ -97,6 +98,8 @@ static void part_acquired(struct share_fetch *fetch, const struct share_part *pa
     fetch->ask.max_records -= (int32_t)part->acquired.offset_count;
     fetch->ask.max_bytes -= part->acquired.bytes;
     fetch->ask.at_least_one = false;
+    entry->acquired_in = fetch->session->fetch_count;
+    entry->lock_until_ms = part->acquired.lock_until_ms;
     list_remove(&entry->link);
     list_push(&fetch->session->order, &entry->link);
 }
@@ -483,6 +486,7 @@ void handle_share_fetch(struct request *request)
         refuse(fetch, error);
         return;
     }
+    share_session_confirm_answer(session);
     if (!closes && !body->is_renew_ack) {
         fetch->session = session;
         fetch->attachment.detach = fetch_detach;
@@ -491,4 +495,10 @@ void handle_share_fetch(struct request *request)
     }
     fetch->exchange.stored = fetch_begin;
     share_exchange_acknowledge(&fetch->exchange, session, body->is_renew_ack, closes);
+}
+
+void share_fetch_answers_late(struct broker *broker, uint64_t connection_id, bool is_late)
+{
+    if (broker->share_leader != NULL)
+        share_sessions_mark_late(broker->share_leader, connection_id, is_late);
 }

@@ -25,8 +25,6 @@ EMPTIED = r"^((?!\nupgrade).)*empties=[1-9]"  # Under the last release.
 TODAY = [
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
           "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|lose|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
-    Known("a queue counts a delivery whose answer a bad network has lost, and so skips a record that no reader has got",
-          "queue", "lacks .* the delivery limit", r"JOINS.*\nnetwork fault=(link|node)-"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
