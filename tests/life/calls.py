@@ -65,11 +65,11 @@ def halves(folder: str, copies: str) -> None:
     print(json.dumps(results))
 
 
-def act(verb: str, path: str, text: str = "") -> None:
+def act(root: int, verb: str, path: str, text: str = "") -> None:
     if verb == "rmdir":
-        os.rmdir(path)
+        os.rmdir(path, dir_fd=root)
         return
-    file = os.open(path, {"cat": os.O_RDONLY, "append": os.O_WRONLY | os.O_APPEND, "write": os.O_WRONLY | os.O_TRUNC}[verb])
+    file = os.open(path, {"cat": os.O_RDONLY, "append": os.O_WRONLY | os.O_APPEND, "write": os.O_WRONLY | os.O_TRUNC}[verb], dir_fd=root)
     try:
         if verb == "cat":
             os.read(file, 100)
@@ -81,12 +81,12 @@ def act(verb: str, path: str, text: str = "") -> None:
 
 def try_acts(mount: str, *acts: str) -> None:
     """An act is written as for `topicfs files`. It answers each with a line."""
-    os.chdir(mount)
-    if os.stat(".").st_dev == os.stat(os.path.dirname(mount)).st_dev:
+    root = os.open(mount, os.O_PATH)  # A user who is not admitted cannot enter it.
+    if os.fstat(root).st_dev == os.stat(os.path.dirname(mount)).st_dev:
         sys.exit("nothing is mounted")  # An empty directory would seem to refuse.
     for words in acts:
         try:
-            act(*words.split(" ", 2))
+            act(root, *words.split(" ", 2))
             print("ok")
         except OSError as error:
             print(error.strerror)

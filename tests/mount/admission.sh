@@ -10,8 +10,8 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 needs setpriv kcat curl ip useradd gpasswd /usr/bin/python3
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root"
 
-cd "$TEST_DIR" && chmod 755 . && ip link set lo up && mkdir etc && mount -t tmpfs own etc && mkdir etc/{upper,work} &&
-    mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/etc/upper,workdir=$PWD/etc/work" own /etc || skip_all "$TEST_NAME: needs overlayfs"
+cd "$TEST_DIR" && chmod 755 . && ip link set lo up && mkdir etc && mount -t tmpfs own etc && mkdir etc/{upper,work}
+mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/etc/upper,workdir=$PWD/etc/work" own /etc || skip_all "$TEST_NAME: needs overlayfs"
 cp "$TOPICFS" "$TOPICFS-mount" "$source_root/tests/mount/admission.py" . # The source may be closed to other users.
 sed -i '/^topicfs-users:/d' /etc/group /etc/gshadow
 printf '%s localhost\n' 127.0.0.1 ::1 > /etc/hosts

@@ -15,7 +15,7 @@ from .logins import DELETION_DISABLED, REFUSALS, Account, codes_in
 from .story import Options
 from .user import User, draw_place
 from .views import VIEWS
-from .world import Topic, World, require
+from .world import ACCOUNTS, Topic, World, require
 from .writers import CALLS, ByFile, ByKafka
 
 WAYS = ["kafka", "mount", "files"]
@@ -83,13 +83,18 @@ class Stranger(User):
 
     def __init__(self, world: World, topic: Topic, via: str = "kafka", sees: str = "no") -> None:
         super().__init__(world, topic)
-        self.account = Account(world, topic, *["DESCRIBE"] * (sees == "yes"))
+        if world.has_rules:
+            self.account = Account(world, topic, *["DESCRIBE"] * (sees == "yes"))
+            self.uid, name = self.account.uid, self.account.name
+        else:
+            assert via == "mount", "without rules only a Unix user can be a stranger"
+            self.uid, name = list(ACCOUNTS.items())[next(world.accounts)]
         self.try_node = {"kafka": self.try_kafka, "mount": self.try_mount, "files": self.try_files}[via]
         self.refusal = "Permission denied" + "|No such file" * (sees == "no")
         if world.agreed.get("delete.topic.enable") == "false":  # The node checks that before the rights.
             self.refusal += "|Operation not permitted"
         self.acts = [f"cat {topic.name}/0", f"append {topic.name}/.kv/0 key\tof a stranger", f"write {topic.name}/.config/retention.ms 1",
-                     f"write .acls TOPIC LITERAL {topic.name} ALLOW READ * User:{self.account.name}", f"rmdir {topic.name}"]
+                     f"write .acls TOPIC LITERAL {topic.name} ALLOW READ * User:{name}", f"rmdir {topic.name}"]
 
     @classmethod
     def draw(cls, random: Random, topic: Options) -> Options:
@@ -126,7 +131,7 @@ class Stranger(User):
         self.judge(node, answers, "^refused$")
 
     def try_mount(self, node: Node) -> None:
-        lines = self.world.run(*CALLS, str(self.account.uid), "try", node.mount, *self.acts).decode().splitlines()
+        lines = self.world.run(*CALLS, str(self.uid), "try", node.mount, *self.acts).decode().splitlines()
         self.judge(node, dict(zip(self.acts, lines, strict=True)), self.refusal)
 
     def try_files(self, node: Node) -> None:

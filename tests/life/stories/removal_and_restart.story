@@ -5,6 +5,7 @@ produce-tx topic=a
 follow topic=a file=.follow/.decoded/0@end
 create topic=b
 produce topic=b
+stranger topic=b via=mount
 follow topic=b file=.follow/0
 create topic=c
 append topic=c

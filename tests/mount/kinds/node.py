@@ -69,6 +69,8 @@ class Node:
     def launch(self, command: list[str], home: pathlib.Path, settings: list[str],
                arguments: list[str]) -> subprocess.Popen[bytes]:
         settings = [*SETTINGS, f"log.dirs={home}/data", *settings]
+        if self.caller:
+            settings += [f"topicfs.admit={self.caller}"]
         if self.is_cluster:
             settings += [f"topicfs.nodes=127.0.0.1:{self.port}", f"topicfs.token.file={home}/token"]
         if self.has_rules:
