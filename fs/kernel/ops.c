@@ -252,7 +252,7 @@ static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
     op->op.reply = reply_rmdir;
     (void)snprintf(op->program, sizeof op->program, "rmdir of %s",
                    writer_describe(caller->pid, caller->uid, writer));
-    ops_run(op, op->op.inode->class->remove_directory);
+    tidying_rmdir_run(op);
 }
 
 /* Only keys, and topics in the trash, get another name. */

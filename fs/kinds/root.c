@@ -4,7 +4,6 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/groups/groups.h"
-#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
@@ -278,7 +277,6 @@ static void empty_topic_delete_run(struct node_op *op)
 static void root_remove_directory(struct node_op *op)
 {
     char *name = op->topic_name;
-    (void)tidying_note_rmdir(op);
     if (op->name[0] == '.') {
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "this directory is part of the mount and cannot be removed");

@@ -2,7 +2,6 @@
 /* A topic's directory: partitions by number, `.info`, `.config/`, and unlisted P@SEL views. */
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
-#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/topic_stat.h"
@@ -106,7 +105,6 @@ static void topic_remove_directory(struct node_op *op)
 
 static void topic_remove_file(struct node_op *op)
 {
-    tidying_note_refusal(op);
     node_op_fail(op, ERROR_NOT_PERMITTED,
                  "a partition cannot be removed: rmdir deletes the topic, and retention deletes "
                  "old records");

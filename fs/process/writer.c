@@ -135,6 +135,38 @@ const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES]
     return out;
 }
 
+static bool is_named(const char *status, const char *names)
+{
+    char name[WRITER_TEXT_BYTES];
+    if (strncmp(status, "Name:\t", 6) != 0)
+        return false;
+    (void)snprintf(name, sizeof name, "(%.*s)", (int)strcspn(status + 6, "\n"), status + 6);
+    return strstr(names, name) != NULL;
+}
+
+/* A program in Go has any name. But its runtime catches SIGURG and each real-time signal that the C
+ * library leaves to programs, which no other does. */
+static bool is_go(const char *status)
+{
+    uint64_t signs = ~(signal_bit(35) - 1) | signal_bit(SIGURG);
+    return (signals_of(status, "\nSigCgt:") & signs) == signs;
+}
+
+bool writer_removes_trees(pid_t thread)
+{
+    /* The second line has the names that the threads of Node.js have in its releases. */
+    static const char tools[] = "(find)(rsync)(git)(systemd-tmpfile)(tmpreaper)(tmpwatch)"
+                                "(node)(nodejs)(MainThread)(node-MainThread)(libuv-worker)";
+    char status[PROC_TEXT_BYTES];
+    if (!proc_read(thread, "status", status))
+        return false;
+    if (is_named(status, tools) || is_go(status))
+        return true;
+    /* find -type d -exec rmdir is the usual way to remove empty directories. */
+    return is_named(status, "(rmdir)") && proc_read(writer_parent(thread), "status", status) &&
+           is_named(status, "(find)");
+}
+
 pid_t writer_process(pid_t thread)
 {
     char status[PROC_TEXT_BYTES];

@@ -196,6 +196,8 @@ void op_complete(struct op *op, enum error error, const char *reason)
     error = op->error;
     if (error != ERROR_NONE)
         op_note(op, reason);
+    if (error != ERROR_NONE && op->removes_name)
+        tidying_note_refusal(node_op_of(op));
     list_remove(&op->link);
     list_remove(&op->late.link);
     list_remove(&op->after_close);

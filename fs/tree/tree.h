@@ -11,6 +11,7 @@
 #include "fs/tree/options.h"
 #include "fs/tree/pool.h"
 #include "fs/tree/prune.h"
+#include "fs/tree/tidying.h"
 
 #include "base/monitor.h"
 #include "fs/tree/kernel_ops.h"
@@ -57,6 +58,7 @@ struct tree {
     const char *source; /* The brokers that a mount without a node was given. */
     struct inode_table inodes;
     struct prune_ring prune_ring;
+    struct remover removers[REMOVERS_MAX];
     struct inode *root;
     atomic_uint replies_deferred; /* Not sent yet: they need the session and their open files. */
     struct list parked;           /* struct op. */

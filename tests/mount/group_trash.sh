@@ -28,7 +28,6 @@ tools=('find .groups -delete' 'rmtree .groups' 'find . -delete' 'rmtree .')
 ! command -v rsync > /dev/null || tools+=("rsync -r --delete $TEST_DIR/empty/ ./")
 for command in "${tools[@]}"; do
     $command &> "$TEST_DIR/said"
-    for topic in orders other out; do [ -e $topic ] || mv .trash/$topic@* $topic; done
     check_equal "$command leaves the groups" "$groups" "$(ls .groups)"
     check_equal 'and their offsets' '40 60' "$(offsets)"
 done

@@ -8,6 +8,7 @@
 #include "base/report.h"
 #include "catalog/restoring.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/cluster/disk_level.h"
 #include "handle/proposal.h"
 #include "handle/request.h"
 
@@ -30,6 +31,10 @@ enum {
 /* A disk has room while so much is free: a fast producer needs a while to fill it. */
 #define ROOM_BYTES (UINT64_C(1) << 30)
 enum { ROOM_PART_OF_SMALL_DISK = 20 };
+
+/* A user needs a while to notice a wrong deletion. For so long a topic stays in the trash until
+ * only a part of that room is left, or the disk is full. */
+enum { FRESH_MS = 3600000, FRESH_ROOM_PART = 4 };
 
 /* ---- what goes in ---- */
 
@@ -266,10 +271,15 @@ static bool lacks_partitions(const struct broker *broker)
            deleted + catalog_partition_count(broker->catalog) > most;
 }
 
-static bool is_short_of_room(uint64_t total_bytes, uint64_t free_bytes)
+static uint64_t room_needed(uint64_t total_bytes)
 {
     uint64_t needed = total_bytes / ROOM_PART_OF_SMALL_DISK;
-    return free_bytes < (needed < ROOM_BYTES ? needed : ROOM_BYTES);
+    return needed < ROOM_BYTES ? needed : ROOM_BYTES;
+}
+
+static bool is_short_of_room(uint64_t total_bytes, uint64_t free_bytes)
+{
+    return free_bytes < room_needed(total_bytes);
 }
 
 static bool lacks_room(const struct broker *broker)
@@ -305,6 +315,17 @@ bool trash_would_keep(const struct broker *broker, const struct catalog_topic *t
 
 /* ---- the keeper ---- */
 
+/* The disk is short of room. Whether the topic stays all the same. */
+static bool is_spared(const struct trash_keeper *keeper, const struct catalog_topic *topic)
+{
+    const struct broker *broker = keeper->broker;
+    struct storage_space space;
+    return executor_expiry_clock_ms(broker->executor) - deleted_ms_of(keeper, topic) < FRESH_MS &&
+           storage_space(broker->storage, &space) == ERROR_NONE &&
+           space.free_bytes >= room_needed(space.total_bytes) / FRESH_ROOM_PART &&
+           disk_level_of(space.total_bytes, space.free_bytes, DISK_FULL) != DISK_FULL;
+}
+
 /* NULL: nothing is due. */
 static const struct catalog_topic *find_due(struct trash_keeper *keeper)
 {
@@ -318,7 +339,7 @@ static const struct catalog_topic *find_due(struct trash_keeper *keeper)
         (void)snprintf(shortage, sizeof shortage, "the disk of node %d was nearly full",
                        broker->node_id);
         const struct catalog_topic *topic = find_fairest(keeper, shortage, bytes_here);
-        if (topic != NULL)
+        if (topic != NULL && !is_spared(keeper, topic))
             return topic;
     }
     const struct catalog_topic *topic = find_oldest(keeper);

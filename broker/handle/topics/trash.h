@@ -7,6 +7,7 @@
  *             '---- the cluster is beyond topicfs.partitions.max (the controller) --> one is gone
  *
  * That one is the oldest topic of the user whose deleted topics take the most of what is short.
+ * In its first hour it leaves only a disk that is about to refuse writes.
  * Inside the monitor. */
 #ifndef BROKER_HANDLE_TRASH_H
 #define BROKER_HANDLE_TRASH_H

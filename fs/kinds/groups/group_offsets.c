@@ -4,7 +4,6 @@
  * unlisted file `all` has the offsets of the whole topic. Writes are in offset_store.c. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
-#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/calls.h"
 
@@ -182,7 +181,6 @@ static void group_topic_list(struct node_op *op)
 /* rm -r on a group, which is refused, would have taken its offsets on the way. */
 static void group_topic_remove_file(struct node_op *op)
 {
-    tidying_note_refusal(op);
     node_op_fail(op, ERROR_NOT_PERMITTED,
                  "rm forgets no offset: echo none > FILE does, and rmdir deletes the group");
 }

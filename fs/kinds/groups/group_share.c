@@ -3,7 +3,6 @@
  * AlterShareGroupOffsets would make a missing one. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
-#include "fs/kinds/groups/tidying.h"
 #include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_delete_share_group_offsets.h"
 
@@ -121,7 +120,6 @@ static void topic_remove_run(struct node_op *op)
         return;
     }
     if (client_group_type(&op->request) != GROUP_SHARE || !name_to_topic(op->name, name)) {
-        tidying_note_refusal(op);
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "only a share group forgets a whole topic by rmdir: echo none > "
                      ".groups/GROUP/TOPIC/all forgets the offsets of this one");
@@ -142,6 +140,5 @@ static void topic_remove_run(struct node_op *op)
 
 void share_topic_remove(struct node_op *op)
 {
-    if (!tidying_is_refused(op))
-        node_op_spawn(op, topic_remove_run);
+    node_op_spawn(op, topic_remove_run);
 }

@@ -3,7 +3,6 @@
  * fs/kinds/groups/group_lag.c, their offsets are the files of fs/kinds/groups/group_offsets.c. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
-#include "fs/kinds/groups/tidying.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/calls.h"
 #include "wire/api_delete_groups.h"
@@ -390,8 +389,7 @@ static void group_remove_run(struct node_op *op)
 
 static void groups_remove_directory(struct node_op *op)
 {
-    if (!tidying_is_refused(op))
-        node_op_spawn(op, group_remove_run);
+    node_op_spawn(op, group_remove_run);
 }
 
 const struct inode_class groups_class = {

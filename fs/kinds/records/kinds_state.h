@@ -10,16 +10,6 @@
 #include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
 
-/* A thread whose unlink(2) was refused: see fs/kinds/groups/tidying.h. */
-enum { REMOVERS_MAX = 8 };
-struct remover {
-    pid_t thread;
-    int64_t until_ms; /* Monotonic. */
-    uint64_t parent;  /* These two name the directory of the file. */
-    char directory[256];
-    bool is_tidying;
-};
-
 struct kinds_state {
     struct appending appending;
     struct read_memory read_memory;
@@ -34,8 +24,7 @@ struct kinds_state {
     struct list transactions;    /* struct tx: open files, and aborts under way. */
     struct list queues;          /* See fs/kinds/work/worker_queue.c. */
     struct list made_groups;     /* See fs/kinds/groups/group_made.c. */
-    struct remover removers[REMOVERS_MAX];
-    char restored_name[256]; /* These two: see restored_entry_lookup. */
+    char restored_name[256];     /* These two: see restored_entry_lookup. */
     int64_t restored_until_ms;
     struct list key_indexes; /* These two are private to fs/kinds/keys/. */
     struct list key_drafts;

@@ -338,7 +338,12 @@ static void version_remove_run(struct node_op *op)
 
 static void version_remove(struct node_op *op)
 {
-    node_op_spawn(op, version_remove_run);
+    if (tidying_empties_directory(op))
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this program removes a whole tree, so the versions stay: rm NUMBER deletes "
+                     "one, and rmdir the subject");
+    else
+        node_op_spawn(op, version_remove_run);
 }
 
 static const struct inode_class subject_class = {
