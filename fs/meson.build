@@ -156,7 +156,6 @@ fs_sources = files(
     'kinds/schemas/schemas.c',
     'kinds/schemas/written.c',
     'kinds/status/node_orders.c',
-    'kinds/status/ambiguous_unit.c',
     'kinds/status/client_lines.c',
     'kinds/status/clients.c',
     'kinds/status/cluster_files.c',

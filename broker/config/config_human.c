@@ -8,6 +8,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+/* A smaller retention without a unit was probably meant in a larger one. */
+enum { BARE_MS_MIN = 86400000, BARE_BYTES_MIN = 1000000 };
+
 struct unit {
     const char *names; /* As config_row.choices. */
     int64_t size;
@@ -87,20 +90,39 @@ const char *config_from_human(const struct config_row *row, const char *value,
     return ret_text;
 }
 
-int64_t config_ambiguous_minutes(const struct config_row *row, const char *value)
+static bool is_retention(const struct config_row *row)
 {
-    const struct config_row *of_node = row;
     if (row->scope == CONFIG_TOPIC && row->synonym != NULL)
-        of_node = config_find(CONFIG_NODE, row->synonym);
-    char plain[CONFIG_HUMAN_BYTES], *end;
+        row = config_find(CONFIG_NODE, row->synonym);
+    return row != NULL &&
+           (row->reach == CONFIG_REACH_KEEPS || strstr(row->key, "local.retention") != NULL);
+}
+
+enum config_doubt config_retention_doubt(const struct config_row *row, const char *value,
+                                         char ret_problem[CONFIG_DOUBT_BYTES])
+{
+    char *end;
     int64_t own;
-    if (of_node == NULL || of_node->reach != CONFIG_REACH_KEEPS || units_of(row, &own) != times ||
-        config_from_human(row, value, plain) != plain)
-        return -1;
-    int64_t number = strtoll(value, &end, 10);
+    const struct unit *units = units_of(row, &own);
+    long long number = strtoll(value, &end, 10);
     const char *rest = end;
-    struct slice unit;
-    /* Zero minutes are zero months. */
-    return number > 0 && config_list_next(&rest, &unit) && slice_equals_text(unit, "M") ? number
-                                                                                        : -1;
+    struct slice unit = SLICE_EMPTY;
+    /* Zero is the same in each unit. */
+    if (units == NULL || number <= 0 || number > INT32_MAX || !is_retention(row))
+        return CONFIG_DOUBT_NONE;
+    (void)config_list_next(&rest, &unit);
+    if (units == times && (slice_equals_text(unit, "m") || slice_equals_text(unit, "M"))) {
+        (void)snprintf(ret_problem, CONFIG_DOUBT_BYTES,
+                       "%lld%c " CONFIG_NOT_MONTHS ": write %lldmin, or %lldd for months", number,
+                       unit.data[0], number, number * 31);
+        return CONFIG_DOUBT_MONTHS;
+    }
+    if (unit.size > 0 || own != 1 || number >= (units == times ? BARE_MS_MIN : BARE_BYTES_MIN))
+        return CONFIG_DOUBT_NONE;
+    (void)snprintf(ret_problem, CONFIG_DOUBT_BYTES,
+                   units == times
+                       ? "%lld needs a unit: write %lldms for milliseconds, or use s, min, h or d"
+                       : "%lld needs a unit: write %lldB for bytes, or use KB, MB or GB",
+                   number, number);
+    return CONFIG_DOUBT_BARE;
 }

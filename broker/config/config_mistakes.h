@@ -8,9 +8,15 @@
 
 enum { CONFIG_MISTAKE_KEY_BYTES = 200 };
 
-/* The number of a retention that is written as "6M", which is six minutes but may mean months.
- * -1: it is another value, or the key decides over no data. The row is a node's or a topic's. */
-int64_t config_ambiguous_minutes(const struct config_row *row, const char *value);
+/* "6m" is six minutes, and "7" is seven milliseconds, but people mean months and days. */
+enum config_doubt { CONFIG_DOUBT_NONE, CONFIG_DOUBT_MONTHS, CONFIG_DOUBT_BARE };
+enum { CONFIG_DOUBT_BYTES = 128 };
+#define CONFIG_NOT_MONTHS "means minutes, not months"
+
+/* Judges the typed value of a node's or a topic's key that says how much is kept. With a doubt,
+ * `ret_problem` begins with the value and says what to write. */
+enum config_doubt config_retention_doubt(const struct config_row *row, const char *value,
+                                         char ret_problem[CONFIG_DOUBT_BYTES]);
 
 /* Only the first CONFIG_MISTAKE_KEY_BYTES of `key` count. */
 enum error config_mistake_put(struct config_set *set, const char *key, const char *finding);

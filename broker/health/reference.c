@@ -176,7 +176,7 @@ static const struct reference_entry health_lines[] = {
      "topicfs-cluster(7)."},
     {"wrong setting",
      "A key that protects something is misspelt on this node, so the protection is missing. Or a "
-     "retention is written as 6M, which means minutes. The line says what to write. See "
+     "retention such as 6M or 7 has no clear unit. The line says what to write. See "
      "\"Misspelt keys\" in topicfs(1)."},
     {0},
 };

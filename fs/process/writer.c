@@ -135,12 +135,12 @@ const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES]
     return out;
 }
 
-static bool is_named(const char *status, const char *names)
+bool writer_is_named(pid_t thread, const char *names)
 {
-    char name[WRITER_TEXT_BYTES];
-    if (strncmp(status, "Name:\t", 6) != 0)
+    char comm[PROC_TEXT_BYTES], name[WRITER_TEXT_BYTES];
+    if (!proc_read(thread, "comm", comm))
         return false;
-    (void)snprintf(name, sizeof name, "(%.*s)", (int)strcspn(status + 6, "\n"), status + 6);
+    (void)snprintf(name, sizeof name, "(%.*s)", (int)strcspn(comm, "\n"), comm);
     return strstr(names, name) != NULL;
 }
 
@@ -158,13 +158,10 @@ bool writer_removes_trees(pid_t thread)
     static const char tools[] = "(find)(rsync)(git)(systemd-tmpfile)(tmpreaper)(tmpwatch)"
                                 "(node)(nodejs)(MainThread)(node-MainThread)(libuv-worker)";
     char status[PROC_TEXT_BYTES];
-    if (!proc_read(thread, "status", status))
-        return false;
-    if (is_named(status, tools) || is_go(status))
+    if (writer_is_named(thread, tools) || (proc_read(thread, "status", status) && is_go(status)))
         return true;
     /* find -type d -exec rmdir is the usual way to remove empty directories. */
-    return is_named(status, "(rmdir)") && proc_read(writer_parent(thread), "status", status) &&
-           is_named(status, "(find)");
+    return writer_is_named(thread, "(rmdir)") && writer_is_named(writer_parent(thread), "(find)");
 }
 
 pid_t writer_process(pid_t thread)

@@ -16,6 +16,9 @@ bool writer_is_well(pid_t thread);
 /* Whether a signal is ending the thread's process at this moment. False when it is gone. */
 bool writer_is_killed(pid_t thread);
 
+/* `names` is like "(cp)(tar)". */
+bool writer_is_named(pid_t thread, const char *names);
+
 /* Whether the program is known to call rmdir(2) on any directory that it meets, or to begin the
  * removal of a tree with that call. */
 bool writer_removes_trees(pid_t thread);

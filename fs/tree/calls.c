@@ -2,8 +2,8 @@
 /* The checks and first steps of calls on names, of open(2) and of stat(2). */
 #include "fs/tree/calls.h"
 
-#include "fs/process/proc.h"
 #include "fs/process/size_need.h"
+#include "fs/process/writer.h"
 #include "fs/tree/open_as.h"
 #include "fs/tree/rehearse.h"
 
@@ -45,11 +45,20 @@ void call_refuse_move(struct tree *tree, struct fuse_req *request, const struct 
                   move_reason(directory));
 }
 
+static bool call_is_by(const struct node_op *op, const char *names)
+{
+    pid_t thread = op->op.fuse == NULL ? 0 : request_thread(op->op.tree, op->op.fuse);
+    return thread > 0 && writer_is_named(thread, names);
+}
+
 bool call_is_by_rm(const struct node_op *op)
 {
-    char name[PROC_TEXT_BYTES];
-    pid_t thread = op->op.fuse == NULL ? 0 : request_thread(op->op.tree, op->op.fuse);
-    return thread > 0 && proc_read(thread, "comm", name) && strcmp(name, "rm\n") == 0;
+    return call_is_by(op, "(rm)");
+}
+
+bool call_is_by_copier(const struct node_op *op)
+{
+    return call_is_by(op, "(cp)(install)(rsync)(tar)");
 }
 
 /* True: the caller may not open it this way, and the op is complete. */

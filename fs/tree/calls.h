@@ -22,6 +22,9 @@ void call_refuse_move(struct tree *tree, struct fuse_req *request, const struct 
  * lists only one of them to that program. Never list none: rm would remove the directory. */
 bool call_is_by_rm(const struct node_op *op);
 
+/* Whether the caller is cp, or a like program that writes only what another file holds. */
+bool call_is_by_copier(const struct node_op *op);
+
 /* For node_op_run: opens the op's inode as op->flags say. */
 void call_open(struct node_op *op);
 /* The same for node_op.opens. */

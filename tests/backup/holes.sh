@@ -36,9 +36,9 @@ site_start new
 MOUNT=$old
 make_segmented pieces && fill pieces 0 2000
 check 'a topic has a piece' wait_for 20 has_pieces 1
-make_segmented compacted cleanup.policy=compact min.compaction.lag.ms=3600000 && fill compacted 0 500
+make_segmented compacted cleanup.policy=compact min.compaction.lag.ms=3600000ms && fill compacted 0 500
 for topic in tails behind sound; do make_segmented $topic && fill $topic 0 500; done
-make_segmented tiered remote.storage.enable=true local.retention.ms=1 && fill tiered 0 500
+make_segmented tiered remote.storage.enable=true local.retention.ms=1ms && fill tiered 0 500
 check 'the standby starts' at new mirror start old
 check 'and copies' is_copied pieces compacted tails behind
 check 'it pauses' at new mirror pause old

@@ -120,8 +120,8 @@ for number in 0 1 2; do wait_for 30 serves $number || { fail "node $number start
 check 'there is a first checkpoint' wait_for 30 has_new_checkpoint
 mkdir "$kafka"/{plain,tiered,state,pairs}
 touch "$kafka"/{plain,pairs}/1
-for setting in tiered/remote.storage.enable=true tiered/local.retention.bytes=1 state/cleanup.policy=compact \
-    state/delete.retention.ms=100 {tiered,state}/internal.segment.bytes=16384; do
+for setting in tiered/remote.storage.enable=true tiered/local.retention.bytes=1B state/cleanup.policy=compact \
+    state/delete.retention.ms=100ms {tiered,state}/internal.segment.bytes=16384; do
     name=${setting%=*}
     echo "${setting#*=}" > "$kafka/${name%/*}/.config/${name#*/}" || fail "$setting is set"
 done

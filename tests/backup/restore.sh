@@ -52,7 +52,7 @@ for number in {1..20}; do printf '{"topic":"paid","payload":"%d"}\ncommit\n' "$n
 printf '{"topic":"paid","payload":"never"}\nabort\n' > "$one/.tx"
 echo 20 > "$one/.groups/readers/paid/0"
 seq 5 >> "$one/emptied/0" # Not by produce, which may repeat records when a leader moves.
-echo 1 > "$one/emptied/.config/retention.ms"
+echo 1ms > "$one/emptied/.config/retention.ms"
 wait_for 20 eval "kcat -Q -b '$BOOTSTRAP' -t emptied:0:-2 | grep -q 'offset 5'"
 echo -1 > "$one/emptied/.config/retention.ms"
 echo '"long"' > "$one/.schemas/s/new"

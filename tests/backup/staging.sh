@@ -25,7 +25,7 @@ check 'staging is restored' at staging backup restore
 check 'the idle production answers with a checkpoint' wait_for 5 has_answered
 
 at staging backup now > /dev/null
-echo 7 > staging/mount/orders/.config/retention.ms
+echo 7ms > staging/mount/orders/.config/retention.ms
 check 'a short retention empties the topic of staging' at staging wait_for 10 is_empty
 at staging backup now > /dev/null
 check_not 'its restore is refused' eval 'at staging backup restore --topic orders --as back 2> said'
@@ -54,7 +54,7 @@ check_equal "production's records" 100 "$(count orders)"
 backup now > /dev/null
 stop_node
 
-start_node "${settings[@]}" log.retention.ms=7
+start_node "${settings[@]}" log.retention.ms=7ms
 check "a short retention in the node's file empties the topic" wait_for 10 is_empty
 backup now > /dev/null
 check_not 'its restore is refused too' eval 'backup restore --topic orders --as back 2> said'

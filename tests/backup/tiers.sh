@@ -63,8 +63,8 @@ exec 3< "$here/t/0"
 head -c 1000 <&3 > "$TEST_DIR/opened"
 tail -n +1 -s 0.1 -F "$here/t/0" > "$TEST_DIR/followed" 2> "$TEST_DIR/tail.err" &
 tail_pid=$!
-echo 60000 > "$one/t/.config/local.retention.bytes"
-echo 60000 > "$one/single/.config/local.retention.bytes"
+echo 60000B > "$one/t/.config/local.retention.bytes"
+echo 60000B > "$one/single/.config/local.retention.bytes"
 add_records 5000 9999
 for number in 1 2 3; do check "node $number keeps only the newest records" wait_for 30 has_shed "$number" t 8000; done
 check 'tail -F has every record once' wait_for 20 has_all "$TEST_DIR/followed"

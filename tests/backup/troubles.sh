@@ -67,7 +67,7 @@ done
 
 seq -f '%099.0f' 20000 > "$one/junk/0"
 now
-echo 1 > "$one/junk/.config/retention.ms"
+echo 1ms > "$one/junk/.config/retention.ms"
 echo true > "$one/junk/.config/remote.storage.enable" # Retention looks at once.
 check 'old records expire' wait_for 20 test ! -s "$one/junk/0"
 now

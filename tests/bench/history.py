@@ -137,7 +137,7 @@ def measure_pieces(bench: Bench, sides: list[Node]) -> None:
     own.begin(*settings)
     for topic, count in zip(TOPICS, PIECES):
         (own.mount / topic).mkdir()
-        for key, value in (("remote.storage.enable", "true"), ("local.retention.bytes", 1), ("internal.segment.bytes", 1 << 20)):
+        for key, value in (("remote.storage.enable", "true"), ("local.retention.bytes", "1B"), ("internal.segment.bytes", 1 << 20)):
             own.configure(topic, key, value)
         own.append(topic, int(count * bench.scale))
         own.configure(topic, "internal.segment.bytes", ONE_LINE_BYTES)

@@ -46,7 +46,7 @@ WARM_SECONDS, LONG_SECONDS, JOB_SECONDS, JOB_MIB = 10, 180, 20, 512
 # Each command runs in the other topic's directory.
 JOBS = {
     "compaction": 'echo compact > .config/cleanup.policy; until grep -q "event=compacted.*other" "$LOG"; do sleep 1; done',
-    "retention": 'echo 1 > .config/retention.bytes; until grep -q event=retention "$LOG"; do sleep 1; done',
+    "retention": 'echo 1B > .config/retention.bytes; until grep -q event=retention "$LOG"; do sleep 1; done',
     "scrub": "true",
     "parquet": "cat .parquet/*.parquet > /dev/null",
 }

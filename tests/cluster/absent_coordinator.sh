@@ -45,7 +45,7 @@ for topic in $offsets __transaction_state; do wait_for 20 isr_is_full "$topic" 0
 member_stop 3
 transact abort
 check 'a group is deleted without node 3' rmdir "$files/.groups/retired"
-for setting in delete.retention.ms=1 segment.ms=100 min.cleanable.dirty.ratio=0.01; do
+for setting in delete.retention.ms=1ms segment.ms=100 min.cleanable.dirty.ratio=0.01; do
     echo "${setting#*=}" > "$files/$offsets/.config/${setting%=*}"
 done
 # A marker goes at the third cleaning, unless it is held.

@@ -36,7 +36,7 @@ for topic in "${ways[@]}" tiered untouched; do make_placed "$topic" 1; done
 wait_for 20 configure untouched retention.ms=-1
 configure compacted cleanup.policy=compact
 configure trimmed segment.ms=1
-configure tiered remote.storage.enable=true local.retention.ms=1
+configure tiered remote.storage.enable=true local.retention.ms=1ms
 
 fill untouched stays
 for node in 1 2 3; do cache $node untouched; done
@@ -53,7 +53,7 @@ check 'into a cache' eval 'holders | grep -v files.cache | grep -q cache'
 member_kill 3
 
 wait_for 30 configure expired retention.ms=0
-configure tiered retention.ms=1
+configure tiered retention.ms=1ms
 seq -f '%.0f'$'\t''\N' 8000 >> "$one/compacted/.kv/0"
 check 'compaction removes it' wait_for 30 compact compacted FORGET-ME
 echo stays >> "$one/trimmed/0"

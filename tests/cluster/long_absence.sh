@@ -27,7 +27,7 @@ keys_on() {
 node_3_leaves() {
     topic=$1
     make_placed "$topic" 1,2,3
-    for setting in cleanup.policy=compact delete.retention.ms=1 segment.ms=100 min.cleanable.dirty.ratio=0.01; do
+    for setting in cleanup.policy=compact delete.retention.ms=1ms segment.ms=100 min.cleanable.dirty.ratio=0.01; do
         echo "${setting#*=}" > "$files/$topic/.config/${setting%=*}"
     done
     put ann 100

@@ -55,7 +55,7 @@ move_replica "$topic"
 seq 1000 >> "$topic/0"
 number=$(stat -c %i "$topic/.kv/0")
 cat "$topic/.kv/0" > /dev/null
-echo 1 > "$topic/.config/retention.bytes"
+echo 1B > "$topic/.config/retention.bytes"
 is_trimmed() { echo last >> "$topic/0" && [ "$(head -n 1 "$(mount_of "$(leader_of unseen 0)")/unseen/0")" = last ]; }
 check 'records are removed' wait_for 30 is_trimmed
 echo default > "$topic/.config/retention.bytes"

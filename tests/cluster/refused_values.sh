@@ -29,7 +29,7 @@ done << 'VALUES'
 .users/ann/password secret
 .users/ann/quota producer_byte_rate=1000
 .brokers/1/.ctl drain
-orders/.config/retention.ms 1000
+orders/.config/retention.ms 7d
 orders/.config/partitions 2
 orders/.config/replication.factor 1
 VALUES

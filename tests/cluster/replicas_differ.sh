@@ -48,7 +48,7 @@ make_placed accounts 3,1,2
 make_placed users 1,2,3
 make_placed plain 2,3,1
 make_placed single 1
-for setting in cleanup.policy=compact delete.retention.ms=200 segment.ms=200 min.cleanable.dirty.ratio=0.01; do
+for setting in cleanup.policy=compact delete.retention.ms=200ms segment.ms=200 min.cleanable.dirty.ratio=0.01; do
     for topic in accounts users; do echo "${setting#*=}" > "$MOUNT/$topic/.config/${setting%=*}"; done
 done
 seq 1000 >> "$MOUNT/plain/0"

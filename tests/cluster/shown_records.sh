@@ -67,7 +67,7 @@ done
 # Retention empties both partitions, and one gets a new record.
 mkdir "$one/old"
 check 'another topic is everywhere' wait_for 20 is_everywhere old/1
-echo 1 > "$one/old/.config/retention.ms"
+echo 1ms > "$one/old/.config/retention.ms"
 echo expired | tee -a "$one/old/0" >> "$one/old/1"
 check 'its records expire' wait_for 20 has_offsets "$one/old" $'start\tend\n1\t1\n1\t1'
 echo -1 > "$one/old/.config/retention.ms"

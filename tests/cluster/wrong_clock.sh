@@ -52,7 +52,7 @@ mounted=$(mount_of 1) lines=0
 make_placed orders 2,1,3
 make_placed own 1
 make_placed brief 1
-echo 500 > "$mounted/brief/.config/retention.ms"
+echo 500ms > "$mounted/brief/.config/retention.ms"
 echo 1 | tee "$mounted"/{own,brief}/.config/min.insync.replicas > /dev/null
 seq 100 >> "$mounted/orders/0"
 for group in a b c; do mkdir -p "$mounted/.groups/$group/orders" && echo 40 > "$mounted/.groups/$group/orders/0"; done

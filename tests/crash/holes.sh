@@ -92,14 +92,14 @@ delete_below() {
 delete_below 200
 check 'the second hole stays when the first is deleted' health_has '^damaged: deleted/0 .*from offset 300 on, up to 399'
 delete_below 400
-echo 1000 > "$MOUNT/expired/.config/retention.bytes"
+echo 1000B > "$MOUNT/expired/.config/retention.bytes"
 check 'retention passes a hole' wait_for 20 test ! -e "$data/expired-0/00000000000000000300.log"
 for topic in expired deleted; do
     check "a hole that is $topic is no damage" wait_for 20 health_lacks "^damaged: $topic/"
     check_equal 'and the rest is read' "$(seq 400 499)" "$(consume $topic 0 2>&1)"
 done
 check 'a hole at the end is damage' meets_damage cat "$MOUNT/emptied/0"
-echo 1 > "$MOUNT/emptied/.config/retention.ms"
+echo 1ms > "$MOUNT/emptied/.config/retention.ms"
 check 'until all records have expired' wait_for 20 health_lacks '^damaged: emptied/'
 
 for wrong in '' middle middle/0 middle/0@100 middle/0@start:end /0@1:2 middle/1@100:400 running/0@0:500 middle/0@100:200; do

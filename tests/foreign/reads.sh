@@ -84,7 +84,7 @@ append_line "$MOUNT/trimmed/0" first
 exec 3< "$any/trimmed/0" 4< "$TEST_DIR/strict/trimmed/0" 5< "$TEST_DIR/far/trimmed/0"
 check_equal 'three readers are at the end' $'first\nfirst\nfirst' "$(cat <&3; cat <&4; cat <&5)"
 append_line "$MOUNT/trimmed/0" lost
-echo 1 > "$MOUNT/trimmed/.config/retention.bytes"
+echo 1B > "$MOUNT/trimmed/.config/retention.bytes"
 has_trimmed() {
     [ "$(tail -n 1 "$MOUNT/trimmed/0")" = kept ] || append_line "$MOUNT/trimmed/0" kept
     [ "$(cat "$MOUNT/trimmed/0")" = kept ]

@@ -76,7 +76,7 @@ static void only_a_close_stores_the_rest(void **state)
     static const char *const cases[][5] = {
         {"orders/0", "one\nha", "orders/0", "one\n", "one\none\nha\n"},
         {"orders/.blob/1", "a\nb", "orders/1", "", "a\nb\n"},
-        {"orders/.config/retention.bytes", "1000\n", "orders/.config/retention.bytes", "-1\n",
+        {"orders/.config/retention.bytes", "1000B\n", "orders/.config/retention.bytes", "-1\n",
          "1000\n"},
     };
     (void)state;

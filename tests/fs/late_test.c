@@ -5,7 +5,7 @@
 #include <cmocka.h>
 #include <fcntl.h>
 
-static const char SETTING[] = "orders/.config/retention.ms";
+static const char SETTING[] = "orders/.config/segment.ms";
 
 static int64_t now_ms(struct kernel *kernel)
 {

@@ -168,7 +168,7 @@ static int store(struct kernel *kernel, const char *path, const char *value)
 
 static int alter_config(struct kernel *kernel)
 {
-    int error = store(kernel, "orders/.config/retention.ms", "1000\n");
+    int error = store(kernel, "orders/.config/retention.ms", "1s\n");
     return error != 0 ? error : store(kernel, "orders/.config/retention.ms", "default\n");
 }
 

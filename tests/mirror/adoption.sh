@@ -43,7 +43,7 @@ exec 5>&-
 for topic in orders paid gone; do echo 4 >> "$east/$topic/0"; done
 seq 4 6 >> "$east/trimmed/0"
 ask east delete trimmed 5 > /dev/null
-echo 3600000 > "$east/orders/.config/retention.ms"
+echo 3600000ms > "$east/orders/.config/retention.ms"
 check 'once the source has gone on, the drill ends' order west start east --topics '*'
 for partition in 'orders/0 differs from offset 3' 'paid/0 differs from offset 1' 'trimmed/0 differs from offset 3'; do
     check "the start says that $partition" told "^compared: +$partition"

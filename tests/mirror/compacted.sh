@@ -48,7 +48,7 @@ forked=(replaced hidden undeleted)
 site_start old "${source_settings[@]}"
 site_start new
 for topic in healthy expired "${forked[@]}"; do mkdir "$old/$topic" && put "$topic" first=1 second=1; done
-echo 1 > "$old/expired/.config/delete.retention.ms"
+echo 1ms > "$old/expired/.config/delete.retention.ms"
 put healthy third=1 second busy=0
 put expired third=1 busy=0
 site_stop old

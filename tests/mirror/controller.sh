@@ -30,7 +30,7 @@ cp "$MIRRORS/old.properties" "$TEST_DIR/empty"
 check 'with the file it starts at once' through 3 start old
 check_equal 'and every node knows' 'old old old' "$(for node in 1 2 3; do through $node list; done | xargs)"
 
-echo 1234567 | tee "$old"/t{1,10}/.config/retention.ms > /dev/null
+echo 1234567ms | tee "$old"/t{1,10}/.config/retention.ms > /dev/null
 for topic in t1 t10; do
     check "the settings of $topic get their turn" wait_for 30 file_has $topic/.config/retention.ms 1234567
 done

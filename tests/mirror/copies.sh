@@ -31,7 +31,7 @@ echo 9900000 > "$old/large/.config/max.message.bytes"
 head -c 8500000 /dev/zero | kcat -P -b "${site_address[old]}" -t large -p 0 -X message.max.bytes=9000000
 echo 1000 > "$old/large/.config/max.message.bytes"
 echo kept >> "$old/kept/0"
-echo 1 > "$old/kept/.config/retention.ms" # The source's next round of retention is minutes away.
+echo 1ms > "$old/kept/.config/retention.ms" # The source's next round of retention is minutes away.
 
 check 'the mirror starts' at new mirror start old
 check 'compressed batches and transactions keep their bytes' is_copied plain paid open missed

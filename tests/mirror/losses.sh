@@ -32,7 +32,7 @@ ask old delete emptied 9 > /dev/null
 check 'the mirror starts' at new mirror start old
 check 'and copies' is_copied "${topics[@]}"
 echo true > "$new/tiered/.config/remote.storage.enable"
-echo 1 > "$new/tiered/.config/local.retention.ms"
+echo 1ms > "$new/tiered/.config/local.retention.ms"
 check 'a tiered copy leaves the disk' wait_for 30 test ! -e "$TEST_DIR/new/data/tiered-0/00000000000000000000.log"
 check 'the copies are saved' backup now
 cp "$new/refilled/0" "$TEST_DIR/refilled"

@@ -17,7 +17,7 @@ check 'the mirror starts' at new mirror start old
 check 'and copies an open transaction' is_copied "${topics[@]}"
 
 check 'it pauses' at new mirror pause old
-for topic in "${lost[@]}" kept; do echo 1 > "$old/$topic/.config/delete.retention.ms"; done
+for topic in "${lost[@]}" kept; do echo 1ms > "$old/$topic/.config/delete.retention.ms"; done
 {
     ask old end "${lost[*]}" 1 0 0 0 # At offset 3.
     ask old begin 'next emptied later replica' 1 0 3 && ask old end 'next emptied replica' 1 0 0 1

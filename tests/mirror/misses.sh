@@ -23,7 +23,7 @@ site_start old "${old_settings[@]}"
 site_start new
 mkdir "$old"/{stale,equal,forced,back,refilled,emptied}
 for topic in stale equal forced; do
-    for setting in cleanup.policy=compact delete.retention.ms=100 segment.ms=50 min.cleanable.dirty.ratio=0; do
+    for setting in cleanup.policy=compact delete.retention.ms=100ms segment.ms=50 min.cleanable.dirty.ratio=0; do
         echo "${setting#*=}" > "$old/$topic/.config/${setting%=*}"
     done
     put "$topic" gone:1 kept:1

@@ -25,10 +25,10 @@ exec 5>&-
 for topic in mixed late left; do echo "$topic-lost" >> "$east/$topic/0"; done
 for topic in remote mixed late left; do
     echo true > "$east/$topic/.config/remote.storage.enable"
-    echo 1000 | tee "$east/$topic"/.config/{local.retention.ms,segment.ms} > /dev/null
+    echo 1000ms | tee "$east/$topic"/.config/{local.retention.ms,segment.ms} > /dev/null
 done
 for end in remote:10003 mixed:6 late:4 left:4; do check "${end%:*} leaves the disk" wait_for 30 starts_locally_at "${end%:*}" "${end#*:}"; done
-echo 3600000 > "$east/mixed/.config/local.retention.ms"
+echo 3600000ms > "$east/mixed/.config/local.retention.ms"
 echo local >> "$east/mixed/0"
 fail_over
 for topic in remote mixed late left; do echo west >> "$west/$topic/0"; done

@@ -18,7 +18,7 @@ check 'records arrive' wait_for 10 holds "$new/orders/0" '1 2 3'
 check_equal 'settings in force are copied, but not those of replication' '604800000 LogAppendTime false' \
     "$(cat "$new"/orders/.config/{retention.ms,message.timestamp.type,unclean.leader.election.enable} | xargs)"
 check 'the table has the ends' wait_for 10 says new '^orders +0 copying +3 +3 +0 ' old --partitions
-echo 1234567 > "$old/orders/.config/retention.ms"
+echo 1234567ms > "$old/orders/.config/retention.ms"
 check 'a changed setting follows' wait_for 15 holds "$new/orders/.config/retention.ms" 1234567
 check_error 'a mirror with closed topics stays' 'orders is still a read-only mirror' at new mirror remove old
 check_error 'each pattern of a switch must match' 'matches ordrs' at new mirror switch old --topics first,ordrs

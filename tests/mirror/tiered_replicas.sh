@@ -31,9 +31,9 @@ check 'the mirror starts' mirror start old
 check 'and copies' wait_for 30 prints 'common tiered' words_on 1
 config=$(mount_of 1)/orders/.config
 echo true > "$config/remote.storage.enable"
-echo 1 > "$config/local.retention.ms"
+echo 1ms > "$config/local.retention.ms"
 check 'the records leave all disks' wait_for 30 is_only_in_bucket tiered
-echo 3600000 > "$config/local.retention.ms"
+echo 3600000ms > "$config/local.retention.ms"
 echo local >> "$old/orders/0"
 check 'a later one is copied' wait_for 30 prints 'common tiered local' words_on 1
 

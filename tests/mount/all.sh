@@ -109,7 +109,7 @@ PYTHON
 exec 6< orders/.all
 head -c 1000 <&6 > "$TEST_DIR/rest"
 size=$(stat -L -c %s /dev/fd/6)
-echo 60000 > orders/.config/retention.ms
+echo 60000ms > orders/.config/retention.ms
 heads_are_removed() { awk -F'\t' 'NR > 1 && NR < 6 && $5 == 0 { kept = 1 } END { exit kept }' orders/.info; }
 check 'retention removes records' wait_for 20 heads_are_removed
 check_equal 'the size does not shrink for who has it open' "$size" "$(stat -L -c %s /dev/fd/6)"

@@ -12,7 +12,7 @@ start_node topicfs.audit=true
 by_user() { setpriv --reuid="$1" --regid="$1" --clear-groups "${@:2}"; }
 daemon=$(id -u daemon)
 check 'a user makes a topic' by_user "$daemon" mkdir "$MOUNT/orders"
-check 'and sets how long records are kept' by_user "$daemon" sh -c "echo 1000000 > '$MOUNT/orders/.config/retention.ms'"
+check 'and sets how long records are kept' by_user "$daemon" sh -c "echo 1000000ms > '$MOUNT/orders/.config/retention.ms'"
 check 'root deletes it' rmdir "$MOUNT/orders"
 check 'somebody without a name makes another' by_user 54321 mkdir "$MOUNT/payments"
 audit_tells() { grep -q "$1" "$MOUNT/__audit/0"; }

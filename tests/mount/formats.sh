@@ -183,7 +183,7 @@ check_error 'a damaged batch is refused' 'Bad message' bash -c "tail -c +9 '$TES
 echo 1 > copy/.config/segment.ms
 exec 5< copy/.kv/0
 read -r first <&5
-trims() { printf 'last\tone\n' >> copy/.kv/0 && echo 1 > copy/.config/retention.bytes && ! grep -aqvx $'last\tone' copy/.kv/0; }
+trims() { printf 'last\tone\n' >> copy/.kv/0 && echo 1B > copy/.config/retention.bytes && ! grep -aqvx $'last\tone' copy/.kv/0; }
 check 'retention removes the oldest' wait_for 20 trims
 check_equal 'a new reader begins at the new start' $'last\tone' "$(head -n 1 copy/.kv/0)"
 check 'the size is what is read' wait_for 10 size_is_right copy/.json/0
@@ -191,7 +191,7 @@ check_equal 'who reads goes on at the new start' $'last\tone' "$(tail -n 1 <&5)"
 exec 5<&-
 tail -n 1 -s 0.1 -f copy/.kv/0 > "$TEST_DIR/followed" 2>&1 &
 follower=$!
-turns() { echo 1 > copy/.config/retention.bytes && [ "$(cat copy/.kv/0)" = "$1" ]; }
+turns() { echo 1B > copy/.config/retention.bytes && [ "$(cat copy/.kv/0)" = "$1" ]; }
 check 'a follower begins' wait_for 10 follows $'last\tone'
 : > "$TEST_DIR/expected"
 for number in 1 2 3; do

@@ -39,7 +39,7 @@ check_not 'the records of _schemas are not deleted' dd of=_schemas/.ctl status=n
 check 'and .errors says why' grep -q 'records of an internal topic' .errors
 
 configure --entity-type brokers --entity-default --add-config log.retention.ms=1,log.retention.bytes=0,log.roll.ms=1
-for topic in "${coordinated[@]}" _schemas; do echo 1 > "$topic/.config/retention.ms"; done
+for topic in "${coordinated[@]}" _schemas; do echo 1ms > "$topic/.config/retention.ms"; done
 is_empty() { ! grep -q '' orders/0; }
 check 'a retention empties an ordinary topic' wait_for 20 is_empty
 echo 11 >> orders/0

@@ -37,7 +37,7 @@ file = os.open("orders/0", os.O_WRONLY | os.O_APPEND)
 os.write(file, b"unended")
 os.fsync(file)'
 check 'mkdir' ends_by KILL mkdir other
-check 'a configuration' ends_by KILL bash -c 'echo 1000 > slow/.config/retention.ms'
+check 'a configuration' ends_by KILL bash -c 'echo 1000ms > slow/.config/retention.ms'
 
 # A signal that a program handles ends none of its calls: what it wrote is there once, and it is told so.
 python3 - << 'PYTHON' &

@@ -72,7 +72,7 @@ detach_copies "$TEST_DIR/saved"
 # Each append lets the segment before it go.
 log_lacks() { printf 'tick\t1\n' >> "$MOUNT/$1/.kv/0" && ! grep -q "$2" "$MOUNT/$1/.kv/0"; }
 mkdir "$MOUNT/state" "$MOUNT/brief"
-for setting in cleanup.policy=compact segment.ms=1 delete.retention.ms=1 min.cleanable.dirty.ratio=0; do
+for setting in cleanup.policy=compact segment.ms=1 delete.retention.ms=1ms min.cleanable.dirty.ratio=0; do
     echo "${setting#*=}" > "$MOUNT/state/.config/${setting%=*}"
 done
 printf '%s\t1\n' gone stays | tee -a "$MOUNT/brief/.kv/0" >> "$MOUNT/state/.kv/0"
@@ -83,7 +83,7 @@ check_equal 'the key is gone all the same' 'stays tick' "$(key_names "$MOUNT/sta
 commit() { printf '{"topic":"state","key":"%s","payload":%s}\ncommit\n' "$@" > "$MOUNT/.tx"; }
 purge() { # KEY: the index has it, and never sees the tombstone or the low setting.
     commit "$1" '"1"' && wait_for 20 key_is "$MOUNT/state/.keys/$1" 1 && commit "$1" null &&
-        echo 1 > "$MOUNT/state/.config/delete.retention.ms" && wait_for 30 log_lacks state "$1" &&
+        echo 1ms > "$MOUNT/state/.config/delete.retention.ms" && wait_for 30 log_lacks state "$1" &&
         echo default > "$MOUNT/state/.config/delete.retention.ms"
 }
 check 'a key is purged among transactions' purge first
@@ -92,7 +92,7 @@ check_error 'but it has none' 'No such file' cat "$MOUNT/state/.keys/first"
 check 'another one is purged' purge second
 check_equal 'and is not listed' 'stays tick' "$(key_names "$MOUNT/state/.keys" | xargs)"
 echo 1 > "$MOUNT/brief/.config/segment.ms"
-echo 1 > "$MOUNT/brief/.config/retention.bytes"
+echo 1B > "$MOUNT/brief/.config/retention.bytes"
 check 'retention removes its record' wait_for 30 log_lacks brief gone
 check_equal 'and the key with it' tick "$(key_names "$MOUNT/brief/.keys")"
 stop_node

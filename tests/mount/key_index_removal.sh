@@ -18,7 +18,7 @@ log_lacks() { printf 'tick%s\t1\n' "$EPOCHREALTIME" >> "$MOUNT/$1/.kv/0" && ! gr
 # At its end no further cleaning can begin.
 replace() {
     fill "$1" "$1-new" && configure "$1" max.compaction.lag.ms 1 && wait_for 30 log_lacks "$1" &&
-        configure "$1" max.compaction.lag.ms default && configure "$1" min.compaction.lag.ms 3600000
+        configure "$1" max.compaction.lag.ms default && configure "$1" min.compaction.lag.ms 3600000ms
 }
 cache_has() { grep -rqas "$1" data/files.cache; }
 cache_lacks() { ! cache_has "$1"; }
@@ -26,7 +26,7 @@ has_note() { compgen -G 'data/files.cache/*.marks.note' > /dev/null; }
 
 start_node "${settings[@]}"
 check 'a topic has an index' make_indexed kept
-configure kept min.compaction.lag.ms 3600000
+configure kept min.compaction.lag.ms 3600000ms
 configure kept segment.ms 1
 fill kept kept-new
 check 'its new segment is noted' wait_for 30 has_note

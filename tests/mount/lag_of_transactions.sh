@@ -57,7 +57,7 @@ check 'also in the sum' grep -qxF 'kafka_consumergroup_lag_sum{consumergroup="ah
 
 stop_node
 start_node topicfs.http.listener=127.0.0.1:0 log.retention.check.interval.ms=100
-echo 1 > "$MOUNT/orders/.config/retention.ms"
+echo 1ms > "$MOUNT/orders/.config/retention.ms"
 check 'retention removes all records' wait_for 60 test ! -s "$MOUNT/orders/0"
 echo -1 > "$MOUNT/orders/.config/retention.ms"
 append_line "$MOUNT/orders/0" new

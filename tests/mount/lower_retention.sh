@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# "6M" is refused where six minutes would remove records, and each change that keeps less names its user and the old value.
+# A small retention needs a clear unit, and each change that keeps less names its user and the old value.
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/foreign/mounts.bash
 . "$source_root/tests/foreign/mounts.bash"
@@ -25,24 +25,40 @@ tells() {
     check_equal "  tells: ${1:-nothing}" "[$1]" "[$(told | tail -n +$((before + 1)))]"
 }
 
-check_error '6M is refused on a topic with older records' 'Invalid argument' set_key old retention.ms 6M
-check 'with the reason' grep -q '6M means minutes, not months, and would remove records of partition 2' .errors
 mount_remote far "$BOOTSTRAP" -o write
-check_error 'also in a mount from another machine' 'Invalid argument' set_key "$TEST_DIR/far/old" retention.ms 6M
-check 'which takes it for an empty topic' set_key "$TEST_DIR/far/empty" retention.ms 7M
-check_equal 'the old topic keeps its retention' -1 "$(cat old/.config/retention.ms)"
-tells '' set_key empty retention.ms 6M
-tells "topic fresh keeps less: retention.ms changed from -1 to 360000 by $me" set_key fresh retention.ms 6M
-tells "topic old keeps less: retention.ms changed from -1 to 7200000 by $me" set_key old retention.ms 120M
-tells "topic old keeps less: retention.ms changed from 7200000 to 300000 by $me" set_key old retention.ms 5m
-tells '' set_key old retention.ms 6M
-tells "topic old keeps less: retention.ms changed from 360000 to 7 by $me" set_key old retention.ms 7
+by_files() { "$TOPICFS" files -b "$BOOTSTRAP" write "$1/.config/$2" "$3"; }
+far_key() { set_key "$TEST_DIR/far/$1" "${@:2}"; }
+settings=$(cat old/.config/*)
+for slip in retention.ms={7,604800,6M,6m} retention.bytes=10 local.retention.{ms,bytes}=7 {delete.retention,min.compaction.lag}.ms=7; do
+    for way in set_key far_key by_files; do
+        check_error "$way refuses $slip" 'Invalid argument' $way old "${slip%=*}" "${slip#*=}"
+    done
+done
+check_error 'also for an empty topic' 'Invalid argument' set_key empty retention.ms 7
+check_equal 'the topic keeps its settings' "$settings" "$(cat old/.config/*)"
+check '.errors has the right form' grep -q '604800 needs a unit: write 604800ms' .errors
+check 'also for months' grep -q '6M means minutes, not months: write 6min, or 186d' .errors
+
+set_key empty retention.ms 1h
+check 'the present value can be written again' set_key empty retention.ms 3600000
+cp -r empty "$TEST_DIR/saved" && tar -C "$TEST_DIR" -cf "$TEST_DIR/saved.tar" saved
+cp -r "$TEST_DIR/saved" copied
+tar -xf "$TEST_DIR/saved.tar"
+set_key empty retention.ms 0
+cp "$TEST_DIR/saved/.config/retention.ms" empty/.config/
+check_equal 'copies put small numbers back' '3600000 3600000 3600000' "$(cat {copied,saved,empty}/.config/retention.ms | xargs)"
+
+tells '' set_key empty retention.ms 6min
+tells "topic fresh keeps less: retention.ms changed from -1 to 360000 by $me" set_key fresh retention.ms 6min
+tells "topic old keeps less: retention.ms changed from -1 to 86400000 by $me" set_key old retention.ms 86400000
+tells "topic old keeps less: retention.ms changed from 86400000 to 300000 by $me" set_key old retention.ms 5min
+tells '' set_key old retention.ms 6min
+tells "topic old keeps less: retention.ms changed from 360000 to 7 by $me" set_key old retention.ms 7ms
 tells "topic old keeps less: retention.ms changed from 7 to 0 by $me" set_key old retention.ms 0
 tells '' set_key old retention.ms -1
 tells "topic old keeps less: retention.bytes changed from -1 to 6291456 by $me" set_key old retention.bytes 6M
 tells "topic old keeps less: cleanup.policy changed from delete to compact by $me" set_key old cleanup.policy compact
-tells '' set_key old retention.ms 6M
-check_error '6M is refused for tombstones' 'Invalid argument' set_key old delete.retention.ms 6M
+tells '' set_key old retention.ms 6min
 tells "topic old keeps less: cleanup.policy changed from compact to compact,delete by $client" \
     alter --topic old --add-config 'cleanup.policy=[compact,delete]'
 

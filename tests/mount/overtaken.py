@@ -44,7 +44,7 @@ class Topic:
         oldest = self.left()[0]
         size = len((self.path / '0').read_bytes())  # stat(2) tells a reader the size of its open file.
         key, value = ('cleanup.policy', 'compact') if self.compacts else \
-            ('retention.bytes', str(self.chance.choice([1, size // 3, size * 2 // 3])))
+            ('retention.bytes', f'{self.chance.choice([1, size // 3, size * 2 // 3])}B')
         self.set(key, value)
         deadline = time.monotonic() + 60
         while self.left()[0] == oldest:

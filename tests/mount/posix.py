@@ -538,12 +538,12 @@ def setting(name: str, *calls: collections.abc.Callable[[str], typing.Any]) -> C
 
 
 check_calls(
-    setting_written=setting("retention.ms"),
-    setting_written_again=setting("retention.ms", lambda path: pathlib.Path(path).write_bytes(b"70000\n")),
-    setting_in_place=setting("retention.ms", lambda path: opened(path, os.O_RDWR, lambda f: os.write(f, b"6000\n"))),
-    setting_truncated=setting("retention.ms", lambda path: os.truncate(path, 0)),
-    setting_eexist=setting("retention.ms", lambda path: elsewhere("/", lambda: opened(path, os.O_CREAT | os.O_EXCL))),
-    setting_removed=setting("retention.ms", os.unlink),
+    setting_written=setting("segment.ms"),
+    setting_written_again=setting("segment.ms", lambda path: pathlib.Path(path).write_bytes(b"70000\n")),
+    setting_in_place=setting("segment.ms", lambda path: opened(path, os.O_RDWR, lambda f: os.write(f, b"6000\n"))),
+    setting_truncated=setting("segment.ms", lambda path: os.truncate(path, 0)),
+    setting_eexist=setting("segment.ms", lambda path: elsewhere("/", lambda: opened(path, os.O_CREAT | os.O_EXCL))),
+    setting_removed=setting("segment.ms", os.unlink),
 )
 
 

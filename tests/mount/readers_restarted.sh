@@ -113,9 +113,9 @@ readers+=($!)
 both_have() { grep -qx "$1" brief.tail && grep -qx "$1" brief.polled; }
 is_empty() { [ -z "$(cat "$MOUNT/brief/0")" ]; }
 wait_for 20 both_have 100
-echo 1 > "$MOUNT/brief/.config/retention.ms"
+echo 1ms > "$MOUNT/brief/.config/retention.ms"
 check 'retention removes them' wait_for 20 is_empty
-echo 3600000 > "$MOUNT/brief/.config/retention.ms"
+echo 3600000ms > "$MOUNT/brief/.config/retention.ms"
 restart KILL
 seq 101 110 >> "$MOUNT/brief/0"
 wait_for 20 both_have 110

@@ -121,10 +121,10 @@ printf 36 >&8
 cd / && kill_node
 check 'a command that inherits them does not wait for a node' timeout 20 true
 start_node
-printf 'ing"' >&5 && printf blob >&6 && printf '7}' >&7 && printf 00000 >&8
+printf 'ing"' >&5 && printf blob >&6 && printf '7}' >&7 && printf 0000000 >&8
 exec 5>&- 6>&- 7>&- 8>&-
 cd "$MOUNT" || exit 1
-check_equal 'values go on after kill -9' '"string" 3600000' "$(cat .schemas/held/latest held/.config/retention.ms | paste -sd ' ')"
+check_equal 'values go on after kill -9' '"string" 360000000' "$(cat .schemas/held/latest held/.config/retention.ms | paste -sd ' ')"
 check_equal 'as does a blob' 'a blob' "$(cat blobs/0)"
 check 'the node does not hold the files, so an unended line is stored' wait_for 10 grep -q '"payload":7}' held/.decoded/0
 

@@ -88,8 +88,8 @@ check_equal 'the rest after a killed command is no value' 604800000 "$(cat "$set
 check_not 'the inspector answered all of that' grep event=inspector_failed "$NODE_LOG"
 
 kill -STOP "$inspector"
-as_user bash -c '{ printf 7000; /bin/true; printf 0000; } > "$0"' "$setting"
-check_equal 'values stay whole while the inspector hangs' 70000000 "$(cat "$setting")"
+as_user bash -c '{ printf 70000; /bin/true; printf 0000; } > "$0"' "$setting"
+check_equal 'values stay whole while the inspector hangs' 700000000 "$(cat "$setting")"
 check 'which is reported' wait_for 5 grep -q 'event=inspector_failed.*does not answer' "$NODE_LOG"
 as_user bash -c 'printf 604800000 > "$0"' "$setting"
 kill -CONT "$inspector"
@@ -108,8 +108,8 @@ exec unshare --mount --propagation unchanged sh -c \\
 SCRIPT
 chmod 755 "$TEST_DIR/hidden"
 TOPICFS=$TEST_DIR/hidden start_node
-script_writes 5000 0000
-check_equal 'hidepid: a value stays whole' 50000000 "$(cat "$setting")"
+script_writes 50000 0000
+check_equal 'hidepid: a value stays whole' 500000000 "$(cat "$setting")"
 check 'hidepid: cp -r puts a saved topic back' restores cp -r "$TEST_DIR/saved" "$MOUNT/orders"
 stop_node
 finish

@@ -115,7 +115,7 @@ def small_files(mount: pathlib.Path) -> None:
         with open(topic / ".kv/0", "a") as file:
             file.write(f"k\t{'9' * digits}\n")
 
-    setting = topic / ".config/retention.ms"
+    setting = topic / ".config/segment.ms"
     small_file(setting, lambda digits: setting.write_text("9" * digits + "\n"))
     for name in ".info", ".keys/.history/k", ".keys/k":
         small_file(topic / name, append)

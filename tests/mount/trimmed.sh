@@ -15,7 +15,7 @@ turn() {
     wait_for 5 trims "$1"
 }
 trims() {
-    echo 1 > orders/.config/retention.bytes
+    echo 1B > orders/.config/retention.bytes
     [ "$(head -n 1 orders/0)" = "$1" ]
 }
 size_is_right() { [ "$(stat -c %s orders/0)" = "$(cat orders/0 | wc -c)" ]; }
@@ -60,7 +60,7 @@ python3 - << 'PYTHON'
 import os
 file = os.open("orders/0", os.O_RDONLY)
 size = os.fstat(file).st_size
-os.system("echo sixth >> orders/0; echo 1 > orders/.config/retention.bytes")
+os.system("echo sixth >> orders/0; echo 1B > orders/.config/retention.bytes")
 assert os.fstat(file).st_size >= size + 6, "the size of an open file shrank"
 assert os.pread(file, 99, size) == b"sixth\n"
 PYTHON

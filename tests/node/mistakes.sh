@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A misspelt guard or a retention of "6M" stops a node, unless the node has run with it: then health names it.
+# A misspelt guard or a retention without a clear unit stops a node, unless the node has run with it: then health names it.
 # The many spellings are in tests/config/node/mistakes_test.c.
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=../older_release.sh
@@ -10,6 +10,7 @@ choose_port
 typo=ssl.client.auht=required
 right='ssl.client.auht has no effect: write ssl.client.auth'
 months='log.retention.ms=6M means minutes, not months: write 6min, or 186d'
+bare='log.retention.ms=604800 needs a unit: write 604800ms'
 
 # refused WORDS TEXT KEY=VALUE...
 refused() {
@@ -46,8 +47,20 @@ stop_node
 refused 'a corrected mistake cannot come back' "$right" $typo
 refused 'nor can the unit' "$months" log.retention.ms=6M
 
-rm -r "$TEST_DIR/data"
-start_node log.retention.ms=6M
-check 'a new node has no records to lose, and only names the unit' grep -q "$months" <<< "$(health)"
+refused 'nor can a small number without a unit' "$bare" log.retention.ms=604800
+refused 'or such a size' 'log.retention.bytes=10 needs a unit' log.retention.bytes=10
+
+# Release 0.7.0 wrote this list, and did not doubt bare numbers.
+printf '%s\n' '# The node has run with these keys, which have no effect or are ambiguous.' '# End.' > "$TEST_DIR/data/topicfs.ignored"
+start_node log.retention.ms=604800
+check 'an upgraded node starts with its number, and names it' grep -q "$bare" <<< "$(health)"
 stop_node
+
+rm -r "$TEST_DIR/data"
+refused 'a new node refuses the unit' "$months" log.retention.ms=6M
+for start in first second; do
+    start_node log.retention.ms=604800
+    check "but takes Kafka's number at its $start start, and names it" grep -q "$bare" <<< "$(health)"
+    stop_node
+done
 finish

@@ -11,7 +11,7 @@ start_node topicfs.http.listener=127.0.0.1:0 num.partitions=2 group.initial.reba
 wait_for 20 grep -q event=http_started "$NODE_LOG"
 http=$(sed -n 's/.* event=http_started .* port=//p' "$NODE_LOG" | tail -n 1)
 mkdir "$MOUNT/orders" "$MOUNT/clickstream_raw_events.eu-west-1.partitioned.by.session.v2"
-echo 3600000 > "$MOUNT/orders/.config/retention.ms"
+echo 3600000ms > "$MOUNT/orders/.config/retention.ms"
 seq 12 >> "$MOUNT/orders/0"
 echo secret-record >> "$MOUNT/orders/1"
 

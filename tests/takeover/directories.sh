@@ -149,10 +149,10 @@ rm -r "$data/__cluster_metadata-0" "$data"/*/partition.metadata "$data/gone-0"
 printf '%s\n' version=0 broker.id=1 > "$data/meta.properties"
 printf '%s\n' 0 2 '0 0' '41 10' > "$data/ledger-0/leader-epoch-checkpoint"
 refused "ZooKeeper's broker" 'kept its metadata in ZooKeeper' metadata "${settings[@]}"
-start_node "${settings[@]}" topicfs.takeover.accept=metadata log.cleanup.policy=compact,delete log.retention.bytes=1
+start_node "${settings[@]}" topicfs.takeover.accept=metadata log.cleanup.policy=compact,delete log.retention.bytes=1B
 stop_node
-start_node "${settings[@]}" log.cleanup.policy=compact,delete log.retention.bytes=1
-echo 1 > "$MOUNT/clicks/.config/retention.ms"
+start_node "${settings[@]}" log.cleanup.policy=compact,delete log.retention.bytes=1B
+echo 1ms > "$MOUNT/clicks/.config/retention.ms"
 check 'a topic expires once the operator says so' wait_for 20 has_expired clicks/0
 check_equal 'no other expires or is compacted' '10 10 delete' "$(count customers/0) $(count ledger/2) $(setting customers cleanup.policy)"
 echo new >> "$MOUNT/ledger/0"

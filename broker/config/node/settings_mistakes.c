@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `topicfs.ignored` has a heading, and then one key in each line. It lists every key without
  * effect, so a later release that finds more mistakes also knows which of them are old. Releases
- * up to 0.6.0 wrote no such file: there every mistake counts as old. */
+ * up to 0.6.0 wrote no such file: there every mistake counts as old. Release 0.7.0 had another
+ * heading and doubted fewer values, so there every doubtful value counts as old. */
 #include "config/node/settings_mistakes.h"
 
 #include "base/memory.h"
@@ -15,7 +16,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#define HEADING "# The node has run with these keys, which have no effect or are ambiguous.\n"
+#define HEADING "# The node has run with these keys, which have no effect or no clear unit.\n"
 #define ENDING "# End.\n"
 
 enum { FILE_BYTES_MAX = 4 << 20, SHOWN_BYTES = 120, FINDING_BYTES = 400 };
@@ -30,14 +31,14 @@ static const char *shown(const char *key, char ret_text[SHOWN_BYTES])
 enum error settings_mistakes_note_value(struct config_set *config, const struct config_row *row,
                                         const char *value)
 {
-    char finding[FINDING_BYTES];
-    long long minutes = config_ambiguous_minutes(row, value);
+    char finding[FINDING_BYTES], problem[CONFIG_DOUBT_BYTES];
+    enum config_doubt doubt = config_retention_doubt(row, value, problem);
     config_mistake_remove(config, row->key);
-    if (minutes < 0)
+    /* Bare numbers are Kafka's notation, so only those count that would empty all topics. */
+    if (doubt == CONFIG_DOUBT_NONE ||
+        (doubt == CONFIG_DOUBT_BARE && strstr(row->key, "log.retention.") != row->key))
         return ERROR_NONE;
-    (void)snprintf(finding, sizeof finding,
-                   "%s=%lldM means minutes, not months: write %lldmin, or %lldd for months",
-                   row->key, minutes, minutes, minutes * 31);
+    (void)snprintf(finding, sizeof finding, "%s=%s", row->key, problem);
     return config_mistake_put(config, row->key, finding);
 }
 
@@ -99,14 +100,17 @@ struct check {
     enum error error;
 };
 
-static bool is_tolerated(const struct settings *settings, const char *key)
+static bool is_tolerated(const struct settings *settings, const char *key, const char *finding)
 {
-    /* Only a value can be wrong with a key that has a row, and a new node has nothing to lose. */
-    if (!settings->data_origin.has_run && config_find(CONFIG_NODE, key) != NULL)
-        return true;
+    bool is_value = config_find(CONFIG_NODE, key) != NULL;
+    /* A new node has nothing to lose, and must take a file that was written for Apache Kafka. */
+    if (is_value && !settings->data_origin.has_run)
+        return strstr(finding, CONFIG_NOT_MONTHS) == NULL;
     char line[SHOWN_BYTES + 2], text[SHOWN_BYTES], *list = list_read(settings);
     (void)snprintf(line, sizeof line, "\n%s\n", shown(key, text));
-    bool is_old = list == NULL ? settings->data_origin.has_run : strstr(list, line) != NULL;
+    bool is_old = list == NULL || (is_value && strstr(list, HEADING) == NULL)
+                      ? settings->data_origin.has_run
+                      : strstr(list, line) != NULL;
     memory_free(list);
     return is_old;
 }
@@ -114,7 +118,7 @@ static bool is_tolerated(const struct settings *settings, const char *key)
 static void mistake_check(void *context, const char *key, const char *finding)
 {
     struct check *check = context;
-    if (check->error == ERROR_NONE && !is_tolerated(check->settings, key))
+    if (check->error == ERROR_NONE && !is_tolerated(check->settings, key, finding))
         check->error = failure_because(check->failure, ERROR_INVALID_CONFIG, "%s", finding);
 }
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Configuration as files: topic/.config/KEY (read, write; `default` puts the default back) and the
  * node's .config. */
-#include "config/config.h"
+#include "config/config_mistakes.h"
 #include "fs/kinds/records/partition_file.h"
-#include "fs/kinds/status/ambiguous_unit.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/calls.h"
 #include "fs/tree/refresh.h"
@@ -123,6 +122,17 @@ void config_key_store_await(struct node_op *op, const struct config_row *row, st
         node_op_done(op, ERROR_NONE);
 }
 
+/* The files show bare numbers, so a copy of one may bring any number. */
+static bool unit_is_missing(const struct node_op *op, const struct config_row *row,
+                            char ret_problem[CONFIG_DOUBT_BYTES])
+{
+    if (op->input.size == 0)
+        return false;
+    enum config_doubt doubt = config_retention_doubt(row, op->input_text.bytes, ret_problem);
+    return doubt == CONFIG_DOUBT_MONTHS ||
+           (doubt == CONFIG_DOUBT_BARE && !op->by_maker && !call_is_by_copier(op));
+}
+
 static void key_store_await(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
@@ -132,10 +142,14 @@ static void key_store_await(struct node_op *op)
     const struct config_row unknown = {
         .key = op->op.inode->name, .scope = CONFIG_TOPIC, .type = CONFIG_LONG};
     const struct config_row *row = config_find(CONFIG_TOPIC, op->op.inode->name);
+    char problem[CONFIG_DOUBT_BYTES];
+    bool is_same = slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode));
     /* A copy that is put back has the defaults too: they stay the defaults. */
-    if (op->by_maker && slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
+    if (op->by_maker && is_same)
         node_op_done(op, ERROR_NONE);
-    else if (row == NULL || ambiguous_unit_check_await(op, row))
+    else if (row != NULL && !is_same && unit_is_missing(op, row, problem))
+        node_op_fail(op, ERROR_INVALID_CONFIG, "%s", problem);
+    else
         config_key_store_await(op, row != NULL ? row : &unknown, slice_of(op->topic_name));
 }
 

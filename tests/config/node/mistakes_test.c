@@ -242,24 +242,29 @@ static void keys_of_others_pass(void **state)
     }
 }
 
-static int64_t ambiguous(enum config_scope scope, const char *key, const char *value)
+static enum config_doubt doubt(enum config_scope scope, const char *key, const char *value)
 {
-    return config_ambiguous_minutes(config_find(scope, key), value);
+    char problem[CONFIG_DOUBT_BYTES];
+    return config_retention_doubt(config_find(scope, key), value, problem);
 }
 
-static void only_a_capital_m_in_a_retention_is_ambiguous(void **state)
+static void a_small_retention_needs_a_clear_unit(void **state)
 {
-    static const char *const clear[] = {"6m", "6min", "6MIN", "6MS", "6", "0M", "-6M", "M", "6Mo"};
+    static const char *const clear[] = {"6min", "6MIN", "6MS", "0M", "-6M",     "M",
+                                        "6Mo",  "0",    "-1",  "",   "86400000"};
     (void)state;
-    assert_int_equal(ambiguous(CONFIG_TOPIC, "retention.ms", "6M"), 6);
-    assert_int_equal(ambiguous(CONFIG_TOPIC, "delete.retention.ms", " 12 M\r"), 12);
-    assert_int_equal(ambiguous(CONFIG_TOPIC, "min.compaction.lag.ms", "1M"), 1);
-    assert_int_equal(ambiguous(CONFIG_NODE, "offsets.retention.minutes", "3M"), 3);
-    assert_int_equal(ambiguous(CONFIG_NODE, "topicfs.backup.keep.ms", "3M"), 3);
-    assert_int_equal(ambiguous(CONFIG_TOPIC, "retention.bytes", "6M"), -1);
-    assert_int_equal(ambiguous(CONFIG_TOPIC, "segment.ms", "6M"), -1);
+    assert_int_equal(doubt(CONFIG_TOPIC, "retention.ms", "6m"), CONFIG_DOUBT_MONTHS);
+    assert_int_equal(doubt(CONFIG_TOPIC, "delete.retention.ms", " 12 M\r"), CONFIG_DOUBT_MONTHS);
+    assert_int_equal(doubt(CONFIG_NODE, "offsets.retention.minutes", "3M"), CONFIG_DOUBT_MONTHS);
+    assert_int_equal(doubt(CONFIG_NODE, "topicfs.backup.keep.ms", "3M"), CONFIG_DOUBT_MONTHS);
+    assert_int_equal(doubt(CONFIG_TOPIC, "retention.ms", " +86399999 "), CONFIG_DOUBT_BARE);
+    assert_int_equal(doubt(CONFIG_TOPIC, "retention.bytes", "999999"), CONFIG_DOUBT_BARE);
+    assert_int_equal(doubt(CONFIG_TOPIC, "retention.bytes", "1000000"), CONFIG_DOUBT_NONE);
+    assert_int_equal(doubt(CONFIG_TOPIC, "retention.bytes", "6M"), CONFIG_DOUBT_NONE);
+    assert_int_equal(doubt(CONFIG_NODE, "log.retention.hours", "6"), CONFIG_DOUBT_NONE);
+    assert_int_equal(doubt(CONFIG_TOPIC, "segment.ms", "6M"), CONFIG_DOUBT_NONE);
     for (size_t i = 0; i < sizeof clear / sizeof *clear; i++)
-        assert_int_equal(ambiguous(CONFIG_TOPIC, "retention.ms", clear[i]), -1);
+        assert_int_equal(doubt(CONFIG_TOPIC, "retention.ms", clear[i]), CONFIG_DOUBT_NONE);
 }
 
 int main(void)
@@ -269,7 +274,7 @@ int main(void)
         cmocka_unit_test(variables_follow_the_same_rule),
         cmocka_unit_test(every_guard_is_found_without_a_letter),
         cmocka_unit_test(keys_of_others_pass),
-        cmocka_unit_test(only_a_capital_m_in_a_retention_is_ambiguous),
+        cmocka_unit_test(a_small_retention_needs_a_clear_unit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

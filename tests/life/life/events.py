@@ -16,7 +16,7 @@ from wire import FAULTS
 from .contents import directory_of
 from .damage import Damage
 from .readers import Bookmark
-from .settings import POLICIES, POLICY, RETENTION_KEYS, harmful_value, policy_in
+from .settings import POLICIES, POLICY, RETENTION_KEYS, harmful_value, policy_in, with_unit
 from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
@@ -418,7 +418,7 @@ def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
     key, limit, [last] = f"log.{RETENTION_KEYS[by]}", {"size": ROLLED_BYTES, "age": 1}[by], chosen(stage, node)
     others = [other for other in stage.nodes if other is not last]
     for other in others:
-        write_key(other, key, str(limit))
+        write_key(other, key, with_unit(key, limit))
         restart(stage, str(other.number))
     if others:
         let_do_harm(stage, others[0])
@@ -428,7 +428,7 @@ def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
     topics = [topic for topic in topics_of(stage, "retention") if topic.inherits]
     starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
     # From here on nobody writes, because records could go before the ledger has learnt their offsets.
-    write_key(last, key, str(limit))
+    write_key(last, key, with_unit(key, limit))
     end_and_start(stage, last)
     require("the agreed retention acts", lambda: all(stage.offset_at(place, EARLIEST) > start for place, start in starts.items()))
     for one in stage.nodes:

@@ -18,7 +18,7 @@ DEFAULTS: dict[str, dict[str, str]] = {
     "no": {},
     "delete": GUARDS | {POLICY: "delete", "log.retention.ms": str(365 * DAY_MS), "log.retention.bytes": str(1 << 30)},
     # Only the policy keeps these records, so a node that forgets it would delete them all.
-    "compact": GUARDS | {POLICY: "compact", "log.retention.ms": "100", "log.retention.bytes": str(1 << 30)},
+    "compact": GUARDS | {POLICY: "compact", "log.retention.ms": "100ms", "log.retention.bytes": str(1 << 30)},
 }
 
 
@@ -30,5 +30,9 @@ def policy_in(keys: dict[str, str]) -> str:
     return keys.get(POLICY, "delete")
 
 
+def with_unit(key: str, number: int) -> str:
+    return f"{number}B" if key.endswith("bytes") else f"{number}ms"
+
+
 def harmful_value(agreed: dict[str, str], key: str) -> str:
-    return {"delete": "compact", "compact": "delete"}[policy_in(agreed)] if key == POLICY else "1"
+    return {"delete": "compact", "compact": "delete"}[policy_in(agreed)] if key == POLICY else with_unit(key, 1)

@@ -69,7 +69,7 @@ revoke() {
 purge() {
     type_on "${site[0]}" guides/purge_topic.md 1 "/mkdir|seq/d; s/junk/$1/"
     type_on "${site[0]}" guides/purge_topic.md 2 "s/junk/$1/"
-    type_on "${site[0]}" guides/purge_topic.md 3 "s/junk/$1/; s/[$]before/${model[$1 retention.ms]:-604800000}/"
+    type_on "${site[0]}" guides/purge_topic.md 3 "s/junk/$1/"
     forget "$1 records"
 }
 

@@ -69,7 +69,7 @@ ROWS = {
         Case(".tx", TX, "1"), Case(".tx", TX + b"commit", killed="1 2")],
     "**ack** | its whole lines": [ACK],
     "a setting, an offset, a password | the old value; if it had written a whole line, the old or the new value": [
-        Case(SETTING, b"77777777", "77777777", "", SETTING, item=rb"7{8}"), Case(OFFSET, b"2", "2", "0", OFFSET, GROUP, rb"\d+")],
+        Case(SETTING, b"777777777", "777777777", "", SETTING, item=rb"7{9}"), Case(OFFSET, b"2", "2", "0", OFFSET, GROUP, rb"\d+")],
     "a schema, access rules | nothing, unless a whole line completed the schema": [
         Case(".schemas/$P/new", b'"long"', "long", "int", ".schemas/$P/latest", ('put .schemas/$P/new "int"\n',), rb"int|long")],
 }
