@@ -14,7 +14,6 @@
 #include "handle/topics/trash.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
-#include "wire/api_text_stat.h"
 
 enum {
     CREATE_TOPICS_VERSION = 7,
@@ -238,38 +237,16 @@ void topic_delete_await(struct node_op *op)
 
 static void empty_topic_delete_run(struct node_op *op)
 {
-    struct slice name = slice_of(op->topic_name);
-    /* Another client may have added a partition with records. */
-    if (!node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS))
+    int32_t index;
+    if (!filled_partition_await(op, &index))
         return;
-    const struct catalog_topic *topic = catalog_topic_find(op->op.tree->broker->catalog, name);
-    if (topic == NULL) {
-        node_op_done(op, ERROR_NOT_FOUND);
-        return;
-    }
-    struct client_stats *stats = leader_stats_of_topic(op, topic);
-    if (stats == NULL)
-        return;
-    stats->waits_for_leaders = true;
-    if (!leader_stats_await(op, op->op.tree->options.answer_timeout_ms))
-        return;
-    for (uint32_t i = 0; i < stats->count; i++) {
-        const struct client_stat *stat = &stats->each[i];
-        if (stat->answer == NULL) {
-            node_op_fail(op, stat->error,
-                         "cannot tell whether partition %d is empty: its leader does not answer",
-                         stat->index);
-            return;
-        }
-        if (stat->answer->log_end_offset > stat->answer->log_start_offset) {
-            node_op_fail(op, ERROR_NOT_EMPTY,
-                         "partition %d has records, and the mount's option rmdir=empty keeps such "
-                         "topics; %s",
-                         stat->index, tree_can(op->op.tree)->deletion_advice);
-            return;
-        }
-    }
-    topic_delete_await(op);
+    if (index < 0)
+        topic_delete_await(op);
+    else
+        node_op_fail(op, ERROR_NOT_EMPTY,
+                     "partition %d has records, and the mount's option rmdir=empty keeps such "
+                     "topics; %s",
+                     index, tree_can(op->op.tree)->deletion_advice);
 }
 
 /* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into

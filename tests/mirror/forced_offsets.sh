@@ -33,7 +33,7 @@ check_equal 'the groups go on' '4 1' "$(take east queue 2) $(take east late_queu
 commit east late 5
 check 'new groups get the start of the log' wait_for 20 are '0 0' west .groups/{late,late_queue}/in/0
 check 'the status says why' wait_for 15 says west 'offsets .* are held back.* out/0 has an open transaction'
-echo unread >> "$east/in/1"
+touch "$east/in/1" && echo unread >> "$east/in/1"
 check 'a new partition is copied' wait_for 20 holds "$west/in/1" unread
 
 check 'the copy falls behind' at west mirror pause east

@@ -55,7 +55,7 @@ check 'the switch that lost its client has not happened' says new ' 1 switched'
 rmdir "$new/first"
 check 'a switched topic that is deleted is not mirrored again' wait_for 15 says new 'topic first was switched, and is not'
 
-mkdir "$old/fresh"
+mkdir "$old/fresh" && touch "$old/orders/1"
 echo last | tee -a "$old"/{fresh/0,orders/1} > /dev/null
 check 'the rest switches' at new mirror switch old
 check_equal 'with a topic and a partition of the last moment' 'last last' "$(cat "$new"/{fresh/0,orders/1} | xargs)"
@@ -72,7 +72,7 @@ at new mirror status --check > /dev/null
 check_equal 'but the check for late writes has no evidence' 3 $?
 site_start old
 mkdir "$old/forgotten"
-seq 2 >> "$old/orders/2"
+touch "$old/orders/2" && seq 2 >> "$old/orders/2"
 check 'late writes to a new partition are named' wait_for 30 says new '^trouble: +orders/2: 2 late records'
 check 'and a late topic' says new '^trouble: +topic forgotten .* not copied before the switch'
 site_stop old

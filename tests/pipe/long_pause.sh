@@ -25,7 +25,7 @@ check 'the pipes run' run_all
 for name in total rewound; do check "and so does the sum $name" sum "$name"; done
 worker_start sales idle -- cat
 check 'one worker stays' wait_for 60 has_values idle '1 2'
-append_line "$MOUNT/grown/1" unwanted
+touch "$MOUNT/grown/1" && append_line "$MOUNT/grown/1" unwanted
 check 'a reset skips the record of a new partition' append_line "$groups/grown:rest/grown/all" end
 check 'another rewinds a sum' append_line "$groups/rewound/sales/all" start
 check 'an input goes to the trash' rmdir "$MOUNT/trashed"

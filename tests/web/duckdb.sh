@@ -16,7 +16,7 @@ prepare "$duckdb" fetch_duckdb
 
 start_http_node
 echo secret > "$MOUNT/.users/ann/password"
-mkdir "$MOUNT/orders"
+mkdir "$MOUNT/orders" && touch "$MOUNT/orders/1"
 for partition in 0 1; do seq -f '{"n":%.0f}' 20000 >> "$MOUNT/orders/$partition"; done
 
 query=$(sed -n '/^# DUCKDB/,/^# [^D]/s/^    //p' "$source_root/examples/manual/topicfs-http.7.md" | sed "s|https://node:8082|$URL|")

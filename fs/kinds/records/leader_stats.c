@@ -4,7 +4,9 @@
 
 #include "base/assertion.h"
 #include "client/await.h"
+#include "fs/tree/refresh.h"
 #include "fs/tree/tree.h"
+#include "handle/broker.h"
 
 struct op_stats {
     struct client_stats stats; /* It comes first, so the state is also a client_stats. */
@@ -64,6 +66,38 @@ bool leader_stats_await(struct node_op *op, int64_t timeout_ms)
 {
     op->op.asked = api_find(API_TEXT_STAT);
     return client_stats_await(&op->procedure, leader_stats_of(op), timeout_ms) == ERROR_NONE;
+}
+
+bool filled_partition_await(struct node_op *op, int32_t *ret_index)
+{
+    struct slice name = slice_of(op->topic_name);
+    /* Another client may have added a partition with records. */
+    if (!node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS))
+        return false;
+    const struct catalog_topic *topic = catalog_topic_find(op->op.tree->broker->catalog, name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return false;
+    }
+    struct client_stats *stats = leader_stats_of_topic(op, topic);
+    if (stats == NULL)
+        return false;
+    stats->waits_for_leaders = true;
+    if (!leader_stats_await(op, op->op.tree->options.answer_timeout_ms))
+        return false;
+    *ret_index = -1;
+    for (uint32_t i = 0; i < stats->count && *ret_index < 0; i++) {
+        const struct client_stat *stat = &stats->each[i];
+        if (stat->answer == NULL) {
+            node_op_fail(op, stat->error,
+                         "cannot tell whether partition %d is empty: its leader does not answer",
+                         stat->index);
+            return false;
+        }
+        if (stat->answer->log_end_offset > stat->answer->log_start_offset)
+            *ret_index = stat->index;
+    }
+    return true;
 }
 
 static void stats_gathered(void *context)

@@ -23,7 +23,11 @@ void leader_stats_add_place(struct client_stats *stats, struct source_place plac
 /* Ends with what is known after `timeout_ms` at the latest. */
 bool leader_stats_await(struct node_op *op, int64_t timeout_ms);
 
-/* The same for the paths of records. `done` comes unless the op was cancelled. */
+/* Finds a partition of op->topic_name that has records; -1: all are empty. False: the op has
+ * failed, because a leader does not answer or the topic is gone. */
+bool filled_partition_await(struct node_op *op, int32_t *ret_index);
+
+/* leader_stats_await for the paths of records. `done` comes unless the op was cancelled. */
 void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op));
 
 #endif

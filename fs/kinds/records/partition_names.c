@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The partitions in a directory: looking them up, listing them, and adding one. */
 #include "fs/formats/name.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/time_check.h"
 #include "fs/tree/refresh.h"
@@ -115,9 +116,25 @@ bool topic_grow_await(struct node_op *op, int32_t count)
     return false;
 }
 
+/* A mistyped number must not add a partition: it stays for good, and keys move to it. */
+static bool may_add_await(struct node_op *op)
+{
+    int32_t filled;
+    if (!(op->flags & O_APPEND) || op->by_maker)
+        return true;
+    if (!node_op_copy_topic_name(op) || !filled_partition_await(op, &filled))
+        return false;
+    if (filled >= 0)
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "there is no such partition, and an append adds none to a topic with "
+                     "records: to add it, write %d to .config/partitions",
+                     (int)op->number + 1);
+    return filled < 0;
+}
+
 static void partition_add_run(struct node_op *op)
 {
-    if (!topic_grow_await(op, (int32_t)op->number + 1))
+    if (!may_add_await(op) || !topic_grow_await(op, (int32_t)op->number + 1))
         return;
     op->flags &= ~O_EXCL; /* No other caller can have made it. */
     partition_found(op, op->makes, (int32_t)op->number);
