@@ -38,4 +38,10 @@ enum calendar_form calendar_parse_any(struct slice text, struct calendar_time *r
  * date is its midnight in UTC, and a leap second is the next second. */
 enum calendar_form calendar_parse_typed(struct slice text, int64_t *ret_ms);
 
+/* Whether a number that should be milliseconds since 1970 is the seconds of 1973 to 2286. */
+static inline bool calendar_looks_like_seconds(int64_t number)
+{
+    return number > 100000000 && number < 10000000000;
+}
+
 #endif

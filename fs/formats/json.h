@@ -44,4 +44,8 @@ enum error json_place_read(struct slice line, struct record_input *input,
 /* For lines_cut_check on the lines of `.tx`: it judges objects, and leaves words such as commit. */
 extern const struct record_format json_place_format;
 
+/* INVALID_TIMESTAMP with a reason: the record's ts looks like seconds, and a topic that keeps
+ * records for `retention_ms` would remove it at once. Negative: the topic keeps them for ever. */
+enum error json_timestamp_check(struct record_input *input, int64_t retention_ms, int64_t now_ms);
+
 #endif

@@ -529,6 +529,19 @@ enum error json_typed_read(struct slice line, struct record_input *input,
     return error;
 }
 
+enum error json_timestamp_check(struct record_input *input, int64_t retention_ms, int64_t now_ms)
+{
+    long long ts = input->record.timestamp;
+    if (!input->has_timestamp || !calendar_looks_like_seconds(ts) || retention_ms < 0 ||
+        now_ms - ts <= retention_ms)
+        return ERROR_NONE;
+    (void)record_input_refuse(input,
+                              "ts %lld looks like seconds, so the record would be from 1970 and "
+                              "retention could remove it: write %lld000, as from date +%%s%%3N",
+                              ts, ts);
+    return ERROR_INVALID_TIMESTAMP;
+}
+
 enum error json_read(struct slice line, struct record_input *input)
 {
     return json_typed_read(line, input, NULL);

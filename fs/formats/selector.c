@@ -193,7 +193,7 @@ static const char *unit_guess(int64_t number, int64_t *ret_ms)
         const char *name;
         int64_t per_ms;
     } finer[] = {{"microseconds", 1000}, {"nanoseconds", 1000000}};
-    if (number > 100000000 && number < 10000000000) { /* The years 1973 to 2286. */
+    if (calendar_looks_like_seconds(number)) {
         *ret_ms = number * 1000;
         return "seconds";
     }

@@ -237,8 +237,11 @@ struct append_settings topic_settings_as_client(struct tree *tree,
                                 has_word(config, "topicfs.schema.payload.validation", "key");
     settings.value_needs_schema = has_word(config, "confluent.value.schema.validation", "true") ||
                                   has_word(config, "topicfs.schema.payload.validation", "value");
+    settings.retention_ms = -1;
     if (has_word(config, "message.timestamp.type", "LogAppendTime"))
         return settings;
+    if (has_word(config, "cleanup.policy", "delete"))
+        settings.retention_ms = number_of(config, "retention.ms", 0, -1);
     settings.timestamp_before_max_ms =
         number_of(config, "message.timestamp.before.max.ms", 0, INT64_MAX);
     settings.timestamp_after_max_ms =
@@ -268,6 +271,8 @@ struct append_settings topic_settings_as_node(struct tree *tree, const struct ca
         .compacted = config->compacted,
         .timestamp_before_max_ms = config->timestamp_before_max_ms,
         .timestamp_after_max_ms = config->timestamp_after_max_ms,
+        .retention_ms =
+            config->log.delete_enabled && !config->log_append_time ? config->log.retention_ms : -1,
     };
     if (settings.batch_bytes_max > config->log.segment_bytes)
         settings.batch_bytes_max = (int32_t)config->log.segment_bytes;
@@ -285,7 +290,7 @@ bool append_settings_equal(const struct append_settings *a, const struct append_
     return a->batch_bytes_max == b->batch_bytes_max && a->record_limit == b->record_limit &&
            a->batch_bytes_wanted == b->batch_bytes_wanted && a->codec == b->codec &&
            a->level == b->level && a->append_time == b->append_time &&
-           a->compacted == b->compacted &&
+           a->compacted == b->compacted && a->retention_ms == b->retention_ms &&
            a->timestamp_before_max_ms == b->timestamp_before_max_ms &&
            a->timestamp_after_max_ms == b->timestamp_after_max_ms;
 }

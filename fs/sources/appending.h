@@ -33,6 +33,8 @@ struct append_settings {
     bool key_needs_schema, value_needs_schema;
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
+    /* Retention removes a record whose own timestamp is older. -1: it does not. 0 if not known. */
+    int64_t retention_ms;
 };
 
 /* Larger writes wait for fresh settings. They may leave a long line unended, and only write(2) can

@@ -89,6 +89,26 @@ check_equal 'and takes milliseconds' new "$(get "usual/0?between=@$ms:@$((ms + 1
 check_error 'no records are deleted before a time of day' 'Invalid argument' append_line "$MOUNT/many/.ctl" 'delete-before 00:30'
 check_error 'a pipe takes no number' 'a time such as' "$TOPICFS" pipe -b "$BOOTSTRAP" usual out --until-end --from "@$s" -- cat
 check_not 'a record cannot have nanoseconds' fill "$MOUNT/usual/.json/0" "${ms}000000"
+
+# ---- a record's time in seconds ----
+mkdir "$MOUNT"/{week,stamped,state}
+echo 7d | tee "$MOUNT"/{week,stamped,state}/.config/retention.ms > /dev/null
+echo LogAppendTime > "$MOUNT/stamped/.config/message.timestamp.type"
+echo compact > "$MOUNT/state/.config/cleanup.policy"
+line() { printf '{"topic":"week","key":"k","ts":%s,"payload":"x"}' "$1"; }
+for root in "$TEST_DIR/any" "$MOUNT"; do
+    for file in .tx week/{.json/{0,all},.parsed/0}; do
+        check_not "${root##*/}/$file refuses seconds" append_line "$root/$file" "$(line "$s.5")" 2> /dev/null
+        check 'with the right form' grep -q "$file.*ts $s looks like seconds.*write $ms" "$root/.errors"
+    done
+    for topic in empty stamped state; do
+        check "$topic does not remove them, and takes them" append_line "$root/$topic/.json/0" "$(line "$s")"
+    done
+done
+check_error 'topicfs files refuses them' 'like seconds' "$TOPICFS" files -b "$BOOTSTRAP" append week/.json/0 "$(line "$s")"
+check_status 'so does HTTP' '400 like seconds' post week/.json/all "$(line "$s")\n"
+check 'milliseconds pass' append_line "$MOUNT/week/.json/0" "$(line "$ms")"
+check_equal 'and nothing else was stored' "$ms" "$(jq .ts "$MOUNT/week/.json/0")"
 unmount_remote any
 stop_node
 finish

@@ -18,6 +18,7 @@ check_error 'and a second output' "existing $lost" pipe history routed,existing 
 check_error 'and a topic of results' "days $lost" pipe history days --window 1d --count --close
 echo 1 >> "$MOUNT/today/0"
 check_error 'and a time that the program has set' "dated $lost" pipe today dated -- jq -c '.ts = 1600000000000'
+check_error 'a time in seconds is named' 'looks like seconds' pipe today dated -- jq -c '.ts = 1600000000'
 for name in existing days; do configure $name retention.ms -1; done
 pipe history existing -- cat
 pipe history days --window 1d --count --close

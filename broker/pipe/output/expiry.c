@@ -3,6 +3,7 @@
  * would put the result into a wrong window of the next pipe, so the user has to decide. */
 #include "pipe/output/expiry.h"
 
+#include "base/calendar.h"
 #include "pipe/worker/messages.h"
 
 #include <stdio.h>
@@ -52,7 +53,14 @@ static enum error outbox_check(const struct piece *piece, const struct outbox *o
     /* In a service that keeps up, a stray old result shares its segment with recent ones. */
     bool keeps_up = !worker->options->until_end && !worker->is_new_group &&
                     piece->batch->partition->newest_result_ms >= piece->now_ms - retention_ms;
-    if (is_known && !keeps_up && !has_overdue_input(piece, retention_ms))
+    bool stops = is_known && !keeps_up && !has_overdue_input(piece, retention_ms);
+    if (stops && calendar_looks_like_seconds(expired->newest))
+        return pipe_fail(worker,
+                         "a result has the ts %lld, which looks like seconds, so the retention of "
+                         "%s would delete it at once. Give ts in milliseconds, or set that topic's "
+                         "message.timestamp.type to LogAppendTime",
+                         (long long)expired->newest, topic->name);
+    if (stops)
         return pipe_fail(worker, "%s. Then run the pipe again: it has not stored them", problem);
     if (!topic->has_noted_expiry)
         pipe_say(worker, "%s", problem);

@@ -354,6 +354,13 @@ static void settings_awaited(struct settings_wait *wait)
     write_rebuild(op);
 }
 
+/* No broker refuses a time that its retention removes at once, so the mount needs the retention. */
+static bool may_give_time(const struct append_op *op, struct slice bytes)
+{
+    return op->file->inode->class->format != NULL && bytes.size > 0 &&
+           memmem(bytes.data, bytes.size, "\"ts\"", 4) != NULL;
+}
+
 /* True: the write waits for the topic's settings, or has failed. */
 static bool settings_wait(struct append_op *op, pid_t thread)
 {
@@ -361,12 +368,13 @@ static bool settings_wait(struct append_op *op, pid_t thread)
     struct appender *appender = appender_of(op->file);
     (void)pthread_mutex_lock(&appender->writing);
     appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
-    size_t size = lines_kept(&appender->lines).size + op->bytes.size;
+    struct slice begun = lines_kept(&appender->lines);
+    bool needs_settings = begun.size + op->bytes.size > SETTINGS_SMALL_WRITE_BYTES ||
+                          may_give_time(op, begun) || may_give_time(op, op->bytes);
     (void)pthread_mutex_unlock(&appender->writing);
     op->settings_wait.done = settings_awaited;
     monitor_enter(tree->monitor);
-    bool waits = size > SETTINGS_SMALL_WRITE_BYTES &&
-                 topic_settings_wait(tree, &op->topic_id, &op->settings_wait);
+    bool waits = needs_settings && topic_settings_wait(tree, &op->topic_id, &op->settings_wait);
     if (waits) {
         op->deadline_ms =
             executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;

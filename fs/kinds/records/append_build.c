@@ -3,6 +3,7 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/typed_text.h"
+#include "fs/formats/json.h"
 #include "fs/formats/raw.h"
 #include "fs/kinds/records/append_parts.h"
 #include "record/partitioner.h"
@@ -117,6 +118,8 @@ static enum error line_to_record(struct open_file *file, struct slice line, int6
         enum error error = class->format->read(line, input);
         if (error == ERROR_MALFORMED && has_lines(file->inode) && typed_has_inner_return(line))
             return record_input_refuse(input, TYPED_RETURN_PROBLEM);
+        if (error == ERROR_NONE)
+            error = json_timestamp_check(input, appender_of(file)->settings.retention_ms, now_ms);
         if (error != ERROR_NONE)
             return error;
         *ret_record = input->record;

@@ -145,6 +145,8 @@ static enum error record_take(struct cutter *cutter, const struct json_place *pl
                       "there is no topic %.*s to write to", (int)place->topic.size,
                       (const char *)place->topic.data);
     enum error error = partition_choose(cutter, place, &topic, &partition);
+    if (error == ERROR_NONE)
+        error = json_timestamp_check(cutter->input, topic.retention_ms, cutter->now_ms);
     if (error != ERROR_NONE)
         return error;
     if (!cutter->input->has_timestamp)

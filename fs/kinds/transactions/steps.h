@@ -44,6 +44,7 @@ struct step_topic {
     int32_t batch_bytes_max;
     int32_t batch_bytes_wanted; /* A batch ends at this size. */
     enum codec codec;
+    int64_t retention_ms; /* See append_settings. */
 };
 
 struct step_topics {

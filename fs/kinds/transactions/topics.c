@@ -20,7 +20,8 @@ static struct step_topic step_topic_of(struct tree *tree, const struct catalog_t
                                .partition_count = topic->partition_count,
                                .batch_bytes_max = settings.batch_bytes_max,
                                .batch_bytes_wanted = settings.batch_bytes_wanted,
-                               .codec = settings.codec};
+                               .codec = settings.codec,
+                               .retention_ms = settings.retention_ms};
 }
 
 static bool topic_find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)
