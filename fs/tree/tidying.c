@@ -60,6 +60,8 @@ bool tidying_empties_directory(const struct node_op *op)
 {
     const struct inode *directory = op->op.inode;
     struct remover *remover = remover_find(op);
+    if (op->thread > 0 && writer_removes_trees(op->thread))
+        return true;
     if (remover == NULL)
         return false;
     if (!remover->was_number && was_refused_in(remover, directory->parent, directory->file_name))

@@ -26,7 +26,8 @@ struct remover {
 void tidying_note_refusal(const struct node_op *op);
 
 /* For a directory whose files with a number can be removed, and which lists its other files first.
- * Whether the op's caller has tried to remove one of the others. Inside the monitor. */
+ * Whether the op's caller has tried to remove one of the others, or is a known tool. Inside the
+ * monitor. */
 bool tidying_empties_directory(const struct node_op *op);
 
 /* Runs the kernel's rmdir(2), or refuses it to such a tool. Outside the monitor. */

@@ -98,7 +98,7 @@ echo compact > "$MOUNT/state/.config/cleanup.policy"
 line() { printf '{"topic":"week","key":"k","ts":%s,"payload":"x"}' "$1"; }
 for root in "$TEST_DIR/any" "$MOUNT"; do
     for file in .tx week/{.json/{0,all},.parsed/0}; do
-        check_not "${root##*/}/$file refuses seconds" append_line "$root/$file" "$(line "$s.5")" 2> /dev/null
+        check_not "${root##*/}/$file refuses seconds" append_line "$root/$file" "$(line "$s")" 2> /dev/null
         check 'with the right form' grep -q "$file.*ts $s looks like seconds.*write $ms" "$root/.errors"
     done
     for topic in empty stamped state; do
