@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
-# The line that it prints starts the node again.
+# The line that it prints starts the node again. It admits the user who called sudo, and another only after the command that it prints.
 limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 
-needs unshare ip ccache curl
+needs unshare ip ss ccache curl setpriv useradd
 [ "$(id -u)" -eq 0 ] || skip_all 'quickstart: needs root for a machine of its own'
 
 # A copy, because the quick start builds in it. After tests/run.sh has built, the objects come from the compiler's cache.
 mkdir "$TEST_DIR/checkout"
 cp -r "$source_root"/{meson.build,broker,fs,replicate,examples} "$TEST_DIR/checkout"
 unset CCACHE_DEPEND CCACHE_BASEDIR CCACHE_NOHASHDIR DEB_CFLAGS_APPEND # A user's shell has none of them.
+unset SUDO_USER DOAS_USER
 sed '/^## /,$d' "$source_root/README.md" > "$TEST_DIR/README.md"
 
 # A machine of its own: no network but the loopback, and nothing where the quick start leaves its things.
@@ -24,8 +25,15 @@ mount -t tmpfs data /var/lib/topicfs
 mount -t tmpfs hidden /mnt && mkdir /mnt/kafka && mount -t tmpfs hidden /mnt/kafka || exit 1
 mount -t tmpfs mount /mnt
 mount -t tmpfs commands /usr/local/bin || exit 1
+mkdir /mnt/{upper,work,checkout} && mount -t overlay users -o lowerdir=/etc,upperdir=/mnt/upper,workdir=/mnt/work /etc || exit 1
+sed -i '/^topicfs-users:/d' /etc/group /etc/gshadow
+useradd --no-create-home caller
 PATH=$PATH:/usr/local/bin
-cd "$1" || exit 1
+# The test's own directory is closed to other users.
+install -m 644 "$3/tests/manual/transcript.py" /mnt
+sed 's/quiet/calm/g; s/loud/noisy/g' "$2/README.md" | install -m 644 /dev/stdin /mnt/README.md
+mount --bind "$1" /mnt/checkout && cd /mnt/checkout || exit 1
+as_caller() { (cd / && setpriv --reuid=caller --regid=caller --clear-groups env HOME=/nonexistent "$@"); }
 stop_and_wait() {
     local pid
     pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 60 tail --pid="$pid" -f /dev/null
@@ -42,7 +50,9 @@ start_again() (
 CCACHE_LOGFILE=$2/quickstart.cache examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 (cd / && python3 -B "$3/tests/manual/transcript.py" "$2/README.md"); echo $? > "$2/readme.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
-examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
+"$3/tests/package/inside/second_user.sh" "$(sed -n 's/^Admit a user: //p' "$2/first")"; echo $? > "$2/guest.status"
+SUDO_USER=caller examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
+as_caller python3 -B /mnt/transcript.py /mnt/README.md; echo $? > "$2/sudo.status"
 mkdir /mnt/kafka/mistake && echo precious >> /mnt/kafka/mistake/0 && rmdir /mnt/kafka/mistake
 python3 -c 'import http.client, sys
 page = http.client.HTTPConnection("127.0.0.1", 8082)
@@ -58,6 +68,7 @@ kill_and_wait
 examples/quickstart.sh > "$2/fourth" 2>&1; echo $? > "$2/fourth.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
 stop_and_wait && start_again "$2/fourth" > "$2/greetings.stopped"
+as_caller sh -c 'cat /mnt/kafka/greetings/0 && kcat -C -b 127.0.0.1:9092 -t greetings -e -q' > "$2/greetings.caller"
 exec 3< /mnt/kafka/greetings/0
 kill_and_wait && start_again "$2/fourth" > "$2/greetings.killed" 3<&-
 cat <&3 > "$2/greetings.open"
@@ -75,6 +86,9 @@ for run in first second third fourth; do
     check "the $run run followed three lines" [ "$(grep -c '^hello from kcat' "$TEST_DIR/$run")" -eq 3 ]
 done
 check_equal "the README's first lines then work as typed" 0 "$(cat "$TEST_DIR/readme.status")"
+check_equal 'a second user stays out until the printed command' 0 "$(cat "$TEST_DIR/guest.status")"
+check_equal 'after sudo the first lines work for its caller' 0 "$(cat "$TEST_DIR/sudo.status")"
+check_same 'who is also admitted after a start by the printed line' <(cat "$TEST_DIR"/greetings.{fourth,fourth}) "$TEST_DIR/greetings.caller"
 check_equal 'the way to stop it that it says stops it' 0 "$(cat "$TEST_DIR/stop.status")"
 check 'the second run used the node that ran' grep -q 'runs at /mnt/kafka already' "$TEST_DIR/second"
 check_equal 'each run names the page, unless its port is taken' 'first second fourth' \

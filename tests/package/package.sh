@@ -2,14 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
 # all of it but a purge that is told to take them. The manual's tour and the demos work on the service.
+# A second user stays out until the documented command. Under systemd, 0.7.0 is upgraded while its pipes run.
 limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
+older_release=abed9fd9
+. "$source_root/tests/older_release.sh"
 
-needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
+needs unshare setpriv curl ss kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a system of its own"
 # shellcheck source=tests/table/queries.bash
 . "$source_root/tests/table/queries.bash"
 . "$source_root/tests/package/pages.bash"
+. "$source_root/tests/package/systemd.bash"
 ln -s "$(command -v duckdb)" "$TEST_DIR/duckdb" # For the tour.
 
 check 'the package builds' "$source_root/examples/package.sh" "$TEST_DIR/package"
@@ -20,6 +24,18 @@ check_empty 'lintian has nothing to say' lintian --allow-root "$package"
 dpkg-deb -R "$package" "$TEST_DIR/before"
 sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
+# The package with the program, the units and the user of 0.7.0.
+pack_release() {
+    local tree=$TEST_DIR/released file source
+    cp -a "$TEST_DIR/before" "$tree" && install "$TOPICFS_OLD" "$tree/usr/bin/topicfs" || return
+    find "$tree" -path '*/systemd/*' -type f ! -name '*.service' -delete
+    for file in $(find "$tree" -name '*.service') "$tree/usr/lib/sysusers.d/topicfs.conf"; do
+        source=${file##*/}
+        git -C "$source_root" show "$older_release:examples/debian/${source/.conf/.sysusers}" > "$file" || return
+    done
+    dpkg-deb -Znone -b "$tree" "$TEST_DIR/released.deb" > /dev/null
+}
+! has_older_release || check 'the package of 0.7.0 is made' pack_release
 check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-load.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs-pipes.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
 check_equal "it recommends the authorities for S3, and the programs of the manual's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
@@ -49,11 +65,11 @@ mount -t tmpfs layer "$directory/layer"
 mkdir "$directory/layer/upper" "$directory/layer/work" "$directory/layer/root"
 mount -t overlay root -o "lowerdir=/,upperdir=$directory/layer/upper,workdir=$directory/layer/work" "$directory/layer/root"
 cp "$package" "$directory/layer/root/package.deb"
-cp "$directory/before.deb" "$directory/inside.sh" "$directory/layer/root/"
+cp "$directory"/*.deb "$directory/inside.sh" "$directory/layer/root/"
 cd "$directory/layer/root"
 install -m 755 "$directory/duckdb" usr/bin/duckdb
 mkdir checkout
-cp -r "$source/examples" "$source/tests/package/inside/as_user.sh" checkout/
+cp -r "$source/examples" "$source"/tests/package/inside/*.sh checkout/
 chmod -R a+rX checkout
 mount -t proc proc proc
 mount --rbind /dev dev
@@ -65,6 +81,7 @@ mount --bind run/fuse dev/fuse
 ip link set lo up
 # A node of this machine is not the package's: the layer forgets it, the machine does not.
 rm -rf var/lib/topicfs mnt/kafka
+sed -i '/^topicfs-users:/d' etc/group etc/gshadow
 # Without this file man-db does not read all manual pages again after each installation.
 rm -f var/lib/man-db/auto-update
 # Not chroot: nobody gets a user namespace there, and a demo needs one.
@@ -76,6 +93,7 @@ cat > "$TEST_DIR/inside.sh" <<'INSIDE'
 export DEBIAN_FRONTEND=noninteractive
 say() { if "${@:2}" > /tmp/output 2>&1; then echo "ok - $1"; else echo "not ok - $1"; head -n 20 /tmp/output; fi; }
 same() { if [ "$2" = "$3" ]; then echo "ok - $1"; else echo "not ok - $1 (expected: $2, got: $3)"; fi; }
+second_user() { /checkout/second_user.sh "$(grep -om 1 'usermod [^`]*USER' /checkout/examples/install.md)"; }
 # The command, user and privileges of the unit, as systemd would start it.
 start_service() {
     local unit=/lib/systemd/system/topicfs.service command
@@ -116,7 +134,8 @@ say 'the release before installs' dpkg -i /before.deb
 same 'only root writes client files, and the service reads them' '2750 root topicfs' "$(stat -c '%a %U %G' /etc/topicfs/mirrors)"
 say 'the units are sound' systemd-analyze verify topicfs.service topicfs@one.service topicfs-pipe@one.service
 say 'the service starts as its own user' start_service
-[ "$TOUR" = no ] || /checkout/as_user.sh
+[ "$TOUR" = no ] || { second_user; /checkout/as_user.sh; }
+usermod -aG topicfs-users nobody
 say 'a topic is made by another user' setpriv --reuid=nobody --clear-groups mkdir /mnt/kafka/orders
 say 'and written' setpriv --reuid=nobody --clear-groups sh -c 'echo first >> /mnt/kafka/orders/0'
 same 'a Kafka client reads it' first "$(kcat -C -b 127.0.0.1:9092 -t orders -p 0 -e -q)"
@@ -154,12 +173,33 @@ say 'which removes the records' test ! -e /var/lib/topicfs
 INSIDE
 # The same under a real systemd, on machines where one can start in a system of its own.
 cat > "$TEST_DIR/booted.sh" <<'INSIDE'
-exec > /out 2>&1
 rm -f /usr/sbin/policy-rc.d
+start_pipe_of_guide() { sh -ec "$(sed -n '/^```sh/,/^```/{/```/!p}' /checkout/examples/manual/guides/run_pipe.md)"; }
+arrives() { timeout 60 sh -c 'until grep -sx "$0" "/mnt/kafka/$1/0"; do sleep 0.1; done' "$@"; }
+# Most of these names do not fit into a user's name. Each pipe keeps a copy of its records in its working directory.
+pipes=(eighteen-letters_A nineteen-letters_AB nineteen-letters_AC logs:copy v1.2 'a\x2db')
+units=("${pipes[@]/#/topicfs-pipe@}")
+start_pipes() {
+    for number in "${!pipes[@]}"; do
+        echo "exec topicfs pipe logs copy$number --view values -- tee -a kept" > "/etc/topicfs/pipes/${pipes[number]}.sh"
+    done
+    systemctl enable --now "${units[@]}"
+}
+pipes_copy() {
+    echo "$1" >> /mnt/kafka/logs/0
+    for number in "${!pipes[@]}"; do arrives "$1" "copy$number" || return; done
+}
+pid_of_pipe() { systemctl show -P MainPID "$1"; }
+count_users_of_pipes() { for unit in "${units[@]}"; do stat -c %U "/proc/$(pid_of_pipe "$unit")"; done | sort -u | grep -c ^topicfs-pipe; }
+reads_login_of_other_pipe() {
+    setpriv --reuid="$(stat -c %u "/proc/$(pid_of_pipe "${units[0]}")")" --regid=nogroup --clear-groups cat "/run/credentials/${units[1]}.service/client"
+}
 say 'systemd: the package installs' dpkg -i /package.deb
 say 'its service runs' systemctl is-active topicfs
+second_user
 /checkout/as_user.sh
-say 'its mount is seen by every user' setpriv --reuid=nobody --clear-groups sh -c 'mkdir /mnt/kafka/orders && echo first >> /mnt/kafka/orders/0'
+usermod -aG topicfs-users nobody
+say 'its mount is seen by other users' setpriv --reuid=nobody --clear-groups sh -c 'mkdir /mnt/kafka/orders && echo first >> /mnt/kafka/orders/0'
 echo 'topicfs.mount.keep.ms=5000' >> /etc/topicfs/server.properties
 (tail -f /mnt/kafka/orders/0 > /followed) &
 # A demo has killed the node. systemd reports the mounter after that, but not after an orderly restart.
@@ -180,9 +220,11 @@ same 'the status tells how the cluster is' '1 node, N partitions, all in sync' \
 printf 'listeners=PLAINTEXT://127.0.0.1:9093\nlog.dirs=/var/lib/topicfs-two\n' > /etc/topicfs/two.properties
 say 'another node has a name' systemctl start topicfs@two
 say 'and its own mount' mkdir /mnt/kafka-two/payments
+say 'which refuses other users too' sh -c '! runuser -u daemon -- ls /mnt/kafka-two/payments && ! runuser -u daemon -- kcat -L -m 3 -b 127.0.0.1:9093'
+say 'and admits the group' runuser -u nobody -- sh -c 'ls /mnt/kafka-two/payments && kcat -L -b 127.0.0.1:9093'
 mkdir /mnt/kafka{,-two}/logs
 printf '%s\n' INFO ERROR | tee -a /mnt/kafka/logs/0 >> /mnt/kafka-two/logs/0
-say "the guide's pipe starts" sh -ec "$(sed -n '/^```sh/,/^```/{/```/!p}' /checkout/examples/manual/guides/run_pipe.md)"
+say "the guide's pipe starts" start_pipe_of_guide
 say 'and filters' timeout 60 sh -c 'until grep -s ERROR /mnt/kafka/errors/0; do sleep 0.1; done'
 systemctl stop topicfs-pipe@errors
 same 'it stops cleanly' success "$(systemctl show -P Result topicfs-pipe@errors)"
@@ -225,46 +267,45 @@ say 'the service goes on with its records' systemctl enable --now topicfs
 same 'all of them' 'first again second' "$(xargs < /mnt/kafka/orders/0)"
 say 'the package is removed' dpkg -r topicfs
 say 'and nothing of it runs' sh -c '! pgrep -x topicfs'
+systemctl disable topicfs-pipe@errors
+dpkg -P topicfs
+rm -rf /var/lib/topicfs /var/lib/private/topicfs-pipes /etc/topicfs
+groupdel topicfs-users
+
+if [ -e /released.deb ]; then
+    say '0.7.0 installs' dpkg -i /released.deb
+    say 'a user is admitted before the upgrade' sh -c 'groupadd --system topicfs-users && usermod -aG topicfs-users nobody'
+else
+    say 'the release before installs' dpkg -i /before.deb
+    usermod -aG topicfs-users nobody
+fi
+mkdir /mnt/kafka/logs
+say 'its pipes start' start_pipes
+say "and the guide's" start_pipe_of_guide
+say 'they copy' pipes_copy 'ERROR before'
+(runuser -u nobody -- tail -f /mnt/kafka/logs/0 > /followed) &
+exec 3< /mnt/kafka/logs/0
+say 'the user follows a file' timeout 60 sh -c 'until grep before /followed; do sleep 0.1; done'
+say 'the package is upgraded' dpkg -i /package.deb
+same 'the mount has stayed' 'ERROR before' "$(cat <&3)"
+exec 3<&-
+say 'the running pipes go on' pipes_copy 'ERROR after'
+say 'and so does the admitted user' timeout 60 sh -c 'until grep after /followed; do sleep 0.1; done'
+say 'also on the port' runuser -u nobody -- kcat -L -b 127.0.0.1:9092
+say 'another user is now refused' sh -c '! runuser -u daemon -- cat /mnt/kafka/logs/0 && ! runuser -u daemon -- kcat -L -m 3 -b 127.0.0.1:9092'
+say "the guide's pipe goes on too" arrives 'ERROR after' errors
+same 'each pipe has a user of its own' ${#pipes[@]} "$(count_users_of_pipes)"
+say "which cannot read another's login" grep 'Permission denied' <(reads_login_of_other_pipe 2>&1)
+for pipe in "${pipes[@]}"; do
+    say "$pipe has kept its directory" timeout 60 sh -c 'until [ "$(uniq "$0" | xargs)" = "ERROR before ERROR after" ]; do sleep 0.1; done' \
+        "/var/lib/topicfs-pipes/$pipe/kept"
+done
 echo 'that was all'
 INSIDE
-cat > "$TEST_DIR/boot.sh" <<'INSIDE'
-cat > etc/systemd/system/booted.service <<'UNIT'
-[Unit]
-DefaultDependencies=no
-Wants=dbus.service systemd-journald.socket systemd-journald.service
-After=dbus.service systemd-journald.service
-[Service]
-Type=oneshot
-ExecStart=/bin/bash /inside.sh
-ExecStopPost=/bin/systemctl exit
-UNIT
-touch out "$directory/../booted.out"
-mount --bind "$directory/../booted.out" out
-mount -t sysfs sys sys
-mount -t cgroup2 cgroups sys/fs/cgroup
-pivot_root . mnt
-umount -l /mnt
-mount --make-rshared / # Which systemd leaves to others where it believes to be in a container.
-exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin /lib/systemd/systemd --system --unit=booted.service
-INSIDE
-boot_systemd() {
-    local groups group
-    groups=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/self/mounts)
-    group=$groups/topicfs-test-$$
-    [ -n "$groups" ] && mkdir "$group" || return
-    mkdir "$TEST_DIR/booted"
-    { sed -n '/^export/,/^same()/p' "$TEST_DIR/inside.sh"; cat "$TEST_DIR/booted.sh"; } > "$TEST_DIR/booted/inside.sh"
-    { sed '/^# Not chroot/,$d' "$TEST_DIR/system.sh"; cat "$TEST_DIR/boot.sh"; } > "$TEST_DIR/booted/system.sh"
-    cp -P "$TEST_DIR"/{before.deb,duckdb} "$TEST_DIR/booted/"
-    (
-        echo "$BASHPID" > "$group/cgroup.procs"
-        exec timeout --kill-after=5 400 unshare --mount --pid --net --cgroup --ipc --uts --fork --kill-child \
-            bash "$TEST_DIR/booted/system.sh" "$TEST_DIR/booted" "$package" "$source_root"
-    )
-    wait_for 10 rmdir "$group" 2> /dev/null
-}
-
-boot_systemd < /dev/null > "$TEST_DIR/boot.out" 2>&1
+mkdir "$TEST_DIR/booted"
+{ sed -n '/^export/,/^second_user()/p' "$TEST_DIR/inside.sh"; cat "$TEST_DIR/booted.sh"; } > "$TEST_DIR/booted/inside.sh"
+cp -P "$TEST_DIR"/{*.deb,duckdb} "$TEST_DIR/booted/"
+boot_systemd "$(sed '/^# Not chroot/,$d' "$TEST_DIR/system.sh")" "$TEST_DIR/booted" "$package" "$source_root"
 tour=yes
 if grep -q '^ok - systemd' "$TEST_DIR/booted.out" 2> /dev/null; then
     tour=no

@@ -5,7 +5,7 @@
 set -u
 export TOPICFS=/usr/bin/topicfs LINES_WRITTEN=200 HOST=127.0.0.1 LC_ALL=C.UTF-8 HOME=/root
 cd /checkout || exit 1
-useradd --create-home tourist
+useradd --create-home --groups topicfs-users tourist
 
 as_user() { HOME=/home/tourist setpriv --reuid=tourist --regid=tourist --init-groups "$@"; }
 
@@ -18,6 +18,12 @@ as_user timeout 90 bash -c 'while IFS= read -r command <&9; do
 done 9< /tmp/tour' || echo 'not ok - the tour ends in time'
 
 as_user env -u TOPICFS examples/three_nodes.sh > /tmp/three 2>&1 || { echo 'not ok - a user starts three nodes'; tail /tmp/three; }
+[ "$(stat -c %a /home/tourist/topicfs-three/{*/data,token} | xargs)" = '700 700 700 600' ] || echo 'not ok - their data and their token are private'
+if as_user examples/three_nodes.sh /home/tourist 2>&1 | grep -q 'holds other files'; then
+    echo 'ok - three_nodes.sh does not empty a directory with other files'
+else
+    echo 'not ok - three_nodes.sh does not empty a directory with other files'
+fi
 env -u TOPICFS examples/secure.sh > /tmp/secure 2>&1 || { echo 'not ok - root starts a secure node'; tail /tmp/secure; }
 
 # $1: as_user, or env for root.
