@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The guide to uninstalling leaves nothing of the package's node, or of an ordinary user's.
 . "$(dirname "$0")/../harness.sh"
-needs dpkg-deb userdel
+needs dpkg-deb groupadd userdel
 . "$source_root/tests/manual/machines.bash"
 
 guide=guides/uninstall.md
@@ -20,7 +20,7 @@ dpkg-deb -Znone -b "$tree" /run/topicfs.deb > /dev/null
 check 'the package is installed' on 1 sh -ec 'umount /etc/topicfs; rm /var/lib/topicfs; install -d -o topicfs /var/lib/topicfs
     mount -t tmpfs dpkg /var/lib/dpkg; mount -t tmpfs log /var/log
     mkdir /var/lib/dpkg/info /var/lib/dpkg/updates; touch /var/lib/dpkg/status
-    dpkg -i /run/topicfs.deb; systemctl start topicfs; mkdir /mnt/kafka/orders; echo book >> /mnt/kafka/orders/0'
+    groupadd -f topicfs-users; dpkg -i /run/topicfs.deb; systemctl start topicfs; mkdir /mnt/kafka/orders; echo book >> /mnt/kafka/orders/0'
 type_block $guide 1
 check 'the records outlast the removal' on 1 grep -rq book /var/lib/topicfs/orders-0
 type_block $guide 2
