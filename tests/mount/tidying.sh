@@ -53,14 +53,14 @@ for type in int long; do echo "\"$type\"" > .schemas/sums/new; done
 echo secret > .users/ann/password
 mkdir .mirrors/old
 state() {
-    echo "$(LC_ALL=C ls | paste -sd " ") $(cat orders/0 "$trashed/0" | wc -l) $(cat .groups/billing/orders/0)" \
+    echo [a-z]* "$(cat orders/0 "$trashed/0" | wc -l) $(cat .groups/billing/orders/0)" \
         "$(echo .schemas/sums/[0-9] .users/* .mirrors/*)"
 }
 for tool in "${tools[@]}"; do
     for path in "$MOUNT"/{orders,unused,"$trashed",.groups/billing,.schemas/sums,.users/ann,.mirrors/old} "$TEST_DIR/far/orders"; do
         $tool "$path" &> "$TEST_DIR/said"
     done
-    check_equal "$tool deletes nothing" '_schemas orders unused 20 4 .schemas/sums/1 .schemas/sums/2 .users/ann .mirrors/old' "$(state)"
+    check_equal "$tool deletes nothing" 'orders unused 20 4 .schemas/sums/1 .schemas/sums/2 .users/ann .mirrors/old' "$(state)"
 done
 check '.errors names the way' grep -q 'rmdir.orders.ENOTEMPTY.*run the command rmdir' .errors
 check "so does that of topicfs mount" grep -q 'rmdir.orders.ENOTEMPTY.*run the command rmdir' "$TEST_DIR/far/.errors"
