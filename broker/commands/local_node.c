@@ -32,9 +32,8 @@ static void listeners_add(const struct settings *settings, enum listener_protoco
 
 void local_node_find(const char *protocol, struct brokers *ret_brokers)
 {
-    static const char service_file[] = "/etc/topicfs/server.properties";
-    bool has_service = access(service_file, R_OK) == 0;
-    const struct options options = {.config_file = has_service ? service_file : NULL,
+    bool has_service = access(SERVICE_FILE, R_OK) == 0;
+    const struct options options = {.config_file = has_service ? SERVICE_FILE : NULL,
                                     .container = !has_service};
     struct settings settings = {0};
     struct failure failure = {0};

@@ -6,6 +6,8 @@
 #include "foreign/brokers.h"
 #include "tools/tool.h"
 
+#define SERVICE_FILE "/etc/topicfs/server.properties"
+
 /* Gives the listeners for clients that speak `protocol`, from the service's configuration or the
  * container's variables. Without any, it gives localhost:9092. */
 void local_node_find(const char *protocol, struct brokers *ret_brokers);

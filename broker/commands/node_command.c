@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "commands/diagnose/diagnose.h"
+#include "commands/local_node.h"
 #include "commands/recover/recover_command.h"
 #include "config/node/settings_file.h"
 #include "daemon/http_port.h"
@@ -37,11 +38,24 @@ static void early_port_tell(struct name_waiter *waiter, const struct settings *s
     probes_set_unready(&http->probes, "waiting to %s", why);
 }
 
+/* Root's default data directory is the service's. Without its file the node would lose keys that
+ * guard the records, such as topicfs.admit, the sources of groups and the backup. */
+static bool forgets_service_file(const struct options *options, const struct settings *settings)
+{
+    return options->config_file == NULL && !options->container && geteuid() == 0 &&
+           config_node_value(settings->config, "log.dirs", NULL) == NULL &&
+           access(SERVICE_FILE, F_OK) == 0;
+}
+
 /* The node's exit status, unless it is refused before it begins. */
 static enum error run(const struct options *options, const struct settings *settings,
                       int *ret_status, struct failure *failure)
 {
     struct background background = {.descriptor = -1};
+    if (forgets_service_file(options, settings))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "this machine's node has a configuration file: add -c " SERVICE_FILE
+                               ", or set log.dirs for another node");
     /* Outside a container the same settings have started earlier releases: they get a warning. */
     if (settings->container && settings->budgets.blames_setting)
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);

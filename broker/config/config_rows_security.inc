@@ -95,9 +95,8 @@ NODE_TEXT(LIST, "authorizer.class.name", "",
           "Turns access rules (ACLs) on, for clients and for files. If you set it to an empty "
           "value, everybody may do everything. If you do not set it, a node on which clients of "
           "other machines log in enforces the rules in an unused cluster, and refuses to start in "
-          "a used one that is open. If you remove it, the node enforces the rules while it has "
-          "such logins, or another node has the key. With topicfs.insecure=true logins do not "
-          "count."),
+          "a used one that is open. If you remove it, the node goes on enforcing the rules. "
+          "With topicfs.insecure=true logins do not count."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED, WATCHED,
           "The users who may do everything, whatever the access rules say. Separate them with "
           "semicolons, as in User:ann;User:bob."),

@@ -45,11 +45,6 @@ static bool is_new_node(const struct core_options *options)
            !enforcement_node_has_run(options->catalog, options->node_id);
 }
 
-static bool enforced(enum enforcement_stance stance)
-{
-    return stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
-}
-
 static enum enforcement_stance stance_choose(const struct core *core,
                                              enum enforcement_stance before)
 {
@@ -57,7 +52,7 @@ static enum enforcement_stance stance_choose(const struct core *core,
     enum enforcement_stance configured = enforcement_configured(core->options.config);
     if (configured != ENFORCEMENT_UNSET || enforcement_is_default(core->options.catalog))
         return configured;
-    if (access->has_logins && enforced(before))
+    if (enforcement_is_kept(before))
         return ENFORCEMENT_HELD;
     if (access->decided != ENFORCEMENT_UNKNOWN)
         return access->decided;
@@ -67,10 +62,9 @@ static enum enforcement_stance stance_choose(const struct core *core,
 
 static void opening_report(struct core *core, enum enforcement_stance before)
 {
-    if (!enforced(before) || enforcement_is_on(&core->broker))
+    if (!enforcement_is_kept(before) || enforcement_is_on(&core->broker))
         return;
-    report(REPORT_NOTICE, "access_rules_off", "",
-           "reason=\"authorizer.class.name was removed or emptied\"");
+    report(REPORT_NOTICE, "access_rules_off", "", "reason=\"authorizer.class.name is empty\"");
     cluster_view_note(core->broker.cluster_view, "node %d no longer enforces the access rules",
                       core->options.node_id);
 }

@@ -63,7 +63,7 @@ struct node_access {
     enum enforcement_stance next; /* The node starts again to take this stance. */
     struct catalog_watcher watcher;
     struct timer timer;
-    bool flips;          /* That start turns the rules on or off. */
+    bool closes;         /* That start turns the rules on. */
     bool awaits_nodes;   /* The next change of a node starts the timer. */
     uint32_t open_looks; /* So many looks in a row found that it is this node's turn to open. */
     struct control_call change;

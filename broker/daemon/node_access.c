@@ -75,7 +75,8 @@ void node_access_report(const struct node *node)
     if (node->core.broker.access != NULL && !is_default)
         report(REPORT_NOTICE, "access_rules_kept", "",
                "reason=\"this node lacks authorizer.class.name, and a missing key turns no rules "
-               "off here\" do=\"set it on every node; an empty value turns the rules off\"");
+               "off\" do=\"start it with its file, or set the key; an empty value turns the rules "
+               "off\"");
     else if (node->core.broker.access != NULL)
         report(REPORT_NOTICE, "access_denied_by_default", "",
                "reason=\"this cluster got logins for other machines before it was used\" "
@@ -91,10 +92,11 @@ void node_access_report(const struct node *node)
 
 /* ---- following the cluster ---- */
 
-static bool follows(const struct node *node)
+static bool is_open_follower(const struct node *node)
 {
     return node->settings->cluster.node_count > 0 && !node->core.broker.only_reads &&
-           has_users(node) && !access_is_configured(node->settings->config);
+           has_users(node) && !access_is_configured(node->settings->config) &&
+           node->core.broker.access == NULL;
 }
 
 static void change_run(struct control_call *call)
@@ -103,11 +105,9 @@ static void change_run(struct control_call *call)
     const char *reason;
     if (node->state != NODE_STARTING && node->state != NODE_RUNNING)
         return;
-    if (node->access.flips) {
-        bool opens = node->core.broker.access != NULL;
-        node->access.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
-        reason = opens ? "no node has authorizer.class.name any more"
-                       : "the cluster enforces access rules";
+    if (node->access.closes) {
+        node->access.next = ENFORCEMENT_HELD;
+        reason = "the cluster enforces access rules";
     } else if (config_set_count(node->gates->wanted) < config_set_count(node->gates->held)) {
         reason = "all nodes have dropped a key that this node kept";
     } else {
@@ -157,36 +157,24 @@ bool node_access_confirm(struct node *node)
     if ((broker->only_reads && !reading_confirm(node)) || !token_confirm(node))
         return false;
     monitor_enter(node->control.monitor);
-    /* A second look could undo the first without end. */
-    node->access.flips = follows(node) && node->access.options.decided == ENFORCEMENT_UNKNOWN &&
-                         enforcement_is_due(broker, node->core.is_new) != (broker->access != NULL);
+    node->access.closes = is_open_follower(node) && enforcement_is_due(broker, node->core.is_new);
     enum error error = node_gates_compare(node, &gates_are_right);
     monitor_leave(node->control.monitor);
     if (error != ERROR_NONE)
         node_start_failed(node, error, "compare the keys with those of the other nodes");
-    else if (node->access.flips || !gates_are_right)
+    else if (node->access.closes || !gates_are_right)
         change_run(&node->access.change);
     return node->state == NODE_STARTING;
-}
-
-/* Whether the node enforces the rules without its own key and without the mark. */
-static bool holds_rules(const struct node *node)
-{
-    const struct broker *broker = &node->core.broker;
-    return follows(node) && broker->access != NULL && !enforcement_is_default(broker->catalog);
 }
 
 /* The nodes start again one by one, so that the cluster keeps its majority and its leaders. */
 static bool turn_has_come(const struct broker *broker)
 {
     struct agreement agreement;
-    bool rules_end = !enforcement_is_due(broker, false);
     bool has_come = agreement_load(broker->catalog, &agreement) == ERROR_NONE;
     for (uint32_t i = 0; has_come && i < agreement.count; i++) {
         const struct catalog_node *node = agreement.members[i].node;
-        bool is_due = (rules_end &&
-                       enforcement_note_of(broker->catalog, node->id).stance == ENFORCEMENT_HELD) ||
-                      agreement_holds_outdated(&agreement, node->id);
+        bool is_due = agreement_holds_outdated(&agreement, node->id);
         has_come = !node->fenced && !node->shutting_down && !(is_due && node->id < broker->node_id);
     }
     agreement_done(&agreement);
@@ -197,10 +185,9 @@ static bool may_open(struct node *node)
 {
     const struct broker *broker = &node->core.broker;
     bool gates_are_right = true;
-    node->access.flips = holds_rules(node) && !enforcement_is_due(broker, false);
     /* Without memory the node stays closed until the next look. */
-    bool is_due = node_gates_compare(node, &gates_are_right) == ERROR_NONE &&
-                  (node->access.flips || !gates_are_right) && turn_has_come(broker);
+    bool is_due = node_gates_compare(node, &gates_are_right) == ERROR_NONE && !gates_are_right &&
+                  turn_has_come(broker);
     node->access.open_looks = is_due ? node->access.open_looks + 1 : 0;
     return node->access.open_looks >= OPEN_LOOKS;
 }
@@ -209,11 +196,11 @@ static void look(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, access.timer);
     const struct broker *broker = &node->core.broker;
-    bool is_open = follows(node) && broker->access == NULL;
-    bool holds = holds_rules(node) || config_set_count(node->gates->held) > 0;
-    node->access.flips = is_open && enforcement_is_due(broker, false);
+    bool is_open = is_open_follower(node);
+    bool holds = config_set_count(node->gates->held) > 0;
+    node->access.closes = is_open && enforcement_is_due(broker, false);
     node->access.awaits_nodes = false;
-    if (node->access.flips || (holds && may_open(node))) {
+    if (node->access.closes || (holds && may_open(node))) {
         node->access.change.run = change_run;
         control_post(&node->control, &node->access.change);
     } else if (holds) {

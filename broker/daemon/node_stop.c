@@ -77,17 +77,11 @@ static void event_wait(const struct control_event *event)
     (void)control_wait(event->control, event, NULL, CONTROL_FOREVER);
 }
 
-/* Only a restart that turns the access rules off can take its time. */
-static bool is_urgent(const struct node *node)
-{
-    return node->restarts && node->access.next != ENFORCEMENT_UNSET;
-}
-
 /* A client of HTTP cannot safely repeat a change that was cut off. A transaction that was cut off
  * may also stay open, and hold back the readers of its partitions. */
 static void web_changes_wait(struct node *node)
 {
-    int64_t until_ms = now_ms(node) + (is_urgent(node) ? 0 : PORT_GRACE_MS);
+    int64_t until_ms = now_ms(node) + (node->restarts ? 0 : PORT_GRACE_MS);
     while (!web_drain(node->web_port.web) && now_ms(node) < until_ms)
         (void)control_wait(&node->control, NULL, NULL, CHECK_INTERVAL_MS);
 }
@@ -109,7 +103,7 @@ static void files_close(struct node *node)
 static void leaderships_hand_over(struct node *node)
 {
     struct control_event handed_over = {.control = &node->control};
-    if (!node->has_run || atomic_load(&node->is_removed) || is_urgent(node) ||
+    if (!node->has_run || atomic_load(&node->is_removed) || node->restarts ||
         !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
         return;
     monitor_enter(node->control.monitor);
@@ -186,7 +180,7 @@ static bool is_audit_stored(struct core *core)
 static void service_end(struct node *node, struct control_event *port_closed)
 {
     bool saves = saves_last_checkpoint(node);
-    if (node->has_run && !is_urgent(node))
+    if (node->has_run && !node->restarts)
         (void)core_wait(node, is_audit_stored, now_ms(node) + AUDIT_MS);
     if (saves) {
         port_close(node, port_closed);

@@ -112,7 +112,7 @@ does_not_start 'a keytab of another service' 'no key for broker/127.0.0.1, but o
 does_not_start 'a wrong rule' "$rules at \"RULE:x\"" "$(jaas 'keyTab="node.keytab"')" $rules=RULE:x
 
 warns() {
-    start_node "$listener" "${@:4}"
+    start_node "$listener" authorizer.class.name= "${@:4}"
     check "$1 gets a warning" wait_for 5 grep -q "$2" "$NODE_LOG"
     check_error 'and lets no ticket in' "$3" files ls
     stop_node

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node that lacks authorizer.class.name does not open while another has it. The rules still go on and off node by node.
+# A node that lacks authorizer.class.name does not open. The rules go on and off node by node.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/access.bash"
 
 cluster_open 3
-cluster_settings=(topicfs.insecure=true "$with_logins") # Otherwise the logins would keep the rules on.
+cluster_settings=(topicfs.insecure=true "$with_logins") # So these logins need no decision.
 for number in 1 2 3; do member_launch $number "$cluster_list" "$rules_on"; done
 for number in 1 2 3; do member_await $number || finish; done
 populate 1
@@ -44,22 +44,18 @@ member_start 3
 check 'the majority returns' wait_for 30 health_has 2 '^settings differ: node 2 lacks .* node 1 has'
 check_equal 'a stopped node with the key keeps the rules on' 'closed closed' "$(doors 2 3)"
 
-member_join 4 "$cluster_list" "listeners=PLAINTEXT://$(address_of 4),SASL_PLAINTEXT://:9093"
+fourth="listeners=PLAINTEXT://$(address_of 4),SASL_PLAINTEXT://:9093"
+member_join 4 "$cluster_list" "$fourth"
 check_equal 'a new node without the key denies' closed "$(doors 4)"
 
-mkdir "$(mount_of 2)/log"
-exec {log}>> "$(mount_of 2)/log/0"
 member_start 1
-written=0
-write_until_healthy() {
-    echo $((++written)) >&"$log" || fail "record $written is written during the change"
-    health_has 1 '^ok' && ! health_has 1 '^settings differ\|^node down'
-}
-check 'the change ends when the last node has lost the key' wait_for 60 write_until_healthy
-exec {log}>&-
-check_equal 'all nodes are open' 'open open open open' "$(doors 1 2 3 4)"
-check_equal 'an open file took every record meanwhile' "$(seq $written)" "$(cat "$(mount_of 2)/log/0")"
-check 'an event tells of it' grep -q 'node 2 no longer enforces' <(timeout 1 cat "$(mount_of 2)/.cluster/events")
+check 'health names the step when the last node has lost the key' wait_for 30 health_has 1 '^settings differ: .*still enforces.*an empty value'
+check_equal 'and all nodes stay closed' 'closed closed closed closed' "$(doors 1 2 3 4)"
+for number in 1 2 3; do restart $number authorizer.class.name=; done
+restart 4 "$fourth" authorizer.class.name=
+check_equal 'empty keys open them' 'open open open open' "$(doors 1 2 3 4)"
+check 'an event tells of it' grep -q 'node 3 no longer enforces' <(timeout 1 cat "$(mount_of 3)/.cluster/events")
+restart 2
 
 restart 1 "$rules_on"
 restart 2

@@ -22,7 +22,9 @@ check_equal 'also when it loses the key' closed "$(doors 3)"
 check 'it names an older node that has the key' wait_for 20 health_has 3 '^settings differ: node 3 lacks .* node 1 has'
 
 for number in 1 2; do TOPICFS=$TOPICFS_OLD restart $number; done
-check 'without the key anywhere, the mixed cluster opens' wait_for 60 doors_are 'open open open open' 1 2 3 4
+check_equal 'without the key anywhere, only the older nodes open' 'open open closed closed' "$(doors 1 2 3 4)"
+restart 3 authorizer.class.name=
+restart 4 "$fourth" authorizer.class.name=
 
 for number in 1 2; do
     restart $number

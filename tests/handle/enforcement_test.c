@@ -23,12 +23,6 @@ static void test_the_notes_decide_whether_another_node_holds_this_one(void **sta
         enum enforcement_stance own, other;
         bool is_new, other_is_first, holds;
     } cases[] = {
-        {ENFORCEMENT_ON, ENFORCEMENT_ON, .holds = true},
-        {ENFORCEMENT_ON, ENFORCEMENT_OFF, .holds = true},
-        {ENFORCEMENT_ON, ENFORCEMENT_HELD, .holds = false},
-        {ENFORCEMENT_HELD, ENFORCEMENT_OFF, .holds = true},
-        {ENFORCEMENT_HELD, ENFORCEMENT_HELD, .holds = false},
-        {ENFORCEMENT_HELD, ENFORCEMENT_UNSET, .holds = false},
         {ENFORCEMENT_OFF, ENFORCEMENT_ON, .holds = true},
         {ENFORCEMENT_OFF, ENFORCEMENT_HELD, .holds = true},
         {ENFORCEMENT_OFF, ENFORCEMENT_OFF, .holds = false},
@@ -64,19 +58,16 @@ static void test_a_node_without_a_majority_does_not_trust_old_notes_of_others(vo
     assert_true(enforcement_is_on(&f->broker));
 }
 
-static void test_a_node_with_logins_keeps_the_rules_on_without_any_key(void **state)
+static void test_a_node_that_has_enforced_goes_on_whatever_the_others_do(void **state)
 {
     struct broker_fixture *f = *state;
-    char name[ENFORCEMENT_NAME_BYTES];
-    const struct enforcement_note kept = {.stance = ENFORCEMENT_HELD, .has_logins = true};
     fixture_add_node(f, OTHER);
-    for (int32_t keeper = 1; keeper <= OTHER; keeper++) {
-        note_store(f, 1, ENFORCEMENT_HELD, false);
-        note_store(f, OTHER, ENFORCEMENT_HELD, false);
-        assert_false(enforcement_is_due(&f->broker, false));
-        struct catalog_command command = enforcement_note_command(keeper, kept, name);
-        assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
-        assert_true(enforcement_is_due(&f->broker, false));
+    for (enum enforcement_stance other = ENFORCEMENT_UNKNOWN; other <= ENFORCEMENT_OFF; other++) {
+        note_store(f, OTHER, other, false);
+        for (enum enforcement_stance own = ENFORCEMENT_HELD; own <= ENFORCEMENT_ON; own++) {
+            note_store(f, 1, own, false);
+            assert_true(enforcement_is_due(&f->broker, false));
+        }
     }
 }
 
@@ -98,7 +89,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(test_the_notes_decide_whether_another_node_holds_this_one),
         WITH_BROKER(test_a_node_without_a_majority_does_not_trust_old_notes_of_others),
-        WITH_BROKER(test_a_node_with_logins_keeps_the_rules_on_without_any_key),
+        WITH_BROKER(test_a_node_that_has_enforced_goes_on_whatever_the_others_do),
         WITH_BROKER(test_an_empty_key_decides_only_while_no_broker_enforces),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

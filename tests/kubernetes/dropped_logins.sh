@@ -39,7 +39,7 @@ pod_starts() {
     local words
     words=$(helm template topicfs "$chart" "$@" | query 'the("StatefulSet").spec.template.spec.containers[0] |
         .command[2] |= (gsub(" /(?<top>etc|mnt|tmp)/"; " pod/\(.top)/") | gsub("(?<sign>[=\"])/(?<top>etc|var)/"; "\(.sign)pod/\(.top)/") |
-            sub("exec topicfs.*"; "exit")) |
+            sub("exec topicfs.*"; "env > pod/environment; exit")) |
         [.env[] | select(.value) | .name + "=" + .value] + ["TOPICFS_CLIENT_CONFIG=pod/client"] + .command | map(split("$$") | join("$")) | @sh')
     eval "env ${words:-false}"
 }
@@ -52,6 +52,11 @@ for try in first second; do check_error "it refuses a rollback at the $try try" 
 check_error 'or an empty key' 'turn the rules off' pod_starts --set-json 'logins={"enabled":true},extraEnv=[{"name":"KAFKA_AUTHORIZER_CLASS_NAME","value":""}]'
 check_error 'giving up the rules does not give up the logins' 'turn the logins off' pod_starts --set logins.accessRules=false
 check 'it drops the rules by name' pod_starts --set logins.enabled=true,logins.accessRules=false
+check 'by an empty key' grep -qx KAFKA_AUTHORIZER_CLASS_NAME= pod/environment
 check 'and the logins with consent' pod_starts --set logins.allowRemoval=true
+check 'which empties the key too' grep -qx KAFKA_AUTHORIZER_CLASS_NAME= pod/environment
+check 'consent alone drops nothing' pod_starts --set logins.enabled=true,logins.allowRemoval=true
+check_not 'and leaves the key as it is' grep -q KAFKA_AUTHORIZER_CLASS_NAME pod/environment
+pod_starts --set logins.allowRemoval=true
 check 'which it needs only once' pod_starts
 finish

@@ -141,7 +141,7 @@ check 'the warning has the line and its spelling' grep -q 'event=principal_ambig
 stop_node
 
 # ---- without an authorizer all is as modes say ----
-start_node
+start_node authorizer.class.name=
 check 'without an authorizer everybody may' as $bob bash -c "echo seventh >> '$MOUNT/secret/0'"
 stop_node
 finish

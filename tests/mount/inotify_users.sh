@@ -43,7 +43,7 @@ run_by "$(sed -E -e "s/(--re[ug]id)=[0-9]+/\1=$owner/g" \
 watch_as "$owner"
 mount_answers() { "${watchers_wrapper[@]}" test -e "$MOUNT/.health"; }
 node_options=()
-start_node topicfs.registry.listener=none
+start_node topicfs.registry.listener=none authorizer.class.name=
 if "${watchers_wrapper[@]}" unshare --user --map-root-user --mount true; then
     watchers_start "$MOUNT" open closed unseen
     check_watchers 'an ordinary user gets the events of its own node'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A node that gets logins for other machines denies what no rule allows if it is unused. A used one needs a decision.
+# Only an empty key ends the rules.
 . "$(dirname "$0")/../harness.sh"
 needs kcat openssl
 
@@ -69,7 +70,25 @@ for start in first second; do
     start_node "${reachable[@]}"
     check_error "enforced rules outlast the key at the $start start" 'authorization failed' ann_writes
     stop_node
+    start_node
+    check_error 'and the loss of all keys' 'authorization failed' produce orders 0 <<< order
+    stop_node
 done
+
+found authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
+    super.users=User:ANONYMOUS
+kill_node
+start_node
+check_error 'a node that never had logins keeps its rules too, without the keys that allowed more' 'authorization failed' \
+    produce orders 0 <<< order
+check 'its log names the step' grep -q 'access_rules_kept.*an empty value' "$NODE_LOG"
+check 'and so does health' grep -q 'lacks authorizer.class.name.*an empty value' "$MOUNT/.health"
+stop_node
+start_node authorizer.class.name=
+stop_node
+start_node
+check 'a node that an empty key has opened stays open' produce orders 0 <<< order
+stop_node
 
 rm -rf "$TEST_DIR/data"
 start_node

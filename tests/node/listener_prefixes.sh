@@ -26,7 +26,7 @@ check_empty 'no node warns about its keys' grep -E 'event=(token_|settings_witho
 
 issue token ec
 logs_in() { [ "$(verdict "$sasl" token)" = ann ]; }
-start_node "$listeners" "${token_settings[@]}" "$keys_in_file" ${own}max.connections=1 listener.name.gone.ssl.client.auth=required
+start_node "$listeners" "${token_settings[@]}" "$keys_in_file" authorizer.class.name= ${own}max.connections=1 listener.name.gone.ssl.client.auth=required
 check 'a key that no listener could use is reported' wait_for 10 grep -q 'settings_without_effect.*listener.name.gone' "$NODE_LOG"
 exec 5<> "/dev/tcp/${sasl/://}"
 check_equal "a listener's max.connections holds" 'no verdict' "$(verdict "$sasl" token)"
@@ -36,7 +36,7 @@ exec 5>&-
 check 'a closed connection makes room' wait_for 10 logs_in
 stop_node
 
-start_node "$listeners" "${token_settings[@]}" "$keys_in_file" ${own}max.connection.creation.rate=1
+start_node "$listeners" "${token_settings[@]}" "$keys_in_file" authorizer.class.name= ${own}max.connection.creation.rate=1
 for _ in {1..40}; do : <> "/dev/tcp/${sasl/://}"; done
 check "a listener's rate holds" wait_for 10 grep -q 'connection_refused.*too fast' "$NODE_LOG"
 stop_node

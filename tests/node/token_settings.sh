@@ -56,7 +56,7 @@ stop_node
 check 'the provider serves' wait_for 20 test -s port
 printf hush-new > wanted.token
 echo hush-old > node.token
-settings+=("$key.expected.issuer=https://127.0.0.1/issuer"
+settings+=(authorizer.class.name= "$key.expected.issuer=https://127.0.0.1/issuer"
     "$key.jwks.endpoint.url=https://127.0.0.1:$(< port)/keys" "topicfs.oauthbearer.jwks.token.file=$PWD/node.token"
     "oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location=\"$PWD/server.crt\";")
 start_node "${settings[@]}" $key.expected.audience=kafka

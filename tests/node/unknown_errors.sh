@@ -67,7 +67,7 @@ check_equal 'a partition of an unknown file type is not missing' 1 $?
 rm "$data/orders-0" && mv elsewhere "$data/orders-0"
 
 certify
-start_node listener.security.protocol.map=PLAINTEXT:SSL ssl.keystore.type=PEM "ssl.keystore.location=$TEST_DIR/node.pem"
+start_node authorizer.class.name= listener.security.protocol.map=PLAINTEXT:SSL ssl.keystore.type=PEM "ssl.keystore.location=$TEST_DIR/node.pem"
 inject read ENODATA "$TEST_DIR/node.pem"
 certify
 check 'a new certificate cannot be read' logged certificate_refused

@@ -14,9 +14,9 @@ enum {
     DELAY_MS_MAX = 6000, /* Of a start. It is longer than a session. */
     STALL_EVENTS_MAX = 150,
     MINORITY_MS = 1500, /* A node waits so long for its quorum before it serves reads. */
-    QUIET_MS = 5000,    /* Longer than a node waits for its turn to open. */
+    QUIET_MS = 5000,    /* Longer than a node needs to follow the others. */
     PATIENCE_MS = 90000,
-    OWN_RESTARTS_MAX = 2, /* A process closes once, and opens once. */
+    OWN_RESTARTS_MAX = 1, /* A process closes once. */
 };
 
 /* ---- reach ---- */
@@ -142,12 +142,10 @@ static void take_down(struct access_member *member, bool hands_over)
 
 static void start_again(struct guarding *all, struct access_member *member)
 {
-    enum enforcement_stance next = member->follower.next;
-    cluster_say(all->cluster, "node %u starts again to %s", member->node->number,
-                next == ENFORCEMENT_UNSET ? "open" : "close");
-    access_seen(next == ENFORCEMENT_UNSET ? ACCESS_OPENED_ITSELF : ACCESS_CLOSED_ITSELF, true);
-    take_down(member, next == ENFORCEMENT_UNSET);
-    start(all, member, next);
+    cluster_say(all->cluster, "node %u starts again to close", member->node->number);
+    access_seen(ACCESS_CLOSED_ITSELF, true);
+    take_down(member, false);
+    start(all, member, ENFORCEMENT_HELD);
 }
 
 /* As daemon/node_minority.c decides it. */

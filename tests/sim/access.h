@@ -15,9 +15,8 @@ enum { ACCESS_SEEDS = 30000, ACCESS_SEEDS_END = 40000, ACCESS_NODES = 5 };
     X(ACCESS_SEPARATE_CONTROLLER, "a first broker with logins joined a separate controller")       \
     X(ACCESS_REFUSED, "a broker with logins refused to start in a cluster in use")                 \
     X(ACCESS_FOLLOWED, "a broker with logins followed an empty key")                               \
-    X(ACCESS_KEPT_FOR_LOGINS, "a broker with logins kept the rules when no node had the key")      \
+    X(ACCESS_KEPT, "a node without logins kept the rules when no node had the key")                \
     X(ACCESS_CLOSED_ITSELF, "a node started again to enforce the rules")                           \
-    X(ACCESS_OPENED_ITSELF, "a node started again to turn them off")                               \
     X(ACCESS_HELD, "a node enforced them without the key")                                         \
     X(ACCESS_HELD_IN_LOCK_OUT, "it did so while the last key was empty")                           \
     X(ACCESS_HELD_IN_MINORITY, "it did so without a majority")
@@ -32,7 +31,6 @@ struct access_follower {
     enum enforcement_stance next;
     struct timer timer;
     struct catalog_watcher watcher;
-    uint32_t open_looks;
     bool has_confirmed, awaits_nodes;
 };
 
@@ -40,7 +38,7 @@ struct access_follower {
 struct access_history {
     uint32_t opened_life; /* 0: its port has never been open. */
     bool enforced;        /* In that life. */
-    bool keeps_rules;     /* It has enforced with logins, and has had no empty key since. */
+    bool keeps_rules;     /* It has enforced, and has had no empty key since. */
     bool came_late;       /* Its first start came after the topic. */
     bool is_first;        /* A broker that founded, or served before the topic was asked for. */
     bool knows_denial;    /* This life began after the cluster had begun to deny by default. */

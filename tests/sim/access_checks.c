@@ -42,7 +42,7 @@ static bool is_closed_for_good(const struct guarding *all, const struct access_m
 void access_check_start(struct guarding *all, struct access_member *member)
 {
     member->history.knows_denial = all->denies;
-    member->history.keeps_rules &= member->has_logins && member->key != ENFORCEMENT_OFF;
+    member->history.keeps_rules &= member->key != ENFORCEMENT_OFF;
     all->has_emptied |= access_is_broker(member) && member->key == ENFORCEMENT_OFF;
     if (member->node->life > 0)
         return;
@@ -85,7 +85,7 @@ static void opening_note(struct guarding *all, struct access_member *member)
         return;
     access_seen(ACCESS_FOLLOWED, causes_denial(member) && !enforces(member));
     history->enforced = enforces(member);
-    history->keeps_rules |= enforces(member) && member->has_logins;
+    history->keeps_rules |= enforces(member);
     history->is_bound |= enforces(member) || (member->key == ENFORCEMENT_OFF && !all->locks_out);
 }
 
@@ -94,7 +94,7 @@ static const char *duty_of(const struct guarding *all, const struct access_membe
 {
     const struct access_history *history = &member->history;
     if (history->keeps_rules)
-        return "it has enforced them with its logins";
+        return "it has enforced them, and has had no empty key since";
     /* Without a majority it is daemon/node_access.c that refuses the start. */
     if (member->has_logins && !all->has_emptied && !member->node->core.broker.only_reads)
         return "it has logins, and nobody has chosen an open cluster";
@@ -171,15 +171,8 @@ const char *access_controller_fault(const struct guarding *all, const struct acc
 
 const char *access_removal_fault(const struct guarding *all, const struct access_member *member)
 {
-    if (!member->has_users || enforces(member) == all->denies)
-        return NULL;
-    for (const struct access_member *other = all->members; other < all->members + all->count;
-         other++) {
-        if (!all->denies && other->history.keeps_rules) {
-            access_seen(ACCESS_KEPT_FOR_LOGINS, true);
-            return NULL;
-        }
-    }
-    return all->denies ? "is open, though its cluster denies by default"
-                       : "enforces the rules, though no node has the key";
+    access_seen(ACCESS_KEPT, !all->denies && !member->has_logins && member->history.keeps_rules);
+    return all->denies && member->has_users && !enforces(member)
+               ? "is open, though its cluster denies by default"
+               : NULL;
 }

@@ -3,8 +3,6 @@
  * daemon/node_access.c, which is outside the core. */
 #include "sim/access.h"
 
-enum { OPEN_LOOK_MS = 1000, OPEN_LOOKS = 3 };
-
 /* ---- the settings ---- */
 
 void cluster_access_configure(struct cluster_node *node)
@@ -32,47 +30,16 @@ void cluster_access_options(struct cluster_node *node, struct core_options *opti
 
 /* ---- following the cluster ---- */
 
-static void change(struct access_member *member)
-{
-    bool opens = member->node->core.broker.access != NULL;
-    member->follower.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
-}
-
-struct turn {
-    const struct broker *broker;
-    bool has_come;
-};
-
-static void turn_check(void *context, const struct catalog_node *node)
-{
-    struct turn *turn = context;
-    if (node->fenced || node->shutting_down ||
-        (node->id < turn->broker->node_id &&
-         enforcement_note_of(turn->broker->catalog, node->id).stance == ENFORCEMENT_HELD))
-        turn->has_come = false;
-}
-
-static bool may_open(struct access_member *member)
-{
-    const struct broker *broker = &member->node->core.broker;
-    struct turn turn = {.broker = broker, .has_come = !enforcement_is_due(broker, false)};
-    catalog_node_each(broker->catalog, turn_check, &turn);
-    member->follower.open_looks = turn.has_come ? member->follower.open_looks + 1 : 0;
-    return member->follower.open_looks >= OPEN_LOOKS;
-}
-
 static void look(struct timer *timer)
 {
     struct access_member *member = container_of(timer, struct access_member, follower.timer);
     const struct broker *broker = &member->node->core.broker;
     if (member->node->state != NODE_SERVING)
         return;
-    if (broker->access == NULL ? enforcement_is_due(broker, false) : may_open(member))
-        change(member);
-    else if (broker->access == NULL)
+    if (enforcement_is_due(broker, false))
+        member->follower.next = ENFORCEMENT_HELD;
+    else
         member->follower.awaits_nodes = true;
-    else if (!enforcement_is_default(broker->catalog))
-        executor_timer_start(broker->executor, timer, OPEN_LOOK_MS);
 }
 
 static void nodes_changed(struct catalog_watcher *watcher)
@@ -91,9 +58,10 @@ void access_follow(struct access_member *member)
         member->key != ENFORCEMENT_UNSET)
         return;
     follower->has_confirmed = true;
-    if (follower->options.decided == ENFORCEMENT_UNKNOWN &&
-        enforcement_is_due(&core->broker, core->is_new) != (core->broker.access != NULL)) {
-        change(member);
+    if (core->broker.access != NULL)
+        return;
+    if (enforcement_is_due(&core->broker, core->is_new)) {
+        follower->next = ENFORCEMENT_HELD;
         return;
     }
     follower->timer.fire = look;

@@ -89,15 +89,9 @@ int32_t enforcement_reported(const struct broker *broker, int32_t node_id)
     return report.naming.digests[NAMING_AUTHORIZER];
 }
 
-static bool was_open(struct enforcement_note note)
+bool enforcement_is_kept(enum enforcement_stance stance)
 {
-    return note.stance == ENFORCEMENT_UNKNOWN || note.stance == ENFORCEMENT_UNSET;
-}
-
-/* A node with logins that has lost the key counts as if it still had it. */
-static bool insists(struct enforcement_note note)
-{
-    return note.stance == ENFORCEMENT_ON || (note.stance == ENFORCEMENT_HELD && note.has_logins);
+    return stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
 }
 
 struct search {
@@ -112,22 +106,16 @@ static bool holds(const struct search *search, int32_t node_id)
     const struct catalog *catalog = search->broker->catalog;
     struct enforcement_note note = enforcement_note_of(catalog, node_id);
     int32_t reported = enforcement_reported(search->broker, node_id);
-    bool has_key = insists(note), is_broker = roles_is_broker(catalog, node_id);
+    bool enforces = enforcement_is_kept(note.stance), is_broker = roles_is_broker(catalog, node_id);
     bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
-    bool is_held = note.stance == ENFORCEMENT_HELD;
     /* A silent broker of an older release may have the key. */
-    bool may_have_key = has_key || (is_older && reported != NAMING_OFF);
     if (search->own.stance == ENFORCEMENT_OFF)
-        return may_have_key || is_held;
-    if (!was_open(search->own)) /* An empty key opens only its own node. */
-        return may_have_key || note.stance == ENFORCEMENT_OFF;
-    /* The file of a separate controller seldom has the key, but its mount reaches every topic. */
-    if (!roles_is_broker(catalog, search->broker->node_id))
-        return is_broker && (has_key || (is_older && reported == NAMING_ON));
+        return enforces || (is_older && reported != NAMING_OFF);
     if (!is_broker)
         return false;
-    if (search->is_new)
-        return has_key || is_held || (is_older && reported == NAMING_ON);
+    /* The file of a separate controller seldom has the key, but its mount reaches every topic. */
+    if (search->is_new || !roles_is_broker(catalog, search->broker->node_id))
+        return enforces || (is_older && reported == NAMING_ON);
     return note.stance == ENFORCEMENT_ON && note.is_first;
 }
 
@@ -151,7 +139,7 @@ int32_t enforcement_holder(const struct broker *broker, bool is_new)
 bool enforcement_is_due(const struct broker *broker, bool is_new)
 {
     return enforcement_is_default(broker->catalog) ||
-           insists(enforcement_note_of(broker->catalog, broker->node_id)) ||
+           enforcement_is_kept(enforcement_note_of(broker->catalog, broker->node_id).stance) ||
            enforcement_holder(broker, is_new) >= 0;
 }
 
@@ -168,7 +156,7 @@ static void choice_note(void *context, const struct catalog_node *node)
     if (node->id == choices->broker->node_id || !roles_is_broker(catalog, node->id))
         return;
     choices->has_open |= stance == ENFORCEMENT_OFF;
-    choices->has_closed |= stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
+    choices->has_closed |= enforcement_is_kept(stance);
 }
 
 bool enforcement_is_declined(const struct broker *broker)

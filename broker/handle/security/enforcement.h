@@ -11,7 +11,7 @@
 enum enforcement_stance {
     ENFORCEMENT_UNKNOWN, /* The node has no note: it is new, or of a release before 0.7.0. */
     ENFORCEMENT_UNSET,   /* It lacks the key, and follows the cluster's default. */
-    ENFORCEMENT_HELD,    /* It lacks the key, and enforces for another node or for its logins. */
+    ENFORCEMENT_HELD,    /* It lacks the key, and enforces until it gets an empty one. */
     ENFORCEMENT_ON,
     ENFORCEMENT_OFF, /* Its key is empty. */
 };
@@ -41,8 +41,11 @@ bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id);
 /* Whether the cluster has no user and no user's topic, also not in the trash. */
 bool enforcement_cluster_is_unused(const struct catalog *catalog);
 
-/* Returns a node because of which this one must enforce without the key, or -1. `is_new` says that
- * this node has never served. */
+/* Whether a node with this stored stance enforces the rules until it gets an empty key. */
+bool enforcement_is_kept(enum enforcement_stance stance);
+
+/* Returns a node because of which this one must begin to enforce without the key, or -1. `is_new`
+ * says that this node has never served. */
 int32_t enforcement_holder(const struct broker *broker, bool is_new);
 
 /* Whether this node must enforce without the key. It has stored its note for this start. */

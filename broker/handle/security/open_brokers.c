@@ -58,7 +58,7 @@ struct guard_search {
 static void key_find(void *context, const struct catalog_node *node)
 {
     struct guard_search *search = context;
-    search->is_found |= enforcement_note_of(search->saved, node->id).stance == ENFORCEMENT_ON;
+    search->is_found |= enforcement_is_kept(enforcement_note_of(search->saved, node->id).stance);
 }
 
 static void rule_find(void *context, struct slice name, const struct config_set *rules)

@@ -15,6 +15,10 @@ keep_guard() {
 }
 keep_guard logins "$(grep ^SASL_ <<< "$PROTOCOL")"
 keep_guard rules "${KAFKA_AUTHORIZER_CLASS_NAME-$(grep '^authorizer[.]class[.]name=.' <<< "$SETTINGS")}"
+# A node keeps its rules when the key is only missing.
+if [[ ${MAY_DROP:-} == *rules* ]] && ! grep -q '^authorizer[.]class[.]name=' <<< "$SETTINGS"; then
+    export KAFKA_AUTHORIZER_CLASS_NAME=${KAFKA_AUTHORIZER_CLASS_NAME-}
+fi
 
 write_client_file
 founders=$(grep '^controller.quorum.voters=' /etc/topicfs-founders/server.properties)
