@@ -54,10 +54,12 @@ static void gate_start(struct request *request)
                "from=%.*s reason=\"this is a controller's listener\" do=\"connect to a broker\"",
                SLICE_PRINT(request->requester.client_host));
     else if (is_refused)
-        report(REPORT_WARNING, "client_refused", "",
-               "from=%.*s reason=\"this listener is not loopback and clients cannot prove who they "
-               "are\" do=\"connect on the node itself, or set topicfs.insecure=true\"",
-               SLICE_PRINT(request->requester.client_host));
+        report(
+            REPORT_WARNING, "client_refused", "",
+            "from=%.*s reason=\"this listener serves only nodes, because it has no logins and is "
+            "not bound to loopback\" do=\"connect to a listener that has logins or is bound to "
+            "127.0.0.1, or set topicfs.insecure=true\"",
+            SLICE_PRINT(request->requester.client_host));
     request->close_connection = true;
     request_complete(request);
 }

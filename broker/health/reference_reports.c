@@ -66,7 +66,9 @@ const struct reference_entry reference_reports[] = {
     {"client_refused, listener_local",
      "This listener does not accept clients of other machines. They are let in only with a "
      "certificate or a password (topicfs(1), TLS and USERS), or with topicfs.insecure=true. "
-     "client_refused also appears when a client connects to a controller's listener. Connect that "
+     "In a cluster such a listener also refuses its own machine's clients, unless it is bound to "
+     "loopback. client_refused also appears when a client connects to a controller's listener. "
+     "Connect that "
      "client to a broker's listener."},
     {"clock_jumped, clock_skew, clock_wrong",
      "A clock has jumped, or is off by more than ten seconds. The controller logs clock_skew about "

@@ -236,8 +236,8 @@ enum error login_greet(struct login *login, struct greeting *greeting)
         .answer_bytes_max = ANSWER_BYTES_MAX,
         .arena = &arena,
         .failure = &greeting->failure,
-        .close_advice = "it is starting, or wants TLS: then set security.protocol to SSL or "
-                        "SASL_SSL",
+        .close_advice = "it is starting, serves only nodes on this port, or wants TLS: then set "
+                        "security.protocol to SSL or SASL_SSL",
     };
     greeting->failure = (struct failure){0};
     greeting->lifetime_ms = 0;

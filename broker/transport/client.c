@@ -281,7 +281,7 @@ const char *client_closed_reason(const struct stream *stream, const char *why)
         return "it closed the connection at the first request: it is stopping, or it wants a SASL "
                "login (security.protocol)";
     return "it closed the connection at the first request: it is stopping, it wants TLS or a SASL "
-           "login (security.protocol), or it is no Kafka broker";
+           "login (security.protocol), it serves only nodes, or it is no Kafka broker";
 }
 
 const char *client_garbage_reason(const struct stream *stream, const uint8_t *size_bytes)

@@ -251,6 +251,15 @@ static void explain(struct tree *tree, const struct principal *caller,
                        acl_word_name(ACL_WORD_OPERATION, (int)demand->operation), caller->name);
         return;
     }
+    /* A rule for this user would let in everybody who has no login. */
+    if (strcmp(caller->name, "User:ANONYMOUS") == 0) {
+        (void)snprintf(
+            ret_reason, GUARD_REASON_BYTES,
+            "no access rule allows it to %s, who has no name or login; a command logs in with "
+            "--command-config FILE",
+            caller->name);
+        return;
+    }
     if (name.size > 0)
         acl_line_format(&pattern, &rule, ACL_LINE_QUOTED, &line);
     if (line.size > 0 && !line.failed)

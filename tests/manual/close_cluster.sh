@@ -68,6 +68,9 @@ check_all_blocks_typed
 
 for number in 1 2 3; do check "node $number enforces the rules" grep -qx 'topicfs_access_rules_enforced 1' "$(mount_of $number)/.metrics"; done
 check_error 'a user without a rule is refused' 'No such file' as_nobody 1 cat /mnt/kafka/orders/0
+check_error 'the old port refuses a command on the node itself' 'serves only nodes' on 1 topicfs status
+check 'and the log says why' grep -q 'client_refused.*127.0.0.1.*serves only nodes' 1/node.log
+check_equal 'the registry wants TLS and a login' 401 "$(on 1 curl -sko /dev/null -w '%{http_code}' https://localhost:8081/subjects)"
 touch stop
 check 'the producer has not failed' wait $producer
 check 'nor has the writer with an open file' wait $held

@@ -17,8 +17,13 @@ machines_open 2
 name_machine 2 client
 on 1 systemctl start topicfs
 type_guide guides/remote_client.md
-type_guide guides/access_rules.md
+check_error 'a command without a login learns how to log in' 'logs in with --command-config' on 1 topicfs status
 type_guide guides/client_file.md
+check "the guide's administrator gets the status" on 1 topicfs status -F admin.properties
+on 1 systemctl stop topicfs
+check_error 'root cannot start the node without its file' 'add -c /etc/topicfs/server.properties' on 1 topicfs --no-mount
+on 1 systemctl start topicfs
+type_guide guides/access_rules.md
 type_guide guides/quotas.md
 before=$(served_certificate)
 type_guide guides/renew_certificate.md
