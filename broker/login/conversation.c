@@ -10,6 +10,7 @@
 #include "wire/frame.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -228,8 +229,7 @@ enum error conversation_call(struct conversation *conversation, enum api_key key
                            "its answer to %s cannot be read", api->name);
 }
 
-/* A node of topicfs answers ApiVersions so if it does not admit the client's Unix user. */
-static enum error user_refused(struct failure *failure)
+enum error conversation_user_refused(struct failure *failure)
 {
     char bytes[4096];
     struct passwd entry, *found = NULL;
@@ -237,10 +237,16 @@ static enum error user_refused(struct failure *failure)
         return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
                                "it does not admit the uid %u; add that to topicfs.admit",
                                (unsigned)geteuid());
+    /* The node is on this machine. A group that is too large for the buffer exists. */
+    char members[4096];
+    struct group group, *known = NULL;
+    bool lacks_group =
+        getgrnam_r("topicfs-users", &group, members, sizeof members, &known) != ERANGE &&
+        known == NULL;
     return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
-                           "it does not admit this Unix user; as root, run: usermod -aG "
+                           "it does not admit this Unix user; as root, run: %susermod -aG "
                            "topicfs-users %.64s (or see the node's log)",
-                           found->pw_name);
+                           lacks_group ? "groupadd -r topicfs-users && " : "", found->pw_name);
 }
 
 enum error conversation_versions(struct conversation *conversation,
@@ -250,7 +256,7 @@ enum error conversation_versions(struct conversation *conversation,
     enum error error = conversation_call(conversation, API_API_VERSIONS, 0, &request, ret_versions);
     if (error == ERROR_NONE &&
         ret_versions->error_code == error_to_kafka(ERROR_CLUSTER_AUTHORIZATION_FAILED))
-        return user_refused(conversation->failure);
+        return conversation_user_refused(conversation->failure);
     if (error == ERROR_NONE && ret_versions->error_code != 0)
         return failure_because(conversation->failure, ERROR_NETWORK, "it refuses ApiVersions: %s",
                                error_text(error_from_kafka(ret_versions->error_code)));

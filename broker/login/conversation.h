@@ -49,6 +49,10 @@ enum error conversation_receive(struct conversation *conversation, struct slice 
 enum error conversation_call(struct conversation *conversation, enum api_key key, int16_t version,
                              const void *request, void *ret_response);
 
+/* A node of topicfs answers ApiVersions with CLUSTER_AUTHORIZATION_FAILED if it does not admit the
+ * client's Unix user. This sets the failure, with the step that admits the user. */
+enum error conversation_user_refused(struct failure *failure);
+
 /* Sends ApiVersions in version 0, which every broker answers. */
 enum error conversation_versions(struct conversation *conversation,
                                  struct api_versions_response *ret_versions);

@@ -2,6 +2,7 @@
 /* Most keys have the same name in Java and in librdkafka. Stores and logins are translated. */
 #include "tools/console.h"
 
+#include "login/conversation.h"
 #include "login/tls_client.h"
 
 #include <errno.h>
@@ -181,9 +182,22 @@ static void others_put(struct properties *properties, rd_kafka_conf_t *configura
     properties_warn_unused(properties, "");
 }
 
-/* Runs on librdkafka's threads. */
+/* librdkafka takes a refused ApiVersions for a sign of an old broker, and tries again for ever. */
+static void admission_check(const struct tool *tool, const char *text)
+{
+    struct failure failure = {0};
+    const char *request = strstr(text, ": ApiVersionRequest failed");
+    if (request == NULL ||
+        strstr(request, rd_kafka_err2str(RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)) == NULL)
+        return;
+    (void)conversation_user_refused(&failure);
+    tool_fail(tool, "%.*s: %s", (int)(request - text), text, failure.where);
+}
+
+/* Runs on librdkafka's threads, so also while the producer waits for its input. */
 static void logged(const rd_kafka_t *client, int level, const char *facility, const char *text)
 {
+    admission_check(rd_kafka_opaque(client), text);
     if (level <= LOG_WARNING && strcmp(facility, "CONFWARN") != 0)
         tool_warn(rd_kafka_opaque(client), "%s", text);
 }

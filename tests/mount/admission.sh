@@ -12,7 +12,7 @@ needs setpriv kcat curl ip useradd gpasswd /usr/bin/python3
 
 cd "$TEST_DIR" && chmod 755 . && ip link set lo up && mkdir etc && mount -t tmpfs own etc && mkdir etc/{upper,work}
 mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/etc/upper,workdir=$PWD/etc/work" own /etc || skip_all "$TEST_NAME: needs overlayfs"
-cp "$TOPICFS" "$TOPICFS-mount" "$source_root/tests/mount/admission.py" . # The source may be closed to other users.
+cp "$TOPICFS" "$TOPICFS-mount" "$TOPICFS-tools" "$source_root/tests/mount/admission.py" . # The source may be closed to other users.
 sed -i '/^topicfs-users:/d' /etc/group /etc/gshadow
 printf '%s localhost\n' 127.0.0.1 ::1 > /etc/hosts
 for user in eve ann topicfs-pipe-sums; do useradd -lM "$user"; done
@@ -43,6 +43,13 @@ for name in .help .errors; do
     check_equal "$name has the step, which first makes the group" \
         "this node does not admit the Unix user eve; as root, run: groupadd -r topicfs-users && $step" "$(as eve cat "mount/$name")"
 done
+mkfifo silence
+for command in 'kafka-console-consumer --topic orders --timeout-ms 20000' 'kafka-console-producer --topic orders' 'kafka-topics --list'; do
+    # shellcheck disable=SC2086 # The words of the command.
+    as eve timeout 20 ./topicfs-tools $command --bootstrap-server "$BOOTSTRAP" <> silence &> tool.said
+    check_equal "$command fails" 1 $?
+    check 'and has that step' grep -qF "run: groupadd -r topicfs-users && $step" tool.said
+done
 check 'root still reads the real help' grep -q getfattr mount/.help
 groupadd -r topicfs-users
 check_equal 'a uid without a name learns of the key' 'this node does not admit the Unix user 61999; add 61999 to topicfs.admit, and restart the node' \
@@ -60,7 +67,7 @@ done
 check_error 'kcat names the refusal' 'authorization failed' as eve kcat -L -m 1 -b "$BOOTSTRAP"
 for command in status 'files cat orders/0' 'pipes' 'pipe orders counts --count'; do
     # shellcheck disable=SC2086 # The words of the command.
-    check_error "topicfs $command has the step" "$step" as eve timeout 20 ./topicfs $command -b "$BOOTSTRAP"
+    check_error "topicfs $command has the step" "run: $step" as eve timeout 20 ./topicfs $command -b "$BOOTSTRAP"
 done
 check_equal 'the HTTP ports refuse a stranger' '403 403 403 403' "$(statuses eve)"
 check_equal 'and serve root' '200 200 200 200' "$(statuses root)"
