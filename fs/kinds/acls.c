@@ -213,7 +213,8 @@ static bool pass_await(struct node_op *op, struct typed_text reader, bool is_fir
 /* ---- an edited listing ----
  *
  * Writing only adds rules, so a line that was deleted in an editor keeps its right. The writer must
- * hear of that. A text counts as a listing if it repeats a stored rule with the listing's tab. */
+ * hear of that. A text counts as a listing if it repeats a stored rule with the listing's tab, or
+ * has no rule at all. */
 
 struct omission {
     const struct broker *broker;
@@ -258,15 +259,16 @@ static bool omission_find(struct node_op *op, char ret_reason[sizeof op->reason]
         omission.named[omission.named_count++] = (uintptr_t)value;
         is_listing |= value != NULL && !line.removes && memchr(text.data, '\t', text.size) != NULL;
     }
-    if (!is_listing)
+    if (!is_listing && omission.named_count > 0)
         return true;
     qsort(omission.named, omission.named_count, sizeof *omission.named, address_compare);
     acls_each(omission.broker, omission_note, &omission);
     if (omission.count > 0)
         (void)snprintf(ret_reason, sizeof op->reason,
-                       "the lines are stored, but a rule stays when its line is left out (%u "
+                       "%s a rule stays when its line is left out (%u "
                        "here): append with >> to keep such rules, or remove each, as in echo "
                        "'remove %s' > .acls",
+                       is_listing ? "the lines are stored, but" : "nothing was changed, because",
                        omission.count, omission.first.failed ? "RULE" : omission.first.bytes);
     text_done(&omission.first);
     return true;
@@ -300,6 +302,7 @@ const struct inode_class acls_class = {
     .value_kind = VALUE_DOCUMENT,
     .value_bytes_max = TEXT_BYTES_MAX,
     .needs_controller = true,
+    .stores_emptying = true,
     .render = acls_render,
     .store_await = acls_store_await,
 };

@@ -56,6 +56,7 @@ struct inode_class {
     size_t value_bytes_max;                 /* 0: VALUE_TEXT_BYTES_MAX. */
     bool render_waits;                      /* `render` runs as the op's procedure. */
     bool needs_controller;                  /* A stored value changes the cluster's metadata. */
+    bool stores_emptying; /* A file that is truncated and closed has the value "\n". */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
     /* Whether a user has a right that the table of fs/tree/guard.h does not give. NULL: no. */

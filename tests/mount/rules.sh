@@ -111,7 +111,14 @@ check_equal 'whole' 200 "$(grep -c '^GROUP LITERAL g0' "$saved")"
 grep -v 'night' "$saved" > "$TEST_DIR/edited"
 check_error 'a listing that lacks a line fails' 'Invalid argument' cp "$TEST_DIR/edited" "$acls"
 check 'and names the command that removes the rule' reason_has "(1 here): append with >> to keep such rules, or remove each, as in echo 'remove GROUP LITERAL night"
-check 'it can be appended' dd status=none if="$TEST_DIR/edited" of="$acls" oflag=append conv=notrunc
+check_error 'so does an emptied file' 'Invalid argument' cp /dev/null "$acls"
+check 'with the same advice' reason_has 'nothing was changed, because a rule stays when its line is left out'
+check_error 'also after ftruncate, as in vim' 'Invalid argument' truncate -s 0 "$acls"
+check_error 'and a text without a rule' 'Invalid argument' cp <(echo '# none') "$acls"
+write_late() { { /bin/true && head -n 1 "$TEST_DIR/many"; } > "$acls"; }
+check 'a shell may open the file long before it writes' write_late
+check 'and is not blamed for an empty file' test "$(grep -c 'nothing was changed, because' "$MOUNT/.errors")" -eq 3
+check 'the edited listing can be appended' dd status=none if="$TEST_DIR/edited" of="$acls" oflag=append conv=notrunc
 check 'rules that were typed may be written again' cp "$TEST_DIR/many" "$acls"
 check_same 'none of this changes a rule' "$saved" "$acls"
 sed '/night/s/^/remove /' "$saved" > "$TEST_DIR/edited"
@@ -119,6 +126,7 @@ check 'the word remove works in a listing' cp "$TEST_DIR/edited" "$acls"
 check 'and so does a listing with a further rule' cp "$saved" "$acls"
 check 'every line as shown removes its rule' remove_all "$saved"
 check_empty 'none is left' cat "$acls"
+check 'and then the file may be emptied' cp /dev/null "$acls"
 check 'the saved listing is taken' cp "$saved" "$acls"
 check_same 'and gives the same rules' "$saved" "$acls"
 rule 'remove GROUP LITERAL night\\x20shift ALLOW READ * User:CN=Zoë \\x231,O=Doe\\, Jo\nGROUP LITERAL day ALLOW READ * User:ann'

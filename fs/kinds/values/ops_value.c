@@ -6,14 +6,14 @@
  *
  *   write "6048" -> kept      write "00000\n" -> kept, checked      close -> stored: 604800000 */
 #include "fs/kinds/values/small_file.h"
+#include "fs/kinds/values/store_value.h"
 #include "fs/process/writer.h"
 #include "fs/tree/kept.h"
-#include "handle/broker.h"
 
 #include <pthread.h>
 #include <stdio.h>
 
-enum { CONTROLLER_RETRY_MS = 50, KEPT_ANEW_BYTES_MAX = 1024 };
+enum { KEPT_ANEW_BYTES_MAX = 1024 };
 
 #define EMPTY_REASON "the file is empty, so nothing was registered"
 #define LOST_REASON "the node restarted within this value, so nothing was changed: write it again"
@@ -27,6 +27,7 @@ struct value_file {
     bool is_restored;          /* The topic is being restored: see fs/tree/restore.h. */
     bool overwrites;           /* It is known to be opened without O_APPEND. */
     atomic_bool awaits_schema; /* It was opened to take one, and nothing is written yet. */
+    atomic_bool is_emptied;    /* It was truncated, and nothing is written yet: stores_emptying. */
     size_t kept_size;          /* The bytes of text in KEPT_VALUE. */
 };
 
@@ -102,59 +103,6 @@ static const char *reason_of(const struct open_file *file, enum error error, cha
     (void)snprintf(out, REASON_BYTES, "the value is too long: this file takes at most %zu bytes",
                    most == 0 ? VALUE_TEXT_BYTES_MAX : most);
     return error == ERROR_MESSAGE_TOO_LARGE ? out : NULL;
-}
-
-/* Without a controller the change would time out in close(2), where a shell does not see it. */
-static bool controller_await(struct node_op *op)
-{
-    struct tree *tree = op->op.tree;
-    op->retry_until_ms =
-        executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    while (broker_controller_id(tree->broker) < 0) {
-        if (executor_monotonic_ms(tree_executor(tree)) >= op->retry_until_ms) {
-            node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
-                         "the cluster has no controller, so nothing was changed: see .health");
-            return false;
-        }
-        if (!node_op_pause_await(op, CONTROLLER_RETRY_MS))
-            return false;
-    }
-    return true;
-}
-
-static void store_run(struct node_op *op)
-{
-    const struct inode_class *class = op->op.inode->class;
-    if (!op->only_checks || !class->needs_controller || controller_await(op))
-        class->store_await(op);
-}
-
-/* Narrows op->input_text down to the value, with a NUL behind it. */
-static void input_set(struct node_op *op, struct slice value)
-{
-    struct text *text = &op->input_text;
-    memmove(text->bytes, value.data, value.size);
-    text->size = value.size;
-    text->bytes[text->size] = '\0';
-    op->input = slice_from(text->bytes, text->size);
-}
-
-/* Runs the class's store on the value in the written text, which is op->input. */
-static void store_value(struct node_op *op)
-{
-    const struct inode_class *class = op->op.inode->class;
-    struct slice value = op->input;
-    const char *problem = op->is_resolved ? NULL : value_find(op->input, class->value_kind, &value);
-    if (op->input_text.failed) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-    } else if (problem != NULL) {
-        node_op_fail(op, ERROR_INVALID_REQUEST, "%s", problem);
-    } else if (slice_is_null(value)) {
-        node_op_done(op, ERROR_NONE);
-    } else {
-        input_set(op, value);
-        node_op_spawn(op, store_run);
-    }
 }
 
 static struct slice written(const struct open_file *file)
@@ -276,6 +224,7 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
             : 0;
     bool is_line = due_size > 0;
     state_of(file)->awaits_schema = false;
+    state_of(file)->is_emptied = false;
     struct text input = {0};
     if (is_line)
         text_add_bytes(&input, written(file).data, due_size);
@@ -319,6 +268,7 @@ static void value_truncate(struct node_op *op)
         (void)pthread_mutex_lock(&state_of(file)->writing);
         value_reset(&state_of(file)->value);
         state_of(file)->kept = (struct kept_value){0};
+        state_of(file)->is_emptied = file->inode->class->stores_emptying;
         kept_value(op->op.tree, file);
         (void)pthread_mutex_unlock(&state_of(file)->writing);
     }
@@ -457,11 +407,32 @@ static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct 
     return true;
 }
 
+/* An editor empties `.acls` when its last line is deleted. The store must see that, because the
+ * rule stays. So it gets an empty line. False: this close does not leave the file emptied. */
+static bool take_if_emptied(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                            pid_t closer)
+{
+    if (!state_of(file)->is_emptied ||
+        writer_close_kind(closer, file->opener, file->inode->number) != CLOSE_LAST)
+        return false;
+    enum error error = ERROR_NONE;
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    if (atomic_exchange(&state_of(file)->is_emptied, false))
+        error = value_add(&state_of(file)->value, 0, true, slice_of("\n"));
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    if (error == ERROR_NONE)
+        take_value(tree, request, file, "close");
+    else
+        (void)reply_error(tree, request, error);
+    return true;
+}
+
 /* close(2) of any descriptor, also of a copy that a shell gave to a command. */
 static void value_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
-    if (refuse_if_empty(tree, request, file, closer))
+    if (refuse_if_empty(tree, request, file, closer) ||
+        take_if_emptied(tree, request, file, closer))
         return;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     bool may_go_on = is_unfinished(file);
@@ -524,6 +495,7 @@ static void value_open(struct node_op *op, struct inode *inode)
     state_of(file)->is_restored = (op->flags & O_EXCL) != 0;
     state_of(file)->overwrites = (op->flags & O_APPEND) == 0;
     state_of(file)->awaits_schema = is_schema(file) && (op->flags & (O_TRUNC | O_APPEND)) != 0;
+    state_of(file)->is_emptied = inode->class->stores_emptying && (op->flags & O_TRUNC) != 0;
     small_file_render(op);
 }
 
