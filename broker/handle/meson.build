@@ -106,6 +106,7 @@ handle_library = build_target('handle', files(
     'security/enforcement.c',
     'security/open_brokers.c',
     'security/login.c',
+    'security/made_names.c',
     'security/quota_entity.c',
     'security/quotas.c',
     'security/rehearsal.c',

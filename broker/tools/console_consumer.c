@@ -146,6 +146,11 @@ static void problem_take(const struct tool *tool, const rd_kafka_message_t *mess
         error == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION || error == RD_KAFKA_RESP_ERR__TRANSPORT ||
         error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED)
         tool_warn(tool, "%s", rd_kafka_message_errstr(message));
+    else if (error == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED && !tool_has(tool, "group"))
+        tool_fail(tool,
+                  "%s; without --group or group.id, the user needs READ on GROUP PREFIXED "
+                  "console-consumer-",
+                  rd_kafka_message_errstr(message));
     else
         tool_fail(tool, "%s", rd_kafka_message_errstr(message));
 }

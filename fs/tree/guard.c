@@ -10,6 +10,7 @@
 #include "handle/broker.h"
 #include "handle/cluster/files_request.h"
 #include "handle/security/audit.h"
+#include "handle/security/made_names.h"
 #include "handle/security/user_origin.h"
 #include "secure/acl_line.h"
 
@@ -237,7 +238,7 @@ static void explain(struct tree *tree, const struct principal *caller,
 {
     struct text line = {0};
     caller = principal_now(caller);
-    struct acl_pattern pattern = {demand->resource, ACL_LITERAL, name};
+    struct acl_pattern pattern = made_name_pattern(demand->resource, name, SLICE_EMPTY);
     struct acl_rule rule = {ACL_ALLOW, demand->operation, slice_of("*"), slice_of(caller->name)};
     int size = -1;
     bool may_know = name.size > 0 && (is_for_owner || guard_sees_cluster(tree, caller) ||
@@ -270,6 +271,14 @@ static void explain(struct tree *tree, const struct principal *caller,
     if (size < 0 || size >= GUARD_REASON_BYTES) /* Half a command would be no help. */
         (void)snprintf(ret_reason, GUARD_REASON_BYTES, "no access rule allows it to %s",
                        caller->name);
+}
+
+const char *guard_explain_lack(struct tree *tree, const struct principal *caller,
+                               struct guard_demand demand, struct slice name,
+                               char ret_reason[GUARD_REASON_BYTES])
+{
+    explain(tree, caller, &demand, name, false, ret_reason);
+    return ret_reason;
 }
 
 enum error guard_check(struct tree *tree, const struct principal *caller, const struct inode *inode,

@@ -147,6 +147,11 @@ struct guard_demand {
     enum acl_operation operation;
 };
 
+/* Names the rule that the caller lacks, as guard_check does. Returns `ret_reason`. */
+const char *guard_explain_lack(struct tree *tree, const struct principal *caller,
+                               struct guard_demand demand, struct slice name,
+                               char ret_reason[GUARD_REASON_BYTES]);
+
 enum { GUARD_DEMANDS_MAX = 2 };
 
 struct guard_row {

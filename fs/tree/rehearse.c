@@ -38,6 +38,12 @@ void rehearse_ask(const struct rehearser *who, struct rehearsal_question questio
     rehearsal_note(who->tree->broker, &user, id, question);
 }
 
+void rehearse_shown_topic(const struct op *op, struct slice topic)
+{
+    const struct rehearser who = rehearser_of(op);
+    rehearse_ask(&who, (struct rehearsal_question){ACL_DESCRIBE, ACL_TOPIC, topic, 0});
+}
+
 /* True: the class knows its rights better than its row, and has asked its own question. */
 static bool class_asks(const struct rehearser *who, const struct inode *inode, enum need need)
 {

@@ -27,6 +27,9 @@ void rehearse_need(struct rehearser who, const struct inode *inode, enum need ne
 /* Tries what a handler would demand. `who` may be NULL. */
 void rehearse_ask(const struct rehearser *who, struct rehearsal_question question);
 
+/* The op's answer tells of a topic that the handler leaves out or refuses without DESCRIBE. */
+void rehearse_shown_topic(const struct op *op, struct slice topic);
+
 /* Tries what the handler of the op's last request would demand. */
 void rehearse_request(const struct op *op);
 

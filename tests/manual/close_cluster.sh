@@ -58,6 +58,13 @@ has_findings() { [ "$(jq -s '[.[].would_refuse[]?] | unique_by(.name, .operation
 kcat -F billing.properties -Eq -G report -X auto.offset.reset=earliest -X client.id=restarted orders >> consumed_too 2>> consumer.err &
 restarted=$!
 check 'the clients meet the rules' wait_for 60 has_findings 4
+# A pipe asks for its topics' settings only at its start.
+kill $pipe
+check 'the pipe stops' wait $pipe
+"$TOPICFS" pipe orders invoices -F billing.properties --view values -- cat 2>> pipe.err &
+pipe=$!
+passed=$(wc -l < order)
+check 'and goes on after a restart' wait_for 60 grep -q "^order $((passed + 1)) " "$one/invoices/.all"
 type_block $guide 4
 kill $restarted && wait $restarted
 type_block $guide 5

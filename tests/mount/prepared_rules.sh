@@ -7,12 +7,12 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/registry_calls.sh"
 
-needs setpriv jq kcat curl
+needs setpriv jq kcat curl python3
 [ "$(id -u)" -eq 0 ] || skip_all 'only root can call as other users'
 chmod 755 "$TEST_DIR"
 echo 'uid 61001 User:eve' > "$TEST_DIR/principals"
 settings=(num.partitions=1 offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1 group.initial.rebalance.delay.ms=0
-    topicfs.registry.listener=127.0.0.1:0 "topicfs.mount.principals.file=$TEST_DIR/principals")
+    share.coordinator.state.topic.num.partitions=1 topicfs.registry.listener=127.0.0.1:0 "topicfs.mount.principals.file=$TEST_DIR/principals")
 start_node "${settings[@]}"
 find_registry http
 cd "$MOUNT" || exit 1
@@ -69,6 +69,47 @@ tried 'files User:ANONYMOUS TOPIC door READ' "$TOPICFS" files -b "$BOOTSTRAP" ca
 tried 'http User:ANONYMOUS TOPIC orders DESCRIBE' curl -sf "$REGISTRY/schemas/ids/1"
 tried 'http User:ANONYMOUS TOPIC paid WRITE' curl -sf "$REGISTRY/subjects/paid-value/versions" -H 'Content-Type: application/json' -d '{"schema":"\"int\""}'
 
+# ---- answers about one group or transaction, which the rules would shorten ----
+mkdir "$TEST_DIR/client" && "$TOPICFS" mount -o write "$BOOTSTRAP" "$TEST_DIR/client"
+for name in lag listed fetched; do mkdir $name .groups/$name && echo 0 > .groups/$name/$name/0; done
+for name in queue members; do
+    mkdir $name .groups/$name && echo share > .groups/$name/.type && echo job >> $name/0
+    exec {worker}<> .groups/$name/$name/next && read -r -u "$worker"
+    workers+=("$worker")
+done
+tried 'mount User:eve TOPIC lag DESCRIBE' eve 'cat .groups/lag/.lag'
+eve 'stat .groups/listed' > /dev/null
+tried 'mount User:eve TOPIC listed DESCRIBE' eve 'echo .groups/listed/*'
+tried 'mount User:eve TOPIC queue DESCRIBE' eve 'cat .groups/queue/.queue'
+tried 'mount User:eve TOPIC members DESCRIBE' eve 'cat .groups/members/.members'
+tried 'files User:ANONYMOUS TOPIC lag DESCRIBE' "$TOPICFS" files -b "$BOOTSTRAP" cat .groups/lag/.lag
+tried 'kafka User:ANONYMOUS TOPIC fetched DESCRIBE' "$TOPICFS-tools" kafka-consumer-groups --bootstrap-server "$BOOTSTRAP" --describe --group fetched
+# ask API_KEY PYTHON_BYTES: one request of version 0. A real client would name the topic in its next request.
+ask() {
+    python3 -c "import socket; body = bytes([0, $1, 0, 0, 0, 0, 0, 1, 0, 0, 0]) + $2
+peer = socket.create_connection(('127.0.0.1', ${BOOTSTRAP##*:})); peer.sendall(len(body).to_bytes(4, 'big') + body); assert peer.recv(4)"
+}
+tried 'kafka User:ANONYMOUS TOPIC queue DESCRIBE' ask 90 "b'\x02\x06queue\0\0\0'"
+tried 'kafka User:ANONYMOUS TOPIC members DESCRIBE' cat "$TEST_DIR/client/.groups/members/.members"
+for worker in "${workers[@]}"; do exec {worker}>&-; done
+mkdir open && exec {open}> .tx && echo '{"topic":"open","payload":"x"}' >&$open
+tried 'kafka User:ANONYMOUS TOPIC open DESCRIBE' ask 65 "b'\x65' + b''.join(bytes([len(id) + 1]) + id for id in (b'topicfs.node-1.file-%d' % n for n in range(100))) + b'\0'"
+exec {open}>&-
+
+# ---- names that topicfs makes up ----
+transact='echo "{\"topic\":\"paid\",\"payload\":\"x\"}" >'
+load() { echo "{\"id\":$1}" > "$TEST_DIR/$1.jsonl" && "$TOPICFS" load "$TEST_DIR/$1.jsonl" paid -b "$BOOTSTRAP"; }
+consume() { "$TOPICFS-tools" kafka-console-consumer --bootstrap-server "$BOOTSTRAP" --topic logs --from-beginning --max-messages 1; }
+check 'a load, a console consumer and the mount of a cluster work' quietly eval "load 1 && consume && $transact $TEST_DIR/client/.tx"
+umount "$TEST_DIR/client"
+jq -r '. as $client | .would_refuse[]? | select(.pattern == "PREFIXED") | "\(.resource) PREFIXED \(.name) ALLOW \(.operation) * \($client.user)"' \
+    .cluster/clients | sort -u > "$TEST_DIR/prefixes"
+check_equal 'their findings, and those of .tx and of a pipe, name prefixes' \
+    'console-consumer- load:paid: logs:paid. topicfs-mount- topicfs.node-' "$(cut -d ' ' -f 3 "$TEST_DIR/prefixes" | LC_ALL=C sort -u | xargs)"
+cat "$TEST_DIR/prefixes" >> .acls
+printf 'TOPIC LITERAL paid ALLOW %s * User:*\n' READ WRITE >> .acls
+check_not 'rules that are copied from them end them' grep 'TRANSACTIONAL_ID\|load:\|console' <(findings)
+
 append_line .acls 'TOPIC LITERAL held ALLOW WRITE * User:eve'
 check_not 'a new rule ends its findings' grep held <(findings)
 check 'and leaves the others' is_found 'mount User:eve TOPIC orders READ'
@@ -93,5 +134,15 @@ check_equal 'and is listed too' team "$(refusal_of mount)"
 check_error 'so does a hidden topic through topicfs files' 'No such file' "$TOPICFS" files -b "$BOOTSTRAP" cat door/0
 check "which the owner's .errors tells" grep -q 'door.*EACCES.*User:ANONYMOUS' .errors
 check_equal 'as does the list' door "$(refusal_of files)"
+check 'the copied rules last for another file and another consumer' quietly eval 'load 2 && consume'
+check 'and for a second open .tx' eve "exec 3> .tx && $transact&3 && $transact .tx"
+sed 's/^/remove /' "$TEST_DIR/prefixes" >> .acls
+check_error 'without them .tx is refused' 'Permission denied' eve "$transact .tx"
+check 'with the rule that lasts' grep -qF "echo 'TRANSACTIONAL_ID PREFIXED topicfs.node- ALLOW WRITE * User:eve' > .acls" <(eve 'tail -n 1 .errors')
+check_error 'a load names it too' 'PREFIXED load:paid:' load 3
+check_error 'and so does a console consumer' 'GROUP PREFIXED console-consumer-' consume
+append_line .acls 'TRANSACTIONAL_ID PREFIXED topicfs.node- ALLOW WRITE * User:eve'
+check_error '.tx refuses a topic' 'Permission denied' eve "${transact/paid/logs} .tx"
+check 'and names that rule' grep -qF 'TOPIC LITERAL logs ALLOW WRITE * User:eve' <(eve 'tail -n 1 .errors')
 cd / && stop_node
 finish

@@ -45,16 +45,15 @@ enum error load_refuse(struct load *load, const char *format, ...)
 static void error_refuse(struct load *load, enum error error, const char *verb, const char *right)
 {
     const struct text *refusal = &load->transaction.refusal;
-    const char *topic = load->topic.name;
+    const char *topic = load->topic.name, *group = load->groups.of_records;
+    int prefix_size = (int)load->groups.topic_bytes;
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
         (void)load_refuse(load, "this user lacks %s on the topic %s", right, topic);
     else if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
-        (void)load_refuse(load, "this user lacks READ on the groups that begin with load:%.100s",
-                          topic);
+        (void)load_refuse(load, "this user lacks READ on GROUP PREFIXED %.*s", prefix_size, group);
     else if (error == ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-        (void)load_refuse(
-            load, "this user lacks WRITE on the transactional ids that begin with load:%.100s",
-            topic);
+        (void)load_refuse(load, "this user lacks WRITE on TRANSACTIONAL_ID PREFIXED %.*s",
+                          prefix_size, group);
     else if (error == ERROR_UNSUPPORTED_VERSION)
         (void)load_refuse(load, "cannot %s %s: a load needs Kafka 2.5 or later", verb, topic);
     else

@@ -35,6 +35,7 @@ void load_ledger_groups_name(const char *topic, const char *path, struct load_di
     part_make(slash == NULL ? path : slash + 1, file_part);
     (void)snprintf(ret_groups->of_records, LEDGER_GROUP_BYTES,
                    "load:%s:rows:%016" PRIx64 "-%016" PRIx64, topic_part, first.crc, whole.crc);
+    ret_groups->topic_bytes = strlen("load::") + strlen(topic_part);
     ret_groups->shared_bytes =
         (size_t)(strrchr(ret_groups->of_records, '-') - ret_groups->of_records);
     (void)snprintf(ret_groups->of_name, LEDGER_GROUP_BYTES, "load:%s:file:%s", topic_part,

@@ -39,6 +39,7 @@ struct ledger_entry {
 struct ledger_groups {
     char of_records[LEDGER_GROUP_BYTES]; /* It is the transactional id too. */
     size_t shared_bytes; /* Files with the same first row share so many bytes of that name. */
+    size_t topic_bytes;  /* All groups of the topic's loads share so many. */
     char of_name[LEDGER_GROUP_BYTES];
 };
 

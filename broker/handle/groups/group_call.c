@@ -7,7 +7,7 @@
 static bool may_describe(struct group_call *call, struct slice topic)
 {
     const struct request *request = container_of(call, struct request_call, call)->request;
-    return access_allows(request, ACL_DESCRIBE, ACL_TOPIC, topic);
+    return access_demands(request, ACL_DESCRIBE, ACL_TOPIC, topic);
 }
 
 static void call_done(struct group_call *call)

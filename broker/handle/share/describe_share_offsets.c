@@ -164,7 +164,7 @@ static void add_known(void *context, const struct uuid *id)
     struct description *description = context;
     const struct request *request = description->request;
     const struct catalog_topic *known = catalog_topic_find_id(request->broker->catalog, id);
-    if (known == NULL || !access_sees(request, ACL_TOPIC, slice_of(known->name)))
+    if (known == NULL || !access_demands(request, ACL_DESCRIBE, ACL_TOPIC, slice_of(known->name)))
         return;
     topic_answer *topic = add_topic(description, slice_of(known->name), known->partition_count);
     if (topic == NULL)

@@ -18,7 +18,7 @@ static bool add_topics(struct request *request, const struct transaction_view *v
     for (uint32_t i = 0; i < view->partition_count; i++) {
         const struct transaction_partition *partition = &view->partitions[i];
         numbers[i] = partition->partition;
-        if (!access_sees(request, ACL_TOPIC, partition->topic))
+        if (!access_demands(request, ACL_DESCRIBE, ACL_TOPIC, partition->topic))
             continue;
         if (i == 0 || !slice_equals(view->partitions[i - 1].topic, partition->topic)) {
             struct slice name = arena_copy(arena, partition->topic);

@@ -45,6 +45,9 @@ bool group_look_await(struct node_op *op, struct slice id);
 enum error group_look_error(const struct node_op *op);
 /* Describes the group of the op's inode. Any error fails the op. */
 const group_description *group_describe_await(struct node_op *op);
+/* Only a classic group is described to a user who may not describe its members' topics. This tries
+ * the stored rules on those. Without memory it fails the op. */
+void group_description_rehearse(struct node_op *op, const group_description *group);
 
 /* Fetches what that group has committed, for one partition or (topic null) for all. The result has
  * no topics if nothing is committed, and lives until the op's next request. */

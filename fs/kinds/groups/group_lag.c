@@ -5,6 +5,7 @@
  *   coordinator: committed offsets, members --> leaders of the partitions: ends --> lines */
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/records/leader_stats.h"
+#include "fs/tree/rehearse.h"
 #include "wire/consumer_protocol.h"
 #include "wire/load_metadata.h"
 
@@ -88,6 +89,19 @@ static bool assignments_read(struct assignments *all, const group_description *g
     return true;
 }
 
+void group_description_rehearse(struct node_op *op, const group_description *group)
+{
+    struct assignments all = {0};
+    if (op->op.rehearsed == NULL || client_group_type(&op->request) == GROUP_CLASSIC)
+        return;
+    if (!assignments_read(&all, group))
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    for (uint32_t i = 0; i < all.count && !op->op.complete; i++)
+        if (i == 0 || !slice_equals(all.each[i - 1].topic, all.each[i].topic))
+            rehearse_shown_topic(&op->op, all.each[i].topic);
+    arena_done(&all.arena);
+}
+
 /* ---- rows ---- */
 
 struct row {
@@ -150,6 +164,8 @@ static void rows_complete(const struct node_op *op, struct rows known, struct ro
         const struct catalog_topic *topic =
             catalog_topic_find(tree->broker->catalog, row->place.topic);
         bool is_seen = topic != NULL && guard_sees_topic(tree, op->op.caller, topic);
+        if (rows->each != NULL)
+            rehearse_shown_topic(&op->op, next.place.topic);
         int32_t count = is_seen ? (int32_t)topic->partition_count : 0;
         for (; row < end && slice_equals(row->place.topic, next.place.topic); row++) {
             for (; next.place.partition < count && next.place.partition <= row->place.partition;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .groups/GROUP/.queue: the waiting and the dropped records of a share group in each partition. */
 #include "fs/kinds/groups/group_files.h"
+#include "fs/tree/rehearse.h"
 #include "wire/api_describe_share_group_offsets.h"
 
 #include <stdlib.h>
@@ -66,8 +67,10 @@ static void counts_write_await(struct node_op *op)
         const group_answer *group = response->groups;
         if (group->topics_count > 0)
             qsort(group->topics, group->topics_count, sizeof *group->topics, compare_topics);
-        for (uint32_t i = 0; i < group->topics_count; i++)
+        for (uint32_t i = 0; i < group->topics_count; i++) {
+            rehearse_shown_topic(&op->op, group->topics[i].topic_name);
             lines_add(&op->text, &group->topics[i]);
+        }
     }
     node_op_done(op, op->request.error);
 }

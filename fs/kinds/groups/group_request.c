@@ -175,9 +175,10 @@ const group_description *group_describe_await(struct node_op *op)
     if (!group_look_await(op, group_id_of(op->op.inode)))
         return NULL;
     if (op->request.error == ERROR_NONE)
-        return client_group_description(&op->request);
-    node_op_done(op, op->request.error);
-    return NULL;
+        group_description_rehearse(op, client_group_description(&op->request));
+    else
+        node_op_done(op, op->request.error);
+    return op->op.complete ? NULL : client_group_description(&op->request);
 }
 
 const group_offsets *group_fetch_await(struct node_op *op, struct slice topic, int32_t index)

@@ -5,6 +5,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/calls.h"
+#include "fs/tree/rehearse.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
 
@@ -177,8 +178,10 @@ static void list_topic(struct node_op *op, struct slice topic)
     memcpy(given, topic.data, topic.size);
     given[topic.size] = '\0';
     name_of_topic(given, name);
-    if (catalog_topic_find(op->op.tree->broker->catalog, topic) != NULL)
-        listing_add(&op->listing, true, name);
+    if (catalog_topic_find(op->op.tree->broker->catalog, topic) == NULL)
+        return;
+    rehearse_shown_topic(&op->op, topic);
+    listing_add(&op->listing, true, name);
 }
 
 static void group_list_run(struct node_op *op)

@@ -4,6 +4,7 @@
 
 #include "base/escape.h"
 #include "handle/clients/roster.h"
+#include "handle/security/made_names.h"
 #include "schema/json_print.h"
 #include "secure/acl_line.h"
 
@@ -177,15 +178,24 @@ static int finding_compare(const void *left, const void *right)
     return order != 0 ? order : (a->age_ms > b->age_ms) - (a->age_ms < b->age_ms);
 }
 
+static struct acl_pattern pattern_of(const told_client *client, const told_finding *finding)
+{
+    return made_name_pattern((enum acl_resource)finding->resource, finding->name,
+                             client->client_id);
+}
+
 static void findings_add(struct client_lines *lines, const struct client_entry *entries,
                          size_t entry_count)
 {
     struct text *text = &lines->text;
     told_finding *all = lines->findings;
     size_t count = 0;
-    for (size_t i = 0; i < entry_count; i++)
-        for (uint32_t j = 0; j < entries[i].told->findings_count; j++)
-            all[count++] = entries[i].told->findings[j];
+    for (size_t i = 0; i < entry_count; i++) {
+        for (uint32_t j = 0; j < entries[i].told->findings_count; j++, count++) {
+            all[count] = entries[i].told->findings[j];
+            all[count].name = pattern_of(entries->told, &all[count]).name;
+        }
+    }
     if (count == 0)
         return;
     qsort(all, count, sizeof *all, finding_compare);
@@ -197,6 +207,8 @@ static void findings_add(struct client_lines *lines, const struct client_entry *
             text, "{\"operation\":", slice_of(acl_word_name(ACL_WORD_OPERATION, all[i].operation)));
         string_add(text,
                    ",\"resource\":", slice_of(acl_word_name(ACL_WORD_RESOURCE, all[i].resource)));
+        bool is_prefix = pattern_of(entries->told, &all[i]).type == ACL_PREFIXED;
+        string_add(text, ",\"pattern\":", slice_of(is_prefix ? "PREFIXED" : "LITERAL"));
         string_add(text, ",\"name\":", all[i].name);
         time_add(lines, ",\"time\":", all[i].age_ms);
         json_print_word(text, "}");

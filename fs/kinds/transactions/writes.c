@@ -131,11 +131,35 @@ static void repeat(struct tx *tx)
         write_end(tx, ERROR_REQUEST_TIMED_OUT, TX_DOUBT_REASON);
 }
 
+/* The rule that the file's user lacks for the failed call. NULL: the error has another cause. */
+static const char *rule_explain(const struct tx *tx, enum error error, char out[GUARD_REASON_BYTES])
+{
+    const struct client_transaction *producer = &tx->producer;
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(tx->tree->broker->catalog, &producer->batch.topic_id);
+    bool is_offset = producer->call == TRANSACTION_OFFSET;
+    struct guard_demand demand = {ACL_TOPIC, is_offset ? ACL_READ : ACL_WRITE};
+    struct slice name = SLICE_NULL;
+    if (error == ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) {
+        demand = (struct guard_demand){ACL_TRANSACTIONAL_ID, ACL_WRITE};
+        name = slice_of(producer->id);
+    } else if (error == ERROR_GROUP_AUTHORIZATION_FAILED && is_offset) {
+        demand.resource = ACL_GROUP;
+        name = producer->offset.group;
+    } else if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && (is_offset || topic != NULL)) {
+        name = is_offset ? producer->offset.topic : slice_of(topic->name);
+    }
+    return tx->caller == NULL || slice_is_null(name)
+               ? NULL
+               : guard_explain_lack(tx->tree, tx->caller, demand, name, out);
+}
+
 static void call_failed(struct tx *tx, enum error error)
 {
+    char rule[GUARD_REASON_BYTES];
     struct text reason = {0};
     tree_can(tx->tree)->tx_explain(&tx->producer, error, &reason);
-    fail(tx, error, reason.bytes);
+    fail(tx, error, reason.size > 0 ? reason.bytes : rule_explain(tx, error, rule));
     text_done(&reason);
 }
 
