@@ -78,8 +78,8 @@ static enum error mounted_look(const char *point, bool *ret_is_mounted, struct f
     return error;
 }
 
-/* The file `source` expects a mount at `named`. */
-static enum error point_check(const char *path, const char *named, const char *source,
+/* A mount is expected at `named`. `step` ends that expectation. */
+static enum error point_check(const char *path, const char *named, const char *step,
                               struct failure *failure)
 {
     char point[PATH_MAX], real[PATH_MAX];
@@ -100,9 +100,8 @@ static enum error point_check(const char *path, const char *named, const char *s
     if (error != ERROR_NONE || is_mounted)
         return error;
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "%s is not mounted: mount it. If that filesystem is gone for good, "
-                           "remove %s%s",
-                           point, strcmp(source, FSTAB) == 0 ? "its line from " : "", source);
+                           "%s is not mounted: mount it. If that filesystem is gone for good, %s",
+                           point, step);
 }
 
 static enum error fstab_check(const char *path, struct failure *failure)
@@ -115,7 +114,7 @@ static enum error fstab_check(const char *path, struct failure *failure)
         return errno == ENOENT || errno == EACCES ? ERROR_NONE : unreadable(FSTAB, failure);
     enum error error = ERROR_NONE;
     while (error == ERROR_NONE && getmntent_r(table, &entry, line, sizeof line) != NULL)
-        error = point_check(path, entry.mnt_dir, FSTAB, failure);
+        error = point_check(path, entry.mnt_dir, "remove its line from " FSTAB, failure);
     if (error == ERROR_NONE && ferror(table))
         error = unreadable(FSTAB, failure);
     (void)endmntent(table);
@@ -156,7 +155,7 @@ static enum error units_check(const char *path, struct failure *failure)
         char point[NAME_MAX + 1];
         unit_point(name, point);
         if (access(unit, F_OK) == 0 && !unit_is_masked(name))
-            error = point_check(path, point, unit, failure);
+            error = point_check(path, point, "remove or mask its mount unit", failure);
     }
     globfree(&units);
     return error;

@@ -39,7 +39,7 @@ check_error 'the refusal names the other way out' 'remove its line from /etc/fst
 : > fstab
 unit=$(systemd-escape --path --suffix=mount "$point")
 printf '[Mount]\nWhat=/dev/absent\nWhere=%s\n' "$point" > "$units/$unit"
-check_error 'a mount unit counts too' "remove $units/$unit" run "log.dirs=$point"
+check_error 'a mount unit counts too' 'remove or mask its mount unit' run "log.dirs=$point"
 mkdir $units/local-fs.target.wants
 mv "$units/$unit" "$here/vendor.mount"
 ln -s "$here/vendor.mount" "$units/local-fs.target.wants/$unit"
