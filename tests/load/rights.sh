@@ -10,7 +10,7 @@ cd "$TEST_DIR" || finish
 echo secret > "$MOUNT/.users/ann/password"
 as_ann() { load "$@" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=ann -X sasl.password=secret; }
 
-rules=('TOPIC LITERAL orders ALLOW '{READ,WRITE} 'GROUP PREFIXED load:orders ALLOW READ' 'TRANSACTIONAL_ID PREFIXED load:orders ALLOW WRITE')
+rules=('TOPIC LITERAL orders ALLOW '{READ,WRITE} 'GROUP PREFIXED load:orders: ALLOW READ' 'TRANSACTIONAL_ID PREFIXED load:orders: ALLOW WRITE')
 printf '%s * User:ann\n' "${rules[@]}" > "$MOUNT/.acls"
 numbers 1 2 > first.csv
 numbers 3 4 > second.csv
@@ -21,7 +21,7 @@ for rule in "${rules[@]}"; do
     read -r _ _ name _ right <<< "$rule"
     echo "remove $rule * User:ann" > "$MOUNT/.acls"
     said=$(as_ann second.csv orders 2>&1)
-    check "without $right on $name it says so" grep -qz "^1 .*lacks $right on the [a-z ]* $name" <<< "$? $said"
+    check "without $right on $name it says so" grep -qz "^1 .*lacks $right on [A-Za-z_ ]* $name" <<< "$? $said"
     echo "$rule * User:ann" > "$MOUNT/.acls"
 done
 check 'with all rights it works' as_ann second.csv orders

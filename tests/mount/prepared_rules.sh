@@ -92,7 +92,7 @@ peer = socket.create_connection(('127.0.0.1', ${BOOTSTRAP##*:})); peer.sendall(l
 tried 'kafka User:ANONYMOUS TOPIC queue DESCRIBE' ask 90 "b'\x02\x06queue\0\0\0'"
 tried 'kafka User:ANONYMOUS TOPIC members DESCRIBE' cat "$TEST_DIR/client/.groups/members/.members"
 for worker in "${workers[@]}"; do exec {worker}>&-; done
-mkdir open && exec {open}> .tx && echo '{"topic":"open","payload":"x"}' >&$open
+mkdir open && exec {open}> .tx && echo '{"topic":"open","payload":"x"}' >&"$open"
 tried 'kafka User:ANONYMOUS TOPIC open DESCRIBE' ask 65 "b'\x65' + b''.join(bytes([len(id) + 1]) + id for id in (b'topicfs.node-1.file-%d' % n for n in range(100))) + b'\0'"
 exec {open}>&-
 
