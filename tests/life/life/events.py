@@ -16,7 +16,7 @@ from wire import FAULTS
 from .contents import directory_of
 from .damage import Damage
 from .readers import Bookmark
-from .settings import POLICIES, POLICY, RETENTION_KEYS, harmful_value, policy_in, with_unit
+from .settings import AUTHORIZER, POLICIES, POLICY, RETENTION_KEYS, RULES, harmful_value, policy_in, with_unit
 from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
@@ -374,6 +374,15 @@ def correct(stage: Stage, node: str = "each") -> None:
             restart(stage, str(one.number))
 
 
+def enforce(stage: Stage) -> None:
+    """One node after the other begins to enforce the stored rules. The users take a turn after each."""
+    assert stage.agreed.get(AUTHORIZER) == "", "the story's first line needs rules=stored"
+    stage.agreed |= RULES["key"]
+    for node in stage.nodes:
+        correct(stage, str(node.number))
+        stage.turn()
+
+
 def let_do_harm(stage: Stage, node: Node) -> None:
     """The node leads all that it can, and applies retention. No ledger is told, so each removal is a fault."""
     create_witness(stage)
@@ -518,5 +527,6 @@ EVENTS = {
     "network": Event(network, {"fault": list(FAULTS), "at": ["controller", "other"]}, THREE | {"wire": "yes"}, needs_all_nodes=True),
     "heal": Event(heal),
     "correct": Event(correct, needs_all_nodes=True),
+    "enforce": Event(enforce, needs={"rules": "stored"}, needs_all_nodes=True),
     "roll": Event(roll, ONE_NODE | {"by": ["size", "age"]}, needs_all_nodes=True),
 }

@@ -11,7 +11,7 @@ from .events import EVENTS
 from .stage import USERS
 from .story import Story
 
-DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct", "heal")]
+DRAWN_EVENTS = [name for name in EVENTS if name not in ("back", "correct", "enforce", "heal")]
 Meeting = tuple[str, str, str]
 
 

@@ -8,10 +8,12 @@ POLICY = "log.cleanup.policy"
 POLICIES = ("delete", "compact", "compact,delete")
 RETENTION_KEYS = {"size": "retention.bytes", "age": "retention.ms"}
 KEEP_ALL: dict[str, object] = {"cleanup.policy": "delete", "retention.ms": -1, "retention.bytes": -1}  # Whatever the nodes' files say.
+AUTHORIZER = "authorizer.class.name"
 RULES: dict[str, dict[str, str]] = {
     "no": {},
     "default": {"super.users": "User:admin"},
-    "key": {"super.users": "User:admin", "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+    "stored": {"super.users": "User:admin", AUTHORIZER: "", "topicfs.admit": "*"},  # The guests are in no Unix group.
+    "key": {"super.users": "User:admin", AUTHORIZER: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
 }
 GUARDS = {"min.insync.replicas": "2", "delete.topic.enable": "false"}
 DEFAULTS: dict[str, dict[str, str]] = {
