@@ -205,6 +205,11 @@ static bool lines_read(struct reader *reader, const struct note_field *fields, c
         const char *key = fields->before + (fields->before[0] == '\n');
         struct slice lines = text;
         reader->field = fields->name;
+        if (fields->type == NOTE_FIELD_TAG) { /* Its line may be missing. */
+            reader->rest = text;
+            (void)field_read(reader, fields, fields->before, value);
+            continue;
+        }
         while (!literal_take(&lines, key)) {
             (void)take_until(&lines, '\n', '\n');
             if (!literal_take(&lines, "\n"))

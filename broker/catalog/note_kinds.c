@@ -251,6 +251,8 @@ FORMAT(definition_note, NOTE_BY_KEY, NULL,
     RANGE("\nlag.max.ms=", definition_note, lag_max_ms, 0, INT64_MAX),
     FIELD(REST, "\nstate=", definition_note, state),
     FIELD(REST, "\nsource=", definition_note, cluster_id),
+    FIELD(TAG, "\nsource.was.open=true", definition_note, had_open_source),
+    FIELD(TAG, "\npaused.for=rules", definition_note, is_paused_for_rules),
     END(""));
 
 /* Applying a restore from the trash writes this note, and every release must get the same text.

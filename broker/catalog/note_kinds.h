@@ -151,6 +151,7 @@ struct definition_note {
     bool copies_schemas, copies_acls, copies_quotas;
     int64_t bytes_per_second, lag_max_ms;
     struct slice state, cluster_id;
+    bool had_open_source, is_paused_for_rules;
 };
 
 /* See struct mirrored_partition. */

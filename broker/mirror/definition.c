@@ -258,7 +258,9 @@ void mirror_definition_write(const struct mirror_definition *definition, struct 
                                    .bytes_per_second = definition->bytes_per_second,
                                    .lag_max_ms = definition->lag_max_ms,
                                    .state = slice_of(mirror_definition_state(definition)),
-                                   .cluster_id = slice_of(definition->cluster_id)};
+                                   .cluster_id = slice_of(definition->cluster_id),
+                                   .had_open_source = definition->had_open_source,
+                                   .is_paused_for_rules = definition->is_paused_for_rules};
     char *room = text_room(text, NOTE_BYTES);
     if (room != NULL)
         text->size += strlen(note_write(&note, room, NOTE_BYTES));
@@ -282,6 +284,8 @@ static void note_take(struct mirror_definition *definition, const struct definit
     definition->copies_quotas = note->copies_quotas;
     definition->bytes_per_second = note->bytes_per_second;
     definition->lag_max_ms = note->lag_max_ms;
+    definition->had_open_source = note->had_open_source;
+    definition->is_paused_for_rules = note->is_paused_for_rules;
     definition->is_switched = slice_equals_text(note->state, "switched");
     definition->is_paused =
         !definition->is_switched && !(is_valid && slice_equals_text(note->state, "copying"));

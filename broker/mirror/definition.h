@@ -24,6 +24,9 @@ struct mirror_definition {
     char cluster_id[MIRROR_CLUSTER_ID_BYTES]; /* The source's; "" until the first start. */
     bool is_paused;
     bool is_switched; /* As a whole. It only looks for late writes on the source. */
+    /* The source had no authorizer when it was last asked, so nobody had to accept open copies. */
+    bool had_open_source;
+    bool is_paused_for_rules; /* The source has gained one since. */
 };
 
 bool mirror_definition_find(const struct catalog *catalog, const char *name,

@@ -109,6 +109,13 @@ static const struct sample {
     /* abed9fd9 */
     SAMPLE("differs", "7 0 1 2 3 1 2", difference_note, .offset = 7, .having_count = 1,
            .lacking_count = 2, .having = {3}, .lacking = {1, 2}),
+    /* 0.8.0 */
+    SAMPLE("mirror.", "client=a\ntopics=*\ngroups=*\nschemas=false\nacls=false\nquotas=false\n"
+                      "rate=0\nlag.max.ms=0\nstate=paused\nsource=b\n"
+                      "source.was.open=true\npaused.for=rules",
+           definition_note, .client = TEXT("a"), .topics = TEXT("*"), .groups = TEXT("*"),
+           .state = TEXT("paused"), .cluster_id = TEXT("b"), .had_open_source = true,
+           .is_paused_for_rules = true),
     {0},
 };
 /* clang-format on */

@@ -86,5 +86,26 @@ check_equal 'no guarded record has come' 3 "$(records "$BOOTSTRAP" secret | wc -
 stop_node
 start_node "${own[@]}" "${guarded[@]}"
 check 'with the rules the mirror goes on by itself' arrives old secret
+
+stop_node
+start_node "${own[@]}" authorizer.class.name=
+check 'a mirror of an open source needs no rules' mirror set open --no-acls
+check 'and no doubt' mirror start open
+stop_node
+site_stop open
+site_start open "${guarded[@]}"
+start_node "${own[@]}" authorizer.class.name=
+check 'it pauses when the source has gained an authorizer' wait_for 20 grep -q 'mirror start open --accept rules' "$MOUNT/.health"
+check_error 'and does not simply resume' 'doubt rules' mirror start open
+echo guarded | at open produce public 0
+check_equal 'no further record has come' 4 "$(records "$BOOTSTRAP" public | wc -l)"
+check 'the step that it names works' mirror start open --accept rules
+check 'and the records arrive' arrives open public
+stop_node
+echo later | at open produce public 0
+start_node "${own[@]}" authorizer.class.name=
+check 'also after a restart' arrives open public
+mirror pause open
+check 'the doubt stays accepted' mirror start open
 stop_node
 finish

@@ -212,7 +212,7 @@ static bool source_follow_await(struct mirror_job *job)
         return false;
     if (job->source_failure.code != ERROR_NONE)
         return true;
-    if (!mirror_topics_apply_await(job))
+    if (!mirror_exposure_watch_await(job) || !mirror_topics_apply_await(job))
         return false;
     mirror_opened_update(job);
     mirror_drills_note_own(job);

@@ -78,7 +78,8 @@ struct mirror_job {
     struct mirror_source *source;        /* NULL: it is not held. */
     struct failure source_failure;       /* Why the last attempt or discovery failed. */
     char address[272];
-    bool has_looked; /* A discovery, or an attempt at one, has ended. */
+    bool has_looked;         /* A discovery, or an attempt at one, has ended. */
+    bool has_guarded_source; /* The routine has found an authorizer that needs no pause. */
 
     struct mirror_order *order; /* NULL: the job does its routine. */
     struct procedure procedure;

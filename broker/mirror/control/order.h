@@ -109,6 +109,9 @@ bool mirror_order_sets_topics(const struct mirror_job *job);
 /* After the discovery. It may add a doubt, which the caller checks. */
 bool mirror_exposure_of_start_await(struct mirror_job *job);
 bool mirror_exposure_of_set_await(struct mirror_job *job);
+/* For the routine, after its discovery. It pauses the mirror if the source has gained an
+ * authorizer. False: the procedure is cancelled. */
+bool mirror_exposure_watch_await(struct mirror_job *job);
 
 /* ---- losses.c ---- */
 

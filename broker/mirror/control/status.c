@@ -181,6 +181,12 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
     if (needs_source(job) && !has_source)
         mirror_line(troubles, "node %d cannot read the source: %s", job->broker->node_id,
                     job->source_failure.where);
+    if (job->definition.is_paused && job->definition.is_paused_for_rules)
+        mirror_line(troubles,
+                    "paused, because the source has gained an authorizer, and every client here "
+                    "could read the copies. Protect them and start it, or run: topicfs mirror "
+                    "start %s --accept rules",
+                    job->definition.name);
     mirror_lines_add(counted, &job->late_writes);
     if (job->late_records > 0 && job->late_writes.size == 0)
         mirror_line(counted, "the source had %" PRId64 " late record%s when it last answered",
