@@ -64,6 +64,7 @@ struct node_access {
     struct catalog_watcher watcher;
     struct timer timer;
     bool closes;         /* That start turns the rules on. */
+    bool opens;          /* That start drops a guard, and the node has waited for its turn. */
     bool awaits_nodes;   /* The next change of a node starts the timer. */
     uint32_t open_looks; /* So many looks in a row found that it is this node's turn to open. */
     struct control_call change;

@@ -199,8 +199,9 @@ static void look(struct timer *timer)
     bool is_open = is_open_follower(node);
     bool holds = config_set_count(node->gates->held) > 0;
     node->access.closes = is_open && enforcement_is_due(broker, false);
+    node->access.opens = !node->access.closes && holds && may_open(node);
     node->access.awaits_nodes = false;
-    if (node->access.closes || (holds && may_open(node))) {
+    if (node->access.closes || node->access.opens) {
         node->access.change.run = change_run;
         control_post(&node->control, &node->access.change);
     } else if (holds) {

@@ -12,6 +12,7 @@
 #include "daemon/remote_logins.h"
 #include "handle/clients/roster.h"
 #include "handle/records/fetch_session.h"
+#include "partition/handover.h"
 #include "registry/rest/rest.h"
 #include "s3/open.h"
 #include "web/web.h"
@@ -25,7 +26,7 @@ enum {
     PORT_GRACE_MS = 5000,    /* For answers not sent yet. */
     PORT_DEADLINE_MS = 8000, /* Then requests end as the engine does. */
     QUIET_MS = 1000,         /* For requests to other nodes to end by themselves. */
-    LAST_WRITES_MS = 500,    /* For writes under way to get into the last checkpoint. */
+    LAST_WRITES_MS = 500,    /* For writes under way to be stored. */
     AUDIT_MS = 1000,         /* For the audit's last events to be stored. */
     STOP_DEADLINE_MS = 60000,
     CHECK_INTERVAL_MS = 2,
@@ -99,11 +100,13 @@ static void files_close(struct node *node)
 }
 
 /* Other nodes become the leaders of this node's partitions. It stops even if none can. A node that
- * was removed leads nothing, and nobody would answer it. */
+ * was removed leads nothing, and nobody would answer it. Only one restart is planned in a sound
+ * cluster, and may take this time: the one that drops a guard. */
 static void leaderships_hand_over(struct node *node)
 {
     struct control_event handed_over = {.control = &node->control};
-    if (!node->has_run || atomic_load(&node->is_removed) || node->restarts ||
+    if (!node->has_run || atomic_load(&node->is_removed) ||
+        (node->restarts && !node->access.opens) ||
         !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
         return;
     monitor_enter(node->control.monitor);
@@ -195,6 +198,18 @@ static void service_end(struct node *node, struct control_event *port_closed)
     requests_stop(node);
     if (!saves)
         port_close(node, port_closed);
+}
+
+/* The followers can no longer fetch. A write that waits for them would hold the port open, and
+ * keep the other nodes from taking over. */
+static void last_writes_end(struct node *node, const struct control_event *port_closed)
+{
+    if (!node->has_run || control_wait(&node->control, port_closed, NULL, LAST_WRITES_MS))
+        return;
+    monitor_enter(node->control.monitor);
+    if (catalog_node_count(node->core.broker.catalog) > 1)
+        partition_table_time_out_appends(node->core.broker.partitions);
+    monitor_leave(node->control.monitor);
 }
 
 /* A proposal may wait for a leader that never comes. The engine's end ends it. */
@@ -318,6 +333,7 @@ void node_shut_down(struct node *node)
     }
     files_close(node);
     service_end(node, &port_closed);
+    last_writes_end(node, &port_closed);
     /* A request that waits for the quorum keeps the port open until the engine has ended. */
     (void)control_wait(&node->control, &port_closed, NULL, PORT_DEADLINE_MS);
     quorum_leave(node);

@@ -25,6 +25,7 @@ gates() {
         esac
     done | paste -sd ' '
 }
+handovers() { cat [123]/node.log | grep -c 'event=node_fenced node=[23] .* has stopped'; }
 passwords() { echo "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"$1\";"; }
 
 cluster_open 3
@@ -54,6 +55,7 @@ member_start 3 "$trust"
 check_equal 'a node keeps the guard without a majority' closed "$(gates 3)"
 
 member_start 2 "$trust"
+handovers_before=$(handovers)
 member_start 1 "$trust"
 exec {log}>> "$(mount_of 2)/log/0"
 written=0
@@ -63,6 +65,7 @@ write_until_agreed() {
 }
 check 'the change ends when the last node has lost the key' wait_for 60 write_until_agreed
 exec {log}>&-
+check_equal 'both nodes that started again have handed their partitions over' $((handovers_before + 2)) "$(handovers)"
 check_equal 'all nodes are open' 'open open open' "$(gates 1 2 3)"
 check_equal 'an open file took every record meanwhile' "$(seq $written)" "$(cat "$(mount_of 2)/log/0")"
 for number in 1 2 3; do member_kill $number; done
