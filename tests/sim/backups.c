@@ -248,6 +248,7 @@ void backups_await_everything(struct backups *backups)
     struct cluster *cluster = backups->cluster;
     const struct simulated_store_counts *counts = simulated_store_counts(backups->store);
     int64_t end_ms = cluster_now_ms(cluster) + EVERYTHING_MS + 3 * backups->grace_ms;
+    bool has_paused = false;
     for (int idle = 0; idle < IDLE_INTERVALS;) {
         /* An idle cluster lists the bucket, to find clusters that were restored from it. */
         uint64_t requests = counts->requests - counts->by_verb[BUCKET_LIST];
@@ -257,12 +258,17 @@ void backups_await_everything(struct backups *backups)
         idle = lack == NULL && counts->requests - counts->by_verb[BUCKET_LIST] == requests
                    ? idle + 1
                    : 0;
+        has_paused =
+            lack == NULL && (has_paused || 2 * idle * backups->interval_ms >= backups->grace_ms);
         if (cluster_now_ms(cluster) < end_ms)
             continue;
         if (cluster->verbose)
             cluster_tell(cluster);
         if (lack != NULL)
             cluster_fail(cluster, "without faults no checkpoint has everything: %s", lack);
+        /* It writes a checkpoint in each grace, which may come before IDLE_INTERVALS end. */
+        if (has_paused)
+            return;
         if (idle == 0)
             cluster_fail(cluster, "the idle cluster goes on making requests to the bucket");
     }
