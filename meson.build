@@ -1,7 +1,8 @@
 project('topicfs', 'c',
     version: '0.8.0',
     meson_version: '>=1.0',
-    default_options: ['c_std=gnu11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])
+    # C23, by the name that Debian 12's meson and compilers also know.
+    default_options: ['c_std=gnu2x', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
 add_project_arguments('-D_GNU_SOURCE', '-DTOPICFS_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 add_project_arguments(meson.get_compiler('c').get_supported_arguments(

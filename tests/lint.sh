@@ -72,7 +72,7 @@ write_compile_commands() {
             | sub("^-I(?=[^/])"; "-iquote")] | unique | join(" ")) as $paths
         | $ARGS.positional | map($known[.] // {
             directory: $build, file: ($root + "/" + .),
-            command: ("cc -x \(if endswith(".cc") then "c++ -std=gnu++17" else "c -std=gnu11" end) -D_GNU_SOURCE \($paths) -include stdarg.h -include stddef.h -include stdint.h"
+            command: ("cc -x \(if endswith(".cc") then "c++ -std=gnu++2b" else "c -std=gnu2x" end) -D_GNU_SOURCE \($paths) -include stdarg.h -include stddef.h -include stdint.h"
                 + " -include setjmp.h -include stdio.h -include stdlib.h -include string.h -c " + ($root + "/" + . | @sh))})' \
         --args "$@" < "$build/compile_commands.json" > "$scratch/compile_commands.json"
 }

@@ -42,6 +42,18 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # Debian's own are older than the tests' clients are written for.
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/clients/traffic/go.mod
+          cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/cache@v5
         with:
           path: |

@@ -78,7 +78,8 @@ foreach room : room_type == 'static_library' ? [] : [
 endforeach
 static_rooms_dep = declare_dependency(link_with: static_rooms)
 
-program_link_args = ['-Wl,-z,relro', '-Wl,-z,now', '-Wl,--gc-sections']
+# A crash report names the build id, which not every compiler asks for by itself.
+program_link_args = ['-Wl,-z,relro', '-Wl,-z,now', '-Wl,--gc-sections', '-Wl,--build-id']
 # Packed relocations save 250 KB. They need glibc 2.36, which refuses those that an older mold has written.
 c_compiler = meson.get_compiler('c')
 if c_compiler.get_linker_id() == 'ld.bfd' and c_compiler.has_header_symbol('elf.h', 'DT_RELR')

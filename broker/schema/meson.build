@@ -36,7 +36,7 @@ schema_sources = files(
 # every program, and CXX would have to agree with CC in each sanitizer and cross build.
 compiler = meson.get_compiler('c')
 protobuf = dependency('protobuf', version: ['>=3.21', '<3.22'])
-shim_args = ['-x', 'c++', '-std=gnu++17', '-fPIC', '-fstack-protector-strong', '-Wall', '-Wextra',
+shim_args = ['-x', 'c++', '-std=gnu++2b', '-fPIC', '-fstack-protector-strong', '-Wall', '-Wextra',
     '-I', meson.project_source_root() / 'broker']
 shim_args += get_option('optimization') in ['0', 'plain'] ? [] : ['-O1']
 shim_args += get_option('werror') ? ['-Werror'] : []
@@ -54,5 +54,7 @@ schema_library = build_target('schema', schema_sources, protobuf_shim, dependenc
 schema_dep = declare_dependency(link_with: schema_library, dependencies: schema_needs)
 
 # For installed programs, in front of their other dependencies. The shared library costs an idle node more memory.
-# Tests use that one, which links faster.
-protobuf_static = compiler.find_library('protobuf', static: true)
+# Tests use that one, which links faster. The compiler's C++ runtime may be newer than the one that Debian has, so it is
+# linked in too. It is hidden, because libsnappy loads Debian's.
+protobuf_static = declare_dependency(link_args: '-Wl,--exclude-libs,libstdc++.a',
+    dependencies: [compiler.find_library('protobuf', static: true), compiler.find_library('stdc++', static: true)])

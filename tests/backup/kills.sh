@@ -107,7 +107,7 @@ end_all() {
 }
 
 # shellcheck disable=SC2046 # A word each flag.
-check 'the producer builds' cc -std=gnu11 -O1 -o "$TEST_DIR/transactional_producer" \
+check 'the producer builds' cc -std=gnu2x -O1 -o "$TEST_DIR/transactional_producer" \
     "$source_root/tests/cluster/transactional_producer.c" $(pkg-config --cflags --libs rdkafka)
 start_s3
 trap 'end_all; clean_up' EXIT

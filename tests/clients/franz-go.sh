@@ -4,7 +4,7 @@
 limit_seconds=300
 . "$(dirname "$0")/connect.sh"
 
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 
 fetch_modules() {
     (cd "$suite_dir/franz-go" && go mod download)

@@ -9,7 +9,7 @@ limit_seconds=300
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/python/prepare.sh"
 . "$suite_dir/kafkajs/prepare.sh"
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 
 [ -z "${TOPICFS_PEER:-}" ] || skip_all 'a node of our own has the users'
 in_go_module() { (cd "$suite_dir/traffic" && go "$@"); }

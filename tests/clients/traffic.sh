@@ -7,7 +7,7 @@ limit_seconds=900
 . "$suite_dir/kafkajs/prepare.sh"
 . "$suite_dir/python/prepare.sh"
 programs=$suite_dir/traffic
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 
 fetch_modules() {
     (cd "$programs" && go mod download)
@@ -19,7 +19,7 @@ build_go() {
 
 build_c() {
     # shellcheck disable=SC2046
-    cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/librdkafka" "$programs/librdkafka.c" \
+    cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/librdkafka" "$programs/librdkafka.c" \
         $(pkg-config --cflags --libs rdkafka libcrypto)
 }
 

@@ -10,7 +10,7 @@ limit_seconds=$((600 + KILLS * 30))
 . "$suite_dir/python/prepare.sh"
 . "$suite_dir/traffic/copy/soak.sh"
 programs=$suite_dir/traffic
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 
 fetch_modules() {
     (cd "$programs" && go mod download)
@@ -22,7 +22,7 @@ build_go() {
 
 build_c() {
     # shellcheck disable=SC2046
-    cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/librdkafka" "$programs/copy/copier.c" \
+    cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/librdkafka" "$programs/copy/copier.c" \
         $(pkg-config --cflags --libs rdkafka)
 }
 

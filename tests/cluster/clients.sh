@@ -20,7 +20,7 @@ work_seconds=30
 clients_build() {
     build_producers
     # shellcheck disable=SC2046
-    cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/group_consumer" "$cluster_dir/group_consumer.c" \
+    cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/group_consumer" "$cluster_dir/group_consumer.c" \
         $(pkg-config --cflags --libs rdkafka) || { fail 'the consumer builds'; finish; }
 }
 

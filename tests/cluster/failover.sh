@@ -58,7 +58,7 @@ int main(int argument_count, char **arguments)
 WATCH
 
 clients_build
-cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/gap_watch" "$TEST_DIR/gap_watch.c" || fail 'gap_watch builds'
+cc -std=gnu2x -Wall -Wextra -Werror -o "$TEST_DIR/gap_watch" "$TEST_DIR/gap_watch.c" || fail 'gap_watch builds'
 cluster_open 3
 cluster_start
 make_topic one 1

@@ -19,7 +19,7 @@ cut_power() {
 }
 
 clients_build
-cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
+cc -std=gnu2x -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
 cluster_open 3
 third=ext4
 ! has_xfs || third=xfs

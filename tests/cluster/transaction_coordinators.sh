@@ -33,7 +33,7 @@ reads_last_commits() {
 
 clients_build
 # shellcheck disable=SC2046
-cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/transactional_producer" "$cluster_dir/transactional_producer.c" \
+cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/transactional_producer" "$cluster_dir/transactional_producer.c" \
     $(pkg-config --cflags --libs rdkafka) || { fail 'the producer builds'; finish; }
 cluster_open 3
 cluster_start transaction.state.log.num.partitions=2

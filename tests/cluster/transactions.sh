@@ -7,7 +7,7 @@ limit_seconds=300
 needs cc pkg-config jq
 pkg-config --exists rdkafka || skip_all 'librdkafka: its development files are not installed'
 # shellcheck disable=SC2046
-check 'the client builds' cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/transact" \
+check 'the client builds' cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/transact" \
     "$(dirname "$0")/../mount/transact.c" $(pkg-config --cflags --libs rdkafka)
 
 file_of() {

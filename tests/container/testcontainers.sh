@@ -11,7 +11,7 @@ needs java javac mvn go python3 node npm setpriv
 programs=$source_root/tests/container/testcontainers
 # The tag of examples/container.md: Python and Node take it for Confluent's version.
 tagged=$IMAGE:7.9.0
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 
 fetch_java() {
     outside mvn -q -B -f "$programs/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1"

@@ -10,7 +10,7 @@ limit_seconds=$((90 + CUTS * 10))
 causes stepping_back 'it cuts the disk off under a running node'
 
 build_producers
-cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
+cc -std=gnu2x -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
 [ "$file_system" != xfs ] || has_xfs || skip_all "$TEST_NAME: there is no XFS"
 make_disk $((512 + (4 + work_ms / 150) * CUTS))M "$file_system"
 

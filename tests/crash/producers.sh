@@ -11,9 +11,9 @@ build_producers() {
     needs cc pkg-config kcat python3
     pkg-config --exists rdkafka || skip_all "$TEST_NAME: the development files of librdkafka are not installed"
     # shellcheck disable=SC2046
-    cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/port_producer" "$crash_dir/port_producer.c" \
+    cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/port_producer" "$crash_dir/port_producer.c" \
         $(pkg-config --cflags --libs rdkafka) &&
-        cc -std=gnu11 -Wall -Wextra -Werror -O1 -o "$TEST_DIR/file_writer" "$crash_dir/file_writer.c" ||
+        cc -std=gnu2x -Wall -Wextra -Werror -O1 -o "$TEST_DIR/file_writer" "$crash_dir/file_writer.c" ||
         { fail 'the producers build'; finish; }
 }
 

@@ -27,7 +27,7 @@ prepare_consumers() {
     ln -s "$jars" "$TEST_DIR/jars"
     check 'the consumer in Java builds' javac -nowarn -proc:none -d "$TEST_DIR/classes" -cp "$jars/*" "$source_root/tests/life/consumers/Consume.java"
     needs go
-    export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+    export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
     prepare "$(cache_for traffic "$suite_dir/traffic/go.sum")" fetch_go_modules
     check 'the consumers in Go build' build_go_consumers
 }

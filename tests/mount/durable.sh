@@ -4,10 +4,10 @@
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/foreign/mounts.bash
 . "$source_root/tests/foreign/mounts.bash"
-needs python3 strace
+needs /usr/bin/python3 strace
 if ! strace -D -qq -o /dev/null true; then skip_all 'strace cannot trace here'; fi
 
-durable() { python3 -S "$source_root/tests/mount/durable.py" "$@"; }
+durable() { /usr/bin/python3 -S "$source_root/tests/mount/durable.py" "$@"; }
 count_syncs() { grep -c '/relaxed-0/[0-9]*\.log>' "$TEST_DIR/syncs"; }
 is_synced_by() {
     local before
@@ -37,7 +37,7 @@ for at in "$MOUNT" "$TEST_DIR/remote"; do
 done
 check_error 'so does each write with -o sync' 'Invalid argument' durable write plain "$TEST_DIR/synced/refusing/.buffered/0"
 
-check 'durable and buffered writes of one file take turns' python3 -c '
+check 'durable and buffered writes of one file take turns' /usr/bin/python3 -c '
 import os, sys
 file = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND)
 for n in range(1, 301):

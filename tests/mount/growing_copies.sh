@@ -3,7 +3,7 @@
 # A copy by sendfile or mmap has no zeros, while its file grows and others ask for the size.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/foreign/mounts.bash"
-needs java nginx python3
+needs java nginx /usr/bin/python3
 
 start_node
 cd "$TEST_DIR" || exit 1
@@ -30,7 +30,7 @@ seq 1000 >> "$MOUNT/live/0"
 # Only a kernel that sends through its page cache can give zeros, and there a stream refuses the call.
 check_equal 'an unknown program cannot send from the page cache' "$(sends "$MOUNT/live/.follow/0@start")" "$(sends "$MOUNT/live/0")"
 for file in "${MOUNT##*/}"/live/{0,.kv/0,.all} any/live/.kv/0; do
-    check "each copy of $file is its beginning" python3 "$source_root/tests/mount/growing_copies.py" "$MOUNT/live/0" "$file"
+    check "each copy of $file is its beginning" /usr/bin/python3 "$source_root/tests/mount/growing_copies.py" "$MOUNT/live/0" "$file"
 done
 kill $server
 wait $server

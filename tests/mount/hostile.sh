@@ -2,14 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Odd and hostile use of the mount: killed writers, hung daemons, thousands of files, calls that make no sense here.
 . "$(dirname "$0")/../harness.sh"
-needs python3
+needs /usr/bin/python3
 
 start_node
 mkdir "$MOUNT/orders"
 touch "$MOUNT/orders/1"
 cd "$MOUNT/orders" || exit 1
 
-python3 - "$TEST_DIR" << 'PYTHON'
+/usr/bin/python3 - "$TEST_DIR" << 'PYTHON'
 import ctypes, errno, os, signal, subprocess, sys, time
 libc = ctypes.CDLL(None, use_errno=True)
 def fails(numbers, call, *arguments):

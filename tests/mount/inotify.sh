@@ -34,7 +34,7 @@ check 'without records there are no events' wait_for 6 is_quiet
 watchers_stop
 mkdir "$MOUNT/busy"
 check 'sendfile and lseek stay exact in files that get events all the time' \
-    python3 -B "$source_root/tests/mount/touched_readers.py" "$MOUNT/busy" "${TOUCHED_SECONDS:-3}"
+    /usr/bin/python3 -B "$source_root/tests/mount/touched_readers.py" "$MOUNT/busy" "${TOUCHED_SECONDS:-3}"
 if [ "$(id -u)" -eq 0 ]; then check_umount; else stop_node; fi
 
 node_options=(-o inotify=off)

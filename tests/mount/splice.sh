@@ -5,7 +5,7 @@
 . "$source_root/tests/foreign/mounts.bash"
 release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt") . "$source_root/tests/released.sh"
 
-copies() { python3 -B "$source_root/tests/mount/splice.py" "$@"; }
+copies() { /usr/bin/python3 -B "$source_root/tests/mount/splice.py" "$@"; }
 
 TOPICFS=$TOPICFS_OLD start_node
 mkdir "$MOUNT"/{kept,.groups/kept}

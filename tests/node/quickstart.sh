@@ -24,7 +24,9 @@ mount -t tmpfs data /var/lib/topicfs
 # As after the user's own quickstart, the table of mounts lists a /mnt/kafka that is hidden here.
 mount -t tmpfs hidden /mnt && mkdir /mnt/kafka && mount -t tmpfs hidden /mnt/kafka || exit 1
 mount -t tmpfs mount /mnt
-mount -t tmpfs commands /usr/local/bin || exit 1
+# The compiler may be in this folder.
+mkdir /mnt/commands{,.work} && mount -t overlay commands -o lowerdir=/usr/local/bin,upperdir=/mnt/commands,workdir=/mnt/commands.work /usr/local/bin || exit 1
+rm -f /usr/local/bin/topicfs*
 mkdir /mnt/{upper,work,checkout} && mount -t overlay users -o lowerdir=/etc,upperdir=/mnt/upper,workdir=/mnt/work /etc || exit 1
 sed -i '/^topicfs-users:/d' /etc/group /etc/gshadow
 useradd --no-create-home caller

@@ -3,11 +3,7 @@
 # shellcheck disable=SC2154 # The test sets suite_dir.
 
 fetch_jars() {
-    mvn -q -B -f "$suite_dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1" || return
-    # The file connector is the one of 4.3. It asks for its version by a class that 4.4 has moved.
-    echo 'package org.apache.kafka.common.utils;
-        public class AppInfoParser { public static String getVersion() { return "4.3.1"; } }' > "$TEST_DIR/AppInfoParser.java"
-    javac -d "$TEST_DIR/moved" "$TEST_DIR/AppInfoParser.java" && jar cf "$1/moved.jar" -C "$TEST_DIR/moved" .
+    mvn -q -B -f "$suite_dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1"
 }
 
 prepare_java() {

@@ -8,7 +8,7 @@
 . "$source_root/tests/mirror/mirror.bash"
 . "$source_root/tests/crash/holes.bash"
 causes damage 'it removes segments'
-export GOTOOLCHAIN=local GOFLAGS=-mod=readonly
+export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly
 mount=yes
 
 common_settings=(log.cleaner.backoff.ms=100 log.retention.check.interval.ms=200 group.initial.rebalance.delay.ms=0

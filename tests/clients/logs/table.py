@@ -22,9 +22,11 @@ READS_AT_ONCE = 16
 READ_SECONDS = 30 * PATIENCE
 
 CLIENTS = {
-    "java": ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512M", "Read"],
+    "java": ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512M", "-Dslf4j.provider=Warnings",
+             "-Dslf4j.internal.verbosity=WARN", "Read"],
     "kafka-python": [sys.executable, f"{HERE}/read.py", "kafka-python"],
-    "kafkajs": ["node", f"{HERE}/read.js"],
+    # kafkajs sets a timer to a negative time, whatever the broker does.
+    "kafkajs": ["node", "--disable-warning=TimeoutNegativeWarning", f"{HERE}/read.js"],
     "kcat": [sys.executable, f"{HERE}/read.py", "kcat"],
     "librdkafka": [sys.executable, f"{HERE}/read.py", "librdkafka"],
     "sarama": [f"{TEST_DIR}/read", "sarama"],

@@ -4,7 +4,8 @@ const { KafkaContainer } = require('@testcontainers/kafka');
 const { Kafka, logLevel } = require('kafkajs');
 
 async function passRecord(container, value) {
-    const started = await container.withExposedPorts(9093).start();
+    // Podman 4.3 lists the image's own ports as bindings, and the module waits until each of them is published.
+    const started = await container.withExposedPorts(9092, 9644).start();
     const kafka = new Kafka({ brokers: [`${started.getHost()}:${started.getMappedPort(9093)}`], logLevel: logLevel.NOTHING });
     const producer = kafka.producer();
     await producer.connect();

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Prints the warnings and errors of Apache Kafka's consumer behind the thread's name. SLF4J finds this class by its name.
-package org.slf4j.impl;
-
+// Prints the warnings and errors of Apache Kafka's consumer behind the thread's name.
 import java.lang.reflect.Proxy;
 import java.util.Arrays;
 import org.slf4j.ILoggerFactory;
 import org.slf4j.Logger;
+import org.slf4j.helpers.NOP_FallbackServiceProvider;
 
-public class StaticLoggerBinder {
-    public static StaticLoggerBinder getSingleton() {
-        return new StaticLoggerBinder();
-    }
-
+public class Warnings extends NOP_FallbackServiceProvider {
+    @Override
     public ILoggerFactory getLoggerFactory() {
         var logger = (Logger) Proxy.newProxyInstance(Logger.class.getClassLoader(), new Class<?>[] {Logger.class},
             (proxy, method, arguments) -> {
