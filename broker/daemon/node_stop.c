@@ -291,7 +291,6 @@ static void partitions_close(struct node *node)
     mount_free(node->mount); /* Its inodes hold partitions. */
     node->mount = NULL;
     files_door_free(node->files);
-    admission_free(node->admission);
     node->files = NULL;
     monitor_enter(node->control.monitor);
     /* A start that failed on the way has perhaps not recovered everything. */
@@ -370,6 +369,7 @@ void node_done(struct node *node)
     keytabs_close(&node->keytabs);
     mount_free(node->mount);
     files_door_free(node->files);
+    admission_free(node->admission); /* The ports use it until they are closed. */
     fetch_sessions_free(node->core.broker.fetch_sessions);
     roster_free(node->core.broker.roster);
     if (node->engine != NULL)
