@@ -190,6 +190,11 @@ check_not() {
     fi
 }
 
+# files_hold PATTERN PATH...: as grep -r, but a file may vanish during the search, as those of a running node do.
+files_hold() {
+    ls -d "${@:2}" > /dev/null && grep -qaE "$1" <(find "${@:2}" -ignore_readdir_race -type f -exec cat {} + 2> /dev/null)
+}
+
 check_empty() {
     local words=$1 said status=0
     shift

@@ -40,7 +40,7 @@ check_equal 'a node that lost the key keeps the guard' 'closed closed' "$(gates 
 check 'health names it' health_has 1 \
     '^settings differ: ssl.client.auth is required on nodes 1,2 and none on node 3, so a node without the key keeps the agreed required'
 check 'the status names a secret that differs' grep -q 'plain.sasl.jaas.config is one secret on nodes 1,2 and another secret on node 3$' <(status_of 1)
-check_not 'no secret is stored' grep -rqE '(first|second)-secret' 1/data 1/node.log 3/node.log
+check_not 'no secret is stored' files_hold '(first|second)-secret' 1/data 1/node.log 3/node.log
 
 roll 3 ssl.client.auth=none
 check_equal 'another value holds at once' 'closed open' "$(gates 1 3)"

@@ -36,7 +36,7 @@ printf '\xef\xbb\xbfbootstrap.servers=%s\r\nsasl.password=very-hush\r\n' "${site
 check 'a file from Windows works' at new mirror start old
 check 'and the record arrives' wait_for 10 copy_is one
 check 'the cluster is saved' "$TOPICFS" backup now --bootstrap-server "${site_address[new]}"
-check_not 'the disk, the log and the backup lack the secret' grep -rqa very-hush new/data new/node.log backup
+check_not 'the disk, the log and the backup lack the secret' files_hold very-hush new/data new/node.log backup
 
 rm mirrors/old.properties
 check 'a removed file ends the mirroring' wait_for 20 status_has 'old.properties: No such file'

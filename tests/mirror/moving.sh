@@ -114,7 +114,7 @@ type_step 3
 check 'the orders arrive' wait_for 30 is_copied 1000
 check 'the status lists the user without a password' wait_for 30 status_has billing
 type_step 4
-check_not 'no disk has the password of the mirror' grep -rqa 'password=secret' {1,2,3}/data {1,2,3}/node.log
+check_not 'no disk has the password of the mirror' files_hold 'password=secret' {1,2,3}/data {1,2,3}/node.log
 
 for node in 1 2 3; do in_node "$node" nft add rule inet faults in ip saddr "$cluster_net.254" tcp sport 9093 drop; done
 orders_write "$old" 1001 2000
