@@ -23,7 +23,7 @@ READ_SECONDS = 30 * PATIENCE
 
 CLIENTS = {
     "java": ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512M", "-Dslf4j.provider=Warnings",
-             "-Dslf4j.internal.verbosity=WARN", "Read"],
+             "-Dslf4j.internal.verbosity=WARN", "--enable-native-access=ALL-UNNAMED", "Read"],
     "kafka-python": [sys.executable, f"{HERE}/read.py", "kafka-python"],
     # kafkajs sets a timer to a negative time, whatever the broker does.
     "kafkajs": ["node", "--disable-warning=TimeoutNegativeWarning", f"{HERE}/read.js"],
