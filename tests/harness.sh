@@ -76,6 +76,8 @@ fi
 unset HARNESS_LIMITED
 
 source_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# A version manager follows .python-version only inside the checkout, and tests leave it.
+[[ $(command -v python3) != */shims/* ]] || PATH=$(cd "$source_root" && python3 -c 'import sys; print(sys.prefix)')/bin:$PATH
 : "${TOPICFS:=$source_root/build/broker/daemon/topicfs}"
 : "${TEST_LOGS:=${TMPDIR:-/tmp}}"
 TEST_NAME=$(basename "$(dirname "$0")")-$(basename "$0" .sh)
