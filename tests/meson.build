@@ -1,3 +1,7 @@
+# Whatever has cmocka also has test.h.
+test_library = static_library('test_registry', 'test.c', 'test_main.c', include_directories: root_include, dependencies: cmocka)
+cmocka = declare_dependency(link_with: test_library, include_directories: root_include, dependencies: cmocka)
+
 # One folder a room, mirroring the tree; a test program a source file. First sim, whose simulated seams
 # the tests of the others use.
 foreach room : ['sim', 'base', 'record', 'schema', 'table', 'wire', 'log', 'partition', 'config', 'catalog', 'group', 'transaction', 'secure', 'handle', 'share', 'client', 'foreign', 'backup', 'aside', 's3', 'login', 'net', 'transport', 'http', 'registry', 'health', 'page',

@@ -244,8 +244,8 @@ static void lane_run(struct procedure *self)
     verify->records += lane->records;
     verifying->bytes_in_flight -= lane->bytes;
     bucket_request_done(request);
-    list_for_each(link, &verifying->lane_waiters)
-        procedure_signal(container_of(link, struct lane_waiter, link)->procedure);
+    list_each(struct lane_waiter, waiter, &verifying->lane_waiters, link)
+        procedure_signal(waiter->procedure);
 }
 
 /* NULL: all are busy, or too much memory is in use. */

@@ -177,11 +177,9 @@ bool coroutine_enter(struct coroutine *coroutine)
 void coroutines_drop(const void *owner)
 {
     (void)pthread_mutex_lock(&mutex);
-    list_for_each_safe(link, &in_use)
-    {
-        struct coroutine *coroutine = container_of(link, struct coroutine, link);
+    list_each_safe(struct coroutine, coroutine, &in_use, link) {
         if (coroutine->owner == owner) {
-            list_remove(link);
+            list_remove(&coroutine->link);
             stack_unmap(coroutine);
         }
     }

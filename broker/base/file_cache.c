@@ -355,9 +355,7 @@ void file_cache_free(struct storage *storage)
         return;
     struct file_cache *cache = cache_of(storage);
     for (int i = 0; i < FILE_CACHE_BUCKETS; i++) {
-        list_for_each_safe(link, &cache->buckets[i])
-        {
-            struct cached_file *file = container_of(link, struct cached_file, name_link);
+        list_each_safe(struct cached_file, file, &cache->buckets[i], name_link) {
             if (!file->is_closed)
                 continue;
             memory_free(file->path); /* No sync has asked for its error. */

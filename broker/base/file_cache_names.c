@@ -40,23 +40,18 @@ static bool overlap(const char *one, const char *other)
 
 bool file_cache_is_changing(const struct file_cache *cache, const char *path)
 {
-    list_for_each(link, &cache->changes)
-    {
-        const struct name_change *change = container_of(link, struct name_change, link);
+    list_each(const struct name_change, change, &cache->changes, link)
         if (overlap(path, change->from) || overlap(path, change->doomed))
             return true;
-    }
     return false;
 }
 
 static bool any_is_opening(struct file_cache *cache, const char *top)
 {
     struct list *bucket = file_cache_bucket(cache, top);
-    list_for_each(link, bucket)
-    {
-        if (file_at(link)->is_opening && is_within(file_at(link)->path, top))
+    list_each(struct cached_file, file, bucket, name_link)
+        if (file->is_opening && is_within(file->path, top))
             return true;
-    }
     return false;
 }
 
@@ -64,12 +59,11 @@ static void files_take(struct file_cache *cache, const char *top, struct list *r
 {
     struct list *bucket = file_cache_bucket(cache, top);
     list_init(ret_files);
-    list_for_each_safe(link, bucket)
-    {
-        if (!is_within(file_at(link)->path, top))
+    list_each_safe(struct cached_file, file, bucket, name_link) {
+        if (!is_within(file->path, top))
             continue;
-        list_remove(link);
-        list_push(ret_files, link);
+        list_remove(&file->name_link);
+        list_push(ret_files, &file->name_link);
     }
 }
 
@@ -152,9 +146,7 @@ enum error cached_file_take_error(struct cached_file *file)
     if (error != ERROR_NONE || !cache->has_errors || file->path == NULL)
         return error;
     struct list *bucket = file_cache_bucket(cache, file->path);
-    list_for_each(link, bucket)
-    {
-        struct cached_file *other = file_at(link);
+    list_each(struct cached_file, other, bucket, name_link) {
         if (other->error == ERROR_NONE || strcmp(other->path, file->path) != 0)
             continue;
         error = other->error;

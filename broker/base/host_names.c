@@ -155,9 +155,7 @@ static void answer_keep(struct host_name *name, const struct host_answer *found)
     }
     name->took_ms = clock_now_ms() - name->began_ms;
     name->is_looking = false;
-    list_for_each(link, &name->questions)
-    {
-        struct host_question *question = container_of(link, struct host_question, link);
+    list_each(struct host_question, question, &name->questions, link) {
         if (!question->is_answered && question->wake != NULL)
             question->wake(question);
         question->is_answered = true;

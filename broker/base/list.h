@@ -65,12 +65,32 @@ static inline void list_move(struct list *from, struct list *to)
     list_init(from);
 }
 
-#define list_for_each(link, head)                                                                  \
-    for (struct list *link = (head)->next; link != (head); link = link->next)
+/* Walks the whole list. */
+static inline size_t list_length(const struct list *head)
+{
+    size_t length = 0;
+    for (const struct list *link = head->next; link != head; link = link->next)
+        length++;
+    return length;
+}
 
-/* The body may remove `link`. */
-#define list_for_each_safe(link, head)                                                             \
-    for (struct list *link = (head)->next, *link##_next = link->next; link != (head);              \
-         link = link##_next, link##_next = link->next)
+/* The element that has `link` at `offset`. NULL at the head, which lies in no element. */
+static inline void *list_element(const struct list *head, struct list *link, size_t offset)
+{
+    return link == head ? NULL : (char *)link - offset;
+}
+
+/* Declares `item`, a pointer to `type`, and runs the body for each element. `member` is the link.
+ */
+#define list_each(type, item, head, member)                                                        \
+    for (type *item = list_element(head, (head)->next, offsetof(type, member)); item != NULL;      \
+         item = list_element(head, item->member.next, offsetof(type, member)))
+
+/* The body may remove and free `item`. */
+#define list_each_safe(type, item, head, member)                                                   \
+    for (type *item = list_element(head, (head)->next, offsetof(type, member)), *item##_next;      \
+         item != NULL &&                                                                           \
+         (item##_next = list_element(head, item->member.next, offsetof(type, member)), true);      \
+         item = item##_next)
 
 #endif

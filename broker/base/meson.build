@@ -3,6 +3,7 @@ base_sources = files(
     'admit_list.c',
     'advice.c',
     'arena.c',
+    'array.c',
     'assertion.c',
     'bucket.c',
     'buffer.c',

@@ -262,11 +262,8 @@ static void writes_run(struct monitor *monitor, int64_t now_ns)
     list_move(&monitor->writes, &round.works);
     list_push(&monitor->write_rounds, &round.link);
     unlock_and_wake(monitor, NULL);
-    list_for_each(link, &round.works)
-    {
-        struct work *work = container_of(link, struct work, link);
+    list_each(struct work, work, &round.works, link)
         work->run(work);
-    }
     monitor_enter(monitor);
     list_remove(&round.link);
     write_took(monitor, round.begun_ns, monitor_monotonic_ns(&monitor->base));

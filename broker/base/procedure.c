@@ -28,8 +28,8 @@ static void interrupt(struct procedure *procedure, enum error error);
 
 static void children_interrupt(struct procedure *parent, enum error error)
 {
-    list_for_each(link, &parent->children)
-        interrupt(container_of(link, struct procedure, sibling), error);
+    list_each(struct procedure, procedure, &parent->children, sibling)
+        interrupt(procedure, error);
 }
 
 static void interrupt(struct procedure *procedure, enum error error)

@@ -55,9 +55,26 @@ static inline int slice_compare(struct slice a, struct slice b)
     return a.size < b.size ? -1 : a.size > b.size;
 }
 
+/* For qsort and bsearch over slices, or over structs that begin with one. */
+static inline int slice_order(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
 /* For printf("%.*s", SLICE_PRINT(slice)). */
 #define SLICE_PRINT(slice)                                                                         \
     (int)(slice).size, (const char *)((slice).data ? (slice).data : (const uint8_t *)"")
+
+static inline bool slice_has_prefix(struct slice text, struct slice prefix)
+{
+    return prefix.size == 0 ||
+           (text.size >= prefix.size && memcmp(text.data, prefix.data, prefix.size) == 0);
+}
+
+static inline bool slice_starts_with(struct slice text, const char *start)
+{
+    return slice_has_prefix(text, slice_of(start));
+}
 
 static inline bool slice_ends_with(struct slice text, const char *end)
 {

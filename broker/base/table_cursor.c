@@ -36,9 +36,7 @@ void table_cursor_end(struct table_cursor *cursor)
 
 void table_cursors_skip(struct list *cursors, void *element)
 {
-    list_for_each_safe(link, cursors)
-    {
-        struct table_cursor *cursor = container_of(link, struct table_cursor, link);
+    list_each_safe(struct table_cursor, cursor, cursors, link) {
         if (cursor->next == element)
             (void)table_cursor_next(cursor);
         else if (cursor->last == element)
@@ -48,5 +46,6 @@ void table_cursors_skip(struct list *cursors, void *element)
 
 void table_cursors_mark_short(struct list *cursors)
 {
-    list_for_each(link, cursors) container_of(link, struct table_cursor, link)->is_short = true;
+    list_each(struct table_cursor, cursor, cursors, link)
+        cursor->is_short = true;
 }

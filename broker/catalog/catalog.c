@@ -257,6 +257,37 @@ void catalog_node_each(const struct catalog *catalog,
         each(context, image_node_at(catalog->image, i));
 }
 
+const struct catalog_node *catalog_node_step(const struct catalog *catalog, uint32_t *at)
+{
+    return *at < catalog->image->nodes.count ? image_node_at(catalog->image, (*at)++) : NULL;
+}
+
+const struct catalog_topic *catalog_held_step(const struct catalog *catalog, uint32_t *at)
+{
+    return *at < catalog->image->topics.count ? &image_topic_at(catalog->image, (*at)++)->topic
+                                              : NULL;
+}
+
+const struct catalog_topic *catalog_topic_step(const struct catalog *catalog, uint32_t *at)
+{
+    while (*at < catalog->image->topics.count) {
+        const struct topic_entry *entry = image_topic_at(catalog->image, (*at)++);
+        if (entry->topic.deleted_ms == 0)
+            return &entry->topic;
+    }
+    return NULL;
+}
+
+const struct catalog_topic *catalog_trash_step(const struct catalog *catalog, uint32_t *at)
+{
+    while (*at < catalog->image->apart.count) {
+        const struct topic_entry *entry = catalog->image->apart.items[(*at)++];
+        if (entry->topic.deleted_ms != 0)
+            return &entry->topic;
+    }
+    return NULL;
+}
+
 const struct config_set *catalog_node_config(const struct catalog *catalog, int32_t node_id)
 {
     char name[16] = "";

@@ -164,6 +164,29 @@ const struct catalog_listener *catalog_listener_find(const struct catalog_node *
                                                      const char *name);
 void catalog_node_each(const struct catalog *catalog,
                        void (*each)(void *context, const struct catalog_node *node), void *context);
+
+/* The steps of the loops below. Each gives the next item from place *at on, and NULL at the end. */
+const struct catalog_node *catalog_node_step(const struct catalog *catalog, uint32_t *at);
+const struct catalog_topic *catalog_topic_step(const struct catalog *catalog, uint32_t *at);
+const struct catalog_topic *catalog_held_step(const struct catalog *catalog, uint32_t *at);
+const struct catalog_topic *catalog_trash_step(const struct catalog *catalog, uint32_t *at);
+
+/* The outer loop runs once, to declare the place. */
+#define CATALOG_FOR(type, item, step, catalog)                                                     \
+    for (uint32_t item##_at = 0, item##_once = 1; item##_once; item##_once = 0)                    \
+        for (const struct type *item; (item = step(catalog, &item##_at)) != NULL;)
+
+/* These loops declare their item. The body must not change the catalog, and must not await.
+ * Nodes come in the order of their ids, with the fenced ones. Topics come in name order: those
+ * outside the trash, all that are held, or those in the trash. */
+#define catalog_for_nodes(node, catalog) CATALOG_FOR(catalog_node, node, catalog_node_step, catalog)
+#define catalog_for_topics(topic, catalog)                                                         \
+    CATALOG_FOR(catalog_topic, topic, catalog_topic_step, catalog)
+#define catalog_for_held(topic, catalog)                                                           \
+    CATALOG_FOR(catalog_topic, topic, catalog_held_step, catalog)
+#define catalog_for_trash(topic, catalog)                                                          \
+    CATALOG_FOR(catalog_topic, topic, catalog_trash_step, catalog)
+
 /* The dynamic node configuration; node_id -1 is the cluster-wide default. NULL: none set. */
 const struct config_set *catalog_node_config(const struct catalog *catalog, int32_t node_id);
 /* What CONFIG_SET has kept for a resource that is neither a topic nor a node. NULL: nothing. */

@@ -71,8 +71,8 @@ void client_gather_cancel(struct client_gather *gather)
     if (gather->running == 0)
         return;
     gather->is_cancelled = true;
-    list_for_each(link, &gather->requests)
-        client_request_cancel(container_of(link, struct client_request, link));
+    list_each(struct client_request, request, &gather->requests, link)
+        client_request_cancel(request);
 }
 
 void client_gather_done(struct client_gather *gather)

@@ -48,19 +48,15 @@ static int compare_groups(const void *left, const void *right)
 static enum error answers_merge(struct client_group_list *list)
 {
     size_t count = 0;
-    list_for_each(link, &list->gather.requests)
-    {
-        const struct list_groups_response *listing =
-            listing_of(container_of(link, struct client_request, link));
+    list_each(struct client_request, client_request, &list->gather.requests, link) {
+        const struct list_groups_response *listing = listing_of(client_request);
         count += listing == NULL ? 0 : listing->groups_count;
     }
     list->groups = memory_allocate_array(count, sizeof *list->groups);
     if (list->groups == NULL)
         return ERROR_OUT_OF_MEMORY;
     count = 0;
-    list_for_each(link, &list->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &list->gather.requests, link) {
         const struct list_groups_response *listing = listing_of(request);
         for (uint32_t i = 0; listing != NULL && i < listing->groups_count; i++) {
             struct slice id = listing->groups[i].group_id;
@@ -125,11 +121,9 @@ static bool broker_should_retry(struct client_request *request, enum error error
 
 static void node_request(struct client_group_list *list, int32_t node_id)
 {
-    list_for_each(link, &list->gather.requests)
-    {
-        if (container_of(link, struct client_request, link)->target.node_id == node_id)
+    list_each(struct client_request, client_request, &list->gather.requests, link)
+        if (client_request->target.node_id == node_id)
             return;
-    }
     struct client_request *request =
         client_gather_add(&list->gather, API_LIST_GROUPS, LIST_GROUPS_VERSION);
     if (request == NULL) {
@@ -170,11 +164,9 @@ static int64_t brokers_visit(struct client_group_list *list, bool sends)
 static enum error brokers_error(const struct client_group_list *list)
 {
     enum error error = ERROR_COORDINATOR_NOT_AVAILABLE;
-    list_for_each(link, &list->gather.requests)
-    {
+    list_each(struct client_request, request, &list->gather.requests, link)
         if (error != ERROR_NONE)
-            error = container_of(link, struct client_request, link)->error;
-    }
+            error = request->error;
     return error;
 }
 

@@ -378,8 +378,8 @@ void group_logs_stop(struct group_logs *logs)
     setback_unlisten(&node->listener);
     executor_timer_stop(node->broker->executor, &node->round_timer);
     executor_timer_stop(node->broker->executor, &node->again_timer);
-    list_for_each(link, &node->askings)
-        batcher_cancel(&container_of(link, struct asking, link)->batcher);
+    list_each(struct asking, asking, &node->askings, link)
+        batcher_cancel(&asking->batcher);
 }
 
 bool group_logs_idle(struct group_logs *logs)

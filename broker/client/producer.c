@@ -97,12 +97,9 @@ static void queue_wake(struct producer_queue *queue)
 /* Ends the back-off of one topic's queues, or of all if `topic_id` is NULL. */
 static void wake_queues(struct client_producer *producer, const struct uuid *topic_id)
 {
-    list_for_each(link, &producer->backing_off)
-    {
-        struct producer_queue *queue = container_of(link, struct producer_queue, link);
+    list_each(struct producer_queue, queue, &producer->backing_off, link)
         if (topic_id == NULL || uuid_equals(&queue->key.topic_id, topic_id))
             queue_wake(queue);
-    }
 }
 
 /* ---- epochs and sequence numbers ---- */
@@ -425,9 +422,7 @@ static void backoff_over(struct timer *timer)
 {
     struct producer_queue *queue = container_of(timer, struct producer_queue, timer);
     list_remove(&queue->link);
-    list_for_each_safe(link, &queue->waiting)
-    {
-        struct client_batch *batch = batch_at(link);
+    list_each_safe(struct client_batch, batch, &queue->waiting, link) {
         producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
         if (now_of(queue) >= batch->deadline_ms)
             batch_finish(batch, batch->error);
@@ -498,13 +493,10 @@ static void id_given(void *context, enum error error, const char *reason)
 {
     struct client_producer *producer = context;
     wake_queues(producer, NULL);
-    list_for_each(link, &producer->backing_off)
-    {
-        struct producer_queue *queue = container_of(link, struct producer_queue, link);
+    list_each(struct producer_queue, queue, &producer->backing_off, link)
         if (error != ERROR_NONE && queue->next.producer_id == PRODUCER_ID_NONE &&
             !list_empty(&queue->waiting) && !batch_at(queue->waiting.next)->may_be_stored)
             batch_refuse(batch_at(queue->waiting.next), error, reason);
-    }
 }
 
 /* ---- the owner's calls ---- */

@@ -15,11 +15,9 @@ void producer_throttle_allow(struct producer_throttle *throttle, const struct cl
     int64_t ms = client_throttled_since(batch->broker, route.node_id, &throttle->mark);
     if (ms == 0)
         return;
-    list_for_each(link, in_flight) container_of(link, struct client_batch, link)->deadline_ms += ms;
-    list_for_each(at, waiting)
-    {
-        struct client_batch *one = container_of(at, struct client_batch, link);
+    list_each(struct client_batch, client_batch, in_flight, link)
+        client_batch->deadline_ms += ms;
+    list_each(struct client_batch, one, waiting, link)
         if (!producer_throttle_outlasts(throttle, one))
             one->deadline_ms += ms;
-    }
 }

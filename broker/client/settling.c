@@ -92,9 +92,7 @@ static bool answers_take(struct settling *settling)
     bool *has_answered = memory_allocate_array(shard_count, sizeof *has_answered);
     if (has_answered == NULL)
         return false;
-    list_for_each(link, &settling->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &settling->gather.requests, link) {
         const struct transaction_fates_response *response = request->response;
         if (request->error != ERROR_NONE || response->error_code != 0 ||
             response->fates_count != settling->count)

@@ -30,11 +30,9 @@ static uint32_t partition_count(const struct client_share *share)
  * on while it finds this member's records, and a few times while it finds lower offsets. */
 static void search_end(struct client_share *share, bool goes_on)
 {
-    list_for_each(each, &share->state->deliveries)
-    {
-        if (delivery_of(each)->lock == LOCK_SOUGHT)
-            delivery_of(each)->lock = goes_on ? LOCK_LOST : LOCK_GONE;
-    }
+    list_each(struct client_delivery, delivery, &share->state->deliveries, in_member)
+        if (delivery->lock == LOCK_SOUGHT)
+            delivery->lock = goes_on ? LOCK_LOST : LOCK_GONE;
 }
 
 static void fetch_end(struct client_share *share, enum error error)
@@ -254,9 +252,7 @@ static bool search(struct client_share *share)
     struct share_peer *peer = NULL;
     int32_t partition = -1;
     uint32_t count = 0;
-    list_for_each(each, &share->state->deliveries)
-    {
-        struct client_delivery *delivery = delivery_of(each);
+    list_each(struct client_delivery, delivery, &share->state->deliveries, in_member) {
         if (delivery->lock != LOCK_LOST)
             continue;
         if (peer == NULL && (peer = peer_ready(share, delivery->partition)) != NULL)
@@ -277,8 +273,8 @@ static void fetch_in_turn(struct client_share *share, uint32_t count)
     struct share_fetching *fetching = &share->state->fetching;
     struct share_peer *next = NULL;
     uint32_t leaders = 0;
-    list_for_each(each, &share->state->peers) container_of(each, struct share_peer, link)->leads =
-        false;
+    list_each(struct share_peer, other, &share->state->peers, link)
+        other->leads = false;
     for (int32_t i = 0; i < (int32_t)partition_count(share); i++) {
         int32_t node_id = share_route(share, i).node_id;
         struct share_peer *peer = node_id < 0 ? NULL : share_peer_to(share, node_id);

@@ -144,9 +144,7 @@ void share_delivery_add(struct client_share *share, struct client_delivery *deli
 {
     struct share_member_state *state = share->state;
     delivery->acquired_ms = share_now_ms(share);
-    list_for_each_safe(link, &state->deliveries)
-    {
-        struct client_delivery *known = delivery_of(link);
+    list_each_safe(struct client_delivery, known, &state->deliveries, in_member) {
         if (known->partition != delivery->partition)
             continue;
         if (nears_window_end(&state->settings, known, delivery->offset))
@@ -211,10 +209,9 @@ static bool is_given_up(struct client_share *share, const struct client_delivery
 
 static void deliveries_check(struct client_share *share)
 {
-    list_for_each_safe(link, &share->state->deliveries)
-    {
+    list_each_safe(struct client_delivery, other, &share->state->deliveries, in_member) {
         enum error error;
-        struct client_delivery *delivery = delivery_of(link);
+        struct client_delivery *delivery = other;
         delivery_check(share, delivery);
         if (delivery->outcome != CLIENT_RENEW && delivery->sent_on == NULL &&
             is_given_up(share, delivery, &error))
@@ -378,12 +375,9 @@ bool client_share_can_delay(const struct client_share *share,
                             const struct client_delivery *delivery)
 {
     int32_t node_id = share_route(share, delivery->partition).node_id;
-    list_for_each(each, &share->state->peers)
-    {
-        const struct share_peer *peer = container_of(each, struct share_peer, link);
+    list_each(const struct share_peer, peer, &share->state->peers, link)
         if (peer->node_id == node_id && peer->epoch != 0)
             return !peer->lacks_delays;
-    }
     return true;
 }
 

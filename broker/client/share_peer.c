@@ -24,12 +24,9 @@ static struct share_peer *peer_of(struct client_request *request)
 
 struct share_peer *share_peer_to(struct client_share *share, int32_t node_id)
 {
-    list_for_each(each, &share->state->peers)
-    {
-        struct share_peer *peer = container_of(each, struct share_peer, link);
+    list_each(struct share_peer, peer, &share->state->peers, link)
         if (peer->node_id == node_id)
             return peer;
-    }
     struct share_peer *peer = memory_allocate(sizeof *peer);
     if (peer == NULL) {
         share_await_memory(share, NULL);
@@ -74,9 +71,7 @@ void share_peer_failed(struct share_peer *peer, enum error error)
     struct client_share *share = peer->share;
     peer->epoch = 0;
     share_peer_rest(peer, error);
-    list_for_each_safe(each, &share->state->deliveries)
-    {
-        struct client_delivery *delivery = delivery_of(each);
+    list_each_safe(struct client_delivery, delivery, &share->state->deliveries, in_member) {
         if (share_route(share, delivery->partition).node_id != peer->node_id)
             continue;
         delivery->is_sure = false;
@@ -153,9 +148,7 @@ static void closed(struct client_request *request)
 bool share_peers_close(struct client_share *share)
 {
     struct share_member_state *state = share->state;
-    list_for_each_safe(each, &state->peers)
-    {
-        struct share_peer *peer = container_of(each, struct share_peer, link);
+    list_each_safe(struct share_peer, peer, &state->peers, link) {
         struct share_acknowledge_request *body = NULL;
         if (peer->epoch != 0 && state->leaves && !peer->request.is_running)
             body = acknowledge_make(peer);
@@ -171,7 +164,7 @@ bool share_peers_close(struct client_share *share)
             if (peer->epoch == 0 || share_is_stopped(share))
                 client_request_cancel(&state->fetching.request);
         } else if (!peer->request.is_running) {
-            list_remove(each);
+            list_remove(&peer->link);
             memory_free(peer);
         }
     }
@@ -266,9 +259,7 @@ static void acknowledged(struct client_request *request)
     enum error whole =
         request->error != ERROR_NONE ? request->error : error_from_kafka(response->error_code);
     enum error trouble = ERROR_NONE;
-    list_for_each_safe(each, &share->state->deliveries)
-    {
-        struct client_delivery *delivery = delivery_of(each);
+    list_each_safe(struct client_delivery, delivery, &share->state->deliveries, in_member) {
         if (delivery->sent_on != peer)
             continue;
         enum error error =
@@ -311,13 +302,10 @@ static bool is_spare_release(const struct client_delivery *delivery)
 
 bool share_peer_is_releasing(const struct share_peer *peer)
 {
-    list_for_each(each, &peer->share->state->deliveries)
-    {
-        const struct client_delivery *delivery = delivery_of(each);
+    list_each(const struct client_delivery, delivery, &peer->share->state->deliveries, in_member)
         if ((is_unsure_release(peer->share, delivery) || is_spare_release(delivery)) &&
             share_route(peer->share, delivery->partition).node_id == peer->node_id)
             return true;
-    }
     return false;
 }
 
@@ -347,9 +335,7 @@ static int by_place(const void *a, const void *b)
 static uint32_t due_at(struct share_peer *peer, struct client_delivery **out)
 {
     uint32_t count = 0;
-    list_for_each(each, &peer->share->state->deliveries)
-    {
-        struct client_delivery *delivery = delivery_of(each);
+    list_each(struct client_delivery, delivery, &peer->share->state->deliveries, in_member) {
         if (!is_due(peer->share, delivery) ||
             share_route(peer->share, delivery->partition).node_id != peer->node_id ||
             (peer->share->state->fetching.on == peer && is_unsure_release(peer->share, delivery)))
@@ -457,14 +443,11 @@ static void peer_go_on(struct share_peer *peer)
 
 void share_peers_go_on(struct client_share *share)
 {
-    list_for_each(each, &share->state->deliveries)
-    {
-        int32_t node_id = share_route(share, delivery_of(each)->partition).node_id;
+    list_each(struct client_delivery, delivery, &share->state->deliveries, in_member) {
+        int32_t node_id = share_route(share, delivery->partition).node_id;
         if (node_id >= 0)
             (void)share_peer_to(share, node_id);
     }
-    list_for_each(each, &share->state->peers)
-    {
-        peer_go_on(container_of(each, struct share_peer, link));
-    }
+    list_each(struct share_peer, peer, &share->state->peers, link)
+        peer_go_on(peer);
 }

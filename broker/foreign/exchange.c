@@ -62,10 +62,8 @@ static void finish(struct task *task)
         asked->frame = running->kept->frame;
         running->kept->frame = NULL;
     }
-    list_for_each(link, &running->sent)
-    {
-        call_done(&container_of(link, struct sent, link)->call);
-    }
+    list_each(struct sent, sent, &running->sent, link)
+        call_done(&sent->call);
     asked->implementation = NULL;
     call_complete(exchange->broker->executor, asked, running->error);
     running->node->users--;
@@ -91,12 +89,9 @@ void exchange_end(struct exchange *exchange, enum error error)
     running->error = error;
     list_remove(&running->waiting);
     executor_timer_stop(exchange->broker->executor, &running->timer);
-    list_for_each(link, &running->sent)
-    {
-        struct sent *sent = container_of(link, struct sent, link);
+    list_each(struct sent, sent, &running->sent, link)
         if (sent->is_under_way)
             call_cancel(&sent->call);
-    }
     finish_consider(running);
 }
 
@@ -370,8 +365,6 @@ const struct caller_ops exchange_caller_ops = {.start = caller_start, .cancel = 
 
 void exchanges_stop(struct foreign_cluster *cluster)
 {
-    list_for_each(link, &cluster->exchanges)
-    {
-        exchange_end(&container_of(link, struct running, link)->exchange, ERROR_CLOSING);
-    }
+    list_each(struct running, other, &cluster->exchanges, link)
+        exchange_end(&other->exchange, ERROR_CLOSING);
 }

@@ -39,11 +39,9 @@ static int64_t pause_ms(uint32_t count)
 
 static bool is_awaited(const struct foreign_metadata *metadata)
 {
-    list_for_each(link, &metadata->waiting)
-    {
-        if (!refreshing_of(link)->is_repeated)
+    list_each(struct foreign_refreshing, refreshing, &metadata->waiting, link)
+        if (!refreshing->is_repeated)
             return true;
-    }
     return !list_empty(&metadata->urgent);
 }
 
@@ -99,15 +97,13 @@ static void waiting_again(struct foreign_metadata *metadata, struct list *link)
 /* The topic's part of the answer decides for all who wait for that topic. */
 static void topic_answered(struct foreign_metadata *metadata, struct slice name, enum error error)
 {
-    list_for_each_safe(link, &metadata->served)
-    {
-        struct foreign_refreshing *refreshing = refreshing_of(link);
+    list_each_safe(struct foreign_refreshing, refreshing, &metadata->served, link) {
         if (refreshing->refresh->subject != FOREIGN_TOPIC ||
             !slice_equals(refreshing->refresh->name, name) || error_is_retriable(error))
             continue;
         refreshing->error = error;
-        list_remove(link);
-        list_push(&metadata->confirming, link);
+        list_remove(&refreshing->link);
+        list_push(&metadata->confirming, &refreshing->link);
     }
 }
 
@@ -222,17 +218,15 @@ static void succeeded(struct foreign_metadata *metadata, int64_t took_ms)
         metadata->patience_ms /= 2;
     if (metadata->patience_ms < PATIENCE_MIN_MS)
         metadata->patience_ms = PATIENCE_MIN_MS;
-    list_for_each_safe(link, &metadata->served)
-    {
-        struct foreign_refreshing *refreshing = refreshing_of(link);
+    list_each_safe(struct foreign_refreshing, refreshing, &metadata->served, link) {
         if (refreshing->refresh->subject == FOREIGN_TOPIC) {
             refreshing->is_repeated = true;
-            waiting_again(metadata, link);
+            waiting_again(metadata, &refreshing->link);
             continue;
         }
         refreshing->error = ERROR_NONE;
-        list_remove(link);
-        list_push(&metadata->confirming, link);
+        list_remove(&refreshing->link);
+        list_push(&metadata->confirming, &refreshing->link);
     }
 }
 
@@ -326,15 +320,14 @@ static void body_fill(struct foreign_metadata *metadata)
     metadata->body.topics = metadata->lists_all ? NULL : WIRE_EMPTY;
     metadata->wants_brokers = false;
     metadata->wants_all = metadata->wants_all && !metadata->lists_all;
-    list_for_each_safe(link, &metadata->waiting)
-    {
-        const struct foreign_refresh *refresh = refreshing_of(link)->refresh;
+    list_each_safe(struct foreign_refreshing, refreshing, &metadata->waiting, link) {
+        const struct foreign_refresh *refresh = refreshing->refresh;
         bool is_served = refresh->subject == FOREIGN_TOPIC
                              ? !metadata->lists_all && name_add(metadata, refresh->name)
                              : metadata->lists_all || refresh->subject == FOREIGN_BROKERS;
         if (is_served) {
-            list_remove(link);
-            list_push(&metadata->served, link);
+            list_remove(&refreshing->link);
+            list_push(&metadata->served, &refreshing->link);
         }
     }
     struct list *lists[] = {&metadata->urgent, &metadata->wanted};

@@ -66,12 +66,9 @@ static void tail_grow(struct tail *tail, int64_t end_offset)
     tail->busy_until_ms = poller_now_ms(tail->poller) + BUSY_MS;
     if (!list_empty(&tail->watchings))
         tail->wanted_ms = poller_now_ms(tail->poller);
-    list_for_each_safe(link, &tail->watchings)
-    {
-        struct foreign_watching *watching = container_of(link, struct foreign_watching, link);
+    list_each_safe(struct foreign_watching, watching, &tail->watchings, link)
         if (watching->watch->offset < end_offset)
             watching_wake(watching, end_offset);
-    }
 }
 
 struct tail *tail_find(struct poller *poller, struct uuid topic_id, int32_t partition)
@@ -360,12 +357,9 @@ static void poller_due(struct timer *timer)
 
 struct poller *poller_find(struct watches *watches, int32_t node_id, bool read_uncommitted)
 {
-    list_for_each(link, &watches->pollers)
-    {
-        struct poller *poller = container_of(link, struct poller, link);
+    list_each(struct poller, poller, &watches->pollers, link)
         if (poller->node_id == node_id && poller->read_uncommitted == read_uncommitted)
             return poller;
-    }
     return NULL;
 }
 

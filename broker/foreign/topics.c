@@ -89,9 +89,7 @@ static void topic_free(struct foreign_cluster *cluster, struct foreign_topic *to
 
 void topics_expire(struct foreign_cluster *cluster)
 {
-    list_for_each_safe(link, &cluster->buried)
-    {
-        struct foreign_topic *topic = container_of(link, struct foreign_topic, buried);
+    list_each_safe(struct foreign_topic, topic, &cluster->buried, buried) {
         if (cluster_now_ms(cluster) - topic->deleted_ms < BURIED_MS)
             return;
         topic_free(cluster, topic);

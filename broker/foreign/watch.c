@@ -28,9 +28,7 @@ static void catalog_applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct watches *watches = container_of(watcher, struct watches, watcher);
     (void)index;
-    list_for_each(link, &watches->pollers)
-    {
-        struct poller *poller = container_of(link, struct poller, link);
+    list_each(struct poller, poller, &watches->pollers, link) {
         struct tail *tail, *next;
         HASH_ITER(hh, poller->tails, tail, next)
         {
@@ -141,9 +139,7 @@ void watches_stop(struct watches *watches)
         return;
     watches->is_stopped = true;
     catalog_unwatch(watches->broker->catalog, &watches->watcher);
-    list_for_each(link, &watches->pollers)
-    {
-        struct poller *poller = container_of(link, struct poller, link);
+    list_each(struct poller, poller, &watches->pollers, link) {
         executor_timer_stop(watches->broker->executor, &poller->timer);
         for (size_t i = 0; i < LANES; i++) {
             if (poller->lanes[i].is_busy)
@@ -156,11 +152,9 @@ bool watches_are_idle(const struct watches *watches)
 {
     if (watches == NULL)
         return true;
-    list_for_each(link, &watches->pollers)
-    {
-        if (poller_is_busy(container_of(link, struct poller, link)))
+    list_each(struct poller, poller, &watches->pollers, link)
+        if (poller_is_busy(poller))
             return false;
-    }
     return true;
 }
 

@@ -221,9 +221,7 @@ void group_coordinator_stop(struct group_coordinator *coordinator)
         if (group->epochs != NULL)
             epoch_group_stop_timers(group->epochs);
         executor_timer_stop(coordinator->options.executor, &group->rebalance_timer);
-        list_for_each(link, &group->members)
-        {
-            struct group_member *member = container_of(link, struct group_member, link);
+        list_each(struct group_member, member, &group->members, link) {
             member_join_answer(member, ERROR_NOT_COORDINATOR);
             member_sync_answer(member, ERROR_NOT_COORDINATOR);
             executor_timer_stop(coordinator->options.executor, &member->session_timer);
@@ -267,9 +265,8 @@ void group_shard_forget(struct group_coordinator *coordinator, int32_t shard)
 {
     table_cursors_mark_short(&coordinator->cursors);
     group_trash_forget(coordinator, shard);
-    list_for_each_safe(link, state_shards_list(&coordinator->shards, shard))
-    {
-        struct group *group = container_of(link, struct group, shard_link);
+    list_each_safe(struct group, group, state_shards_list(&coordinator->shards, shard),
+                   shard_link) {
         if (group->shard != shard)
             continue;
         if (group->writes == 0) {
@@ -445,9 +442,7 @@ void group_member_each(struct group_coordinator *coordinator, struct slice group
                                                   .client_host = other->client_host,
                                                   .metadata = SLICE_EMPTY,
                                                   .assignment = SLICE_EMPTY});
-    list_for_each(link, &group->members)
-    {
-        const struct group_member *member = container_of(link, struct group_member, link);
+    list_each(const struct group_member, member, &group->members, link) {
         const struct group_protocol *protocol =
             member_protocol(member, slice_of(group->protocol_name));
         struct group_member_view view = {

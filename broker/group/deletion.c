@@ -51,11 +51,9 @@ bool group_deletion_precede(struct group *group, const struct group_commit *comm
             topic_forget(group, commit->offsets[i].topic);
     }
     /* A transaction's offsets do not wait behind a barrier. */
-    list_for_each(link, &group->sequence)
-    {
-        if (commit->is_transactional && container_of(link, struct group_write, link)->forgets_topic)
+    list_each(struct group_write, group_write, &group->sequence, link)
+        if (commit->is_transactional && group_write->forgets_topic)
             return false;
-    }
     return true;
 }
 
@@ -65,19 +63,13 @@ void group_coordinator_topic_deleted(struct group_coordinator *coordinator, stru
         return;
     struct offset_topic *read = offset_topic_find(coordinator, topic);
     if (read != NULL) {
-        list_for_each(link, &read->readings)
-        {
-            struct group_reading *reading = container_of(link, struct group_reading, topic_link);
+        list_each(struct group_reading, reading, &read->readings, topic_link)
             if (list_empty(&reading->deleted_link))
                 list_push(&coordinator->deleted, &reading->deleted_link);
-        }
     }
     /* The index does not have the offsets of commits that are under way. */
-    list_for_each_safe(link, &coordinator->committing)
-    {
-        struct group *group = container_of(link, struct group, committing_link);
+    list_each_safe(struct group, group, &coordinator->committing, committing_link)
         if (group_is_committing(group, topic, true))
             topic_forget(group, topic);
-    }
     turn_run(coordinator);
 }

@@ -26,9 +26,8 @@ static enum error apply(struct state_shards *shards, int32_t partition,
 
 static void member_sessions_start(struct group_coordinator *coordinator, int32_t shard)
 {
-    list_for_each_safe(each, state_shards_list(&coordinator->shards, shard))
-    {
-        struct group *group = container_of(each, struct group, shard_link);
+    list_each_safe(struct group, group, state_shards_list(&coordinator->shards, shard),
+                   shard_link) {
         if (group->shard != shard || group->leaving)
             continue;
         if (group->epochs != NULL) {
@@ -36,8 +35,8 @@ static void member_sessions_start(struct group_coordinator *coordinator, int32_t
             continue;
         }
         group_become(group, group->member_count > 0 ? GROUP_STABLE : GROUP_EMPTY);
-        list_for_each(link, &group->members)
-            member_session_restart(container_of(link, struct group_member, link));
+        list_each(struct group_member, member, &group->members, link)
+            member_session_restart(member);
         if (group_is_downgraded(group)) /* The partitions of the member that left have no owner. */
             group_rebalance_prepare(group);
         group_drop_if_unused(group);
@@ -47,9 +46,8 @@ static void member_sessions_start(struct group_coordinator *coordinator, int32_t
 /* Members of a group that belongs elsewhere join again there. */
 static void leaving_members_forget(struct group_coordinator *coordinator, int32_t shard)
 {
-    list_for_each_safe(link, state_shards_list(&coordinator->shards, shard))
-    {
-        struct group *group = container_of(link, struct group, shard_link);
+    list_each_safe(struct group, group, state_shards_list(&coordinator->shards, shard),
+                   shard_link) {
         if (group->shard != shard || !group->leaving)
             continue;
         epoch_group_free(group->epochs);

@@ -14,12 +14,9 @@ struct group_member *member_find(struct group *group, struct slice id)
 
 struct group_member *member_find_instance(struct group *group, struct slice instance_id)
 {
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &group->members, link)
         if (member->instance_id != NULL && slice_equals_text(instance_id, member->instance_id))
             return member;
-    }
     return NULL;
 }
 
@@ -171,11 +168,9 @@ const struct group_protocol *member_protocol(const struct group_member *member, 
 
 bool members_all_know(const struct group *group, struct slice protocol_name)
 {
-    list_for_each(link, &group->members)
-    {
-        if (member_protocol(container_of(link, struct group_member, link), protocol_name) == NULL)
+    list_each(struct group_member, member, &group->members, link)
+        if (member_protocol(member, protocol_name) == NULL)
             return false;
-    }
     return true;
 }
 

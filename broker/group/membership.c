@@ -125,9 +125,7 @@ static void replacement_accept(struct group_member *member)
 /* Meanwhile the member may have gone, or a rebalance may have begun, which answers it. */
 static void replacement_stored(struct group_write *write, enum error error)
 {
-    list_for_each(link, &write->group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &write->group->members, link) {
         if (member->storing != write)
             continue;
         member->storing = NULL;

@@ -115,13 +115,9 @@ static struct group_pending_offset *pending_offset_make(struct group *group,
                                                         struct group_offset_entry *entry,
                                                         const struct offset_origin *origin)
 {
-    list_for_each(link, &entry->pending)
-    {
-        struct group_pending_offset *pending =
-            container_of(link, struct group_pending_offset, of_entry);
+    list_each(struct group_pending_offset, pending, &entry->pending, of_entry)
         if (pending->transaction->key.producer_id == origin->producer_id)
             return pending;
-    }
     struct group_pending_offset *pending = memory_allocate(sizeof *pending);
     if (pending == NULL)
         return NULL;

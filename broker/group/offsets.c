@@ -91,12 +91,9 @@ bool group_may_subscribe(const struct group *group, struct slice topic)
         return group_member_count(group) > 0 || group->epochs == NULL;
     if (group->epochs != NULL)
         return group->epochs->member_count > 0 && epoch_group_topic(group->epochs, topic) != NULL;
-    list_for_each(link, &group->members)
-    {
-        if (may_subscribe(container_of(link, struct group_member, link), group->protocol_name,
-                          topic))
+    list_each(struct group_member, member, &group->members, link)
+        if (may_subscribe(member, group->protocol_name, topic))
             return true;
-    }
     return false;
 }
 
@@ -335,16 +332,10 @@ enum error group_offset_each(struct group_coordinator *coordinator, struct slice
 
 /* ---- tombstones ---- */
 
-static const struct group_commit *commit_of(const struct list *link)
-{
-    return container_of(link, struct group_commit_write, link)->commit;
-}
-
 bool offset_is_being_committed(const struct group *group, const struct group_offset_entry *entry)
 {
-    list_for_each(link, &group->commits)
-    {
-        const struct group_commit *commit = commit_of(link);
+    list_each(const struct group_commit_write, pending, &group->commits, link) {
+        const struct group_commit *commit = pending->commit;
         for (uint32_t i = 0; i < commit->offset_count; i++) {
             const struct group_offset *offset = &commit->offsets[i];
             if (offset->partition == entry->partition && offset->error == ERROR_NONE &&
@@ -357,9 +348,8 @@ bool offset_is_being_committed(const struct group *group, const struct group_off
 
 bool group_is_committing(const struct group *group, struct slice topic, bool with_copies)
 {
-    list_for_each(link, &group->commits)
-    {
-        const struct group_commit *commit = commit_of(link);
+    list_each(const struct group_commit_write, pending, &group->commits, link) {
+        const struct group_commit *commit = pending->commit;
         for (uint32_t i = 0; (with_copies || !commit->is_copy) && i < commit->offset_count; i++)
             if (slice_equals(commit->offsets[i].topic, topic))
                 return true;
@@ -387,9 +377,8 @@ enum error group_write_tombstones_of_topic(struct group_write *write, struct sli
             error = group_write_offset(write, &offset, true);
         }
     }
-    list_for_each(link, &group->commits)
-    {
-        const struct group_commit *commit = commit_of(link);
+    list_each(const struct group_commit_write, pending, &group->commits, link) {
+        const struct group_commit *commit = pending->commit;
         for (uint32_t i = 0; i < commit->offset_count && error == ERROR_NONE; i++) {
             const struct group_offset *offset = &commit->offsets[i];
             if (offset->error == ERROR_NONE && is_of_topic(offset, topic) &&

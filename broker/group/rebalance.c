@@ -13,20 +13,15 @@ static struct executor *executor_of(const struct group *group)
 static int32_t max_rebalance_timeout_ms(const struct group *group)
 {
     int32_t longest = 0;
-    list_for_each(link, &group->members)
-    {
-        const struct group_member *member = container_of(link, struct group_member, link);
+    list_each(const struct group_member, member, &group->members, link)
         if (member->rebalance_timeout_ms > longest)
             longest = member->rebalance_timeout_ms;
-    }
     return longest;
 }
 
 static void members_each_sync_answer(struct group *group, enum error error)
 {
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &group->members, link) {
         member->pending_sync = false;
         if (member->sync != NULL) {
             member_sync_answer(member, error);
@@ -37,11 +32,9 @@ static void members_each_sync_answer(struct group *group, enum error error)
 
 static bool everybody_joined(const struct group *group)
 {
-    list_for_each(link, &group->members)
-    {
-        if (container_of(link, struct group_member, link)->join == NULL)
+    list_each(struct group_member, member, &group->members, link)
+        if (member->join == NULL)
             return false;
-    }
     return group->pending == NULL;
 }
 
@@ -73,8 +66,8 @@ static const struct group_protocol *choose_protocol(const struct group *group)
     if (votes != NULL && candidates != NULL) {
         for (uint32_t i = 0; i < count; i++)
             candidates[i] = members_all_know(group, first->protocols[i].name);
-        list_for_each(link, &group->members)
-            member_vote(container_of(link, struct group_member, link), first, candidates, votes);
+        list_each(struct group_member, member, &group->members, link)
+            member_vote(member, first, candidates, votes);
         uint32_t chosen = 0;
         for (uint32_t i = 1; i < count; i++)
             chosen = votes[i] > votes[chosen] ? i : chosen;
@@ -103,12 +96,9 @@ static bool choose_leader(struct group *group)
         group->leader_id == NULL ? NULL : member_find(group, slice_of(group->leader_id));
     if (leader != NULL && leader->join != NULL)
         return true;
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &group->members, link)
         if (member->join != NULL)
             return set_text(&group->leader_id, slice_of(member->id));
-    }
     return false;
 }
 
@@ -117,9 +107,7 @@ static bool fill_members(struct group *group, struct group_join *join)
     join->members = arena_allocate_array(join->arena, group->member_count, sizeof *join->members);
     if (join->members == NULL)
         return false;
-    list_for_each(link, &group->members)
-    {
-        const struct group_member *member = container_of(link, struct group_member, link);
+    list_each(const struct group_member, member, &group->members, link) {
         const struct group_protocol *protocol =
             member_protocol(member, slice_of(group->protocol_name));
         struct group_join_member *view = &join->members[join->member_count++];
@@ -174,9 +162,7 @@ static void sync_phase_over(struct timer *timer)
 {
     struct group *group = container_of(timer, struct group, rebalance_timer);
     bool removed = false;
-    list_for_each_safe(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each_safe(struct group_member, member, &group->members, link) {
         if (!member->pending_sync)
             continue;
         member_join_answer(member, ERROR_UNKNOWN_MEMBER_ID);
@@ -194,9 +180,7 @@ static void begin_generation(struct group *group)
     if (protocol == NULL || !set_text(&group->protocol_name, protocol->name) ||
         !choose_leader(group)) {
         /* Out of memory: everybody is sent to try again. */
-        list_for_each(link, &group->members)
-        {
-            struct group_member *member = container_of(link, struct group_member, link);
+        list_each(struct group_member, member, &group->members, link) {
             member_join_answer(member, ERROR_COORDINATOR_NOT_AVAILABLE);
             member_session_restart(member);
         }
@@ -206,9 +190,7 @@ static void begin_generation(struct group *group)
     group->rebalance_timer.fire = sync_phase_over;
     executor_timer_start(executor_of(group), &group->rebalance_timer,
                          max_rebalance_timeout_ms(group));
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &group->members, link) {
         member->pending_sync = true;
         if (member->join != NULL)
             group_join_accept(member);
@@ -224,9 +206,7 @@ static void complete_join(struct group *group)
     executor_timer_stop(executor_of(group), &group->rebalance_timer);
     group->initial_delay = false;
     uint32_t joined = 0;
-    list_for_each_safe(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each_safe(struct group_member, member, &group->members, link) {
         if (member->join != NULL)
             joined++;
         else if (member->instance_id == NULL)
@@ -331,9 +311,7 @@ void group_member_remove(struct group_member *member, enum error error)
 
 void group_dismiss_classic(struct group *group)
 {
-    list_for_each_safe(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each_safe(struct group_member, member, &group->members, link) {
         member_join_answer(member, ERROR_REBALANCE_IN_PROGRESS);
         member_sync_answer(member, ERROR_REBALANCE_IN_PROGRESS);
         member_free(member);
@@ -359,11 +337,9 @@ static void assignment_stored(struct group_write *write, enum error error)
     executor_timer_stop(executor_of(group), &group->rebalance_timer);
     group_become(group, GROUP_STABLE);
     bool stragglers = false;
-    list_for_each(link, &group->members) stragglers |=
-        container_of(link, struct group_member, link)->pending_sync;
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, group_member, &group->members, link)
+        stragglers |= group_member->pending_sync;
+    list_each(struct group_member, member, &group->members, link) {
         if (member->sync != NULL) {
             member_sync_answer(member, ERROR_NONE);
             member_session_restart(member);
@@ -389,12 +365,9 @@ static struct slice assignment_for(const struct group_sync *sync, const char *me
 enum error group_sync_begin(struct group *group, const struct group_sync *sync)
 {
     enum error error = ERROR_NONE;
-    list_for_each(link, &group->members)
-    {
-        struct group_member *member = container_of(link, struct group_member, link);
+    list_each(struct group_member, member, &group->members, link)
         if (error == ERROR_NONE)
             error = member_set_assignment(member, assignment_for(sync, member->id));
-    }
     struct group_write *write = error == ERROR_NONE ? group_write_new(group) : NULL;
     if (write == NULL)
         return ERROR_COORDINATOR_NOT_AVAILABLE;

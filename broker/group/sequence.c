@@ -124,12 +124,9 @@ void group_sequence_abandon(struct group *group)
 
 static bool has_writes(struct group_coordinator *coordinator, int32_t shard)
 {
-    list_for_each(link, state_shards_list(&coordinator->shards, shard))
-    {
-        struct group *group = container_of(link, struct group, shard_link);
+    list_each(struct group, group, state_shards_list(&coordinator->shards, shard), shard_link)
         if (group->shard == shard && !group->leaving && group->writes > 0)
             return true;
-    }
     return false;
 }
 

@@ -173,9 +173,7 @@ static enum error fill_value(const struct group *group, struct arena *arena,
     value->members = arena_allocate_array(arena, group->member_count, sizeof *value->members);
     if (value->members == NULL)
         return ERROR_OUT_OF_MEMORY;
-    list_for_each(link, &group->members)
-    {
-        const struct group_member *member = container_of(link, struct group_member, link);
+    list_each(const struct group_member, member, &group->members, link) {
         const struct group_protocol *protocol =
             member_protocol(member, slice_of(group->protocol_name));
         struct group_metadata_value_member_metadata *stored =

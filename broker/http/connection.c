@@ -259,11 +259,9 @@ void http_connection_close(struct http_connection *connection)
 static void close_oldest(struct http_server *server)
 {
     struct list *oldest = server->connections.next;
-    list_for_each(link, &server->connections)
-    {
-        enum http_phase phase = container_of(link, struct http_connection, link)->phase;
-        if (phase != HTTP_ANSWERING && phase != HTTP_SENDING) {
-            oldest = link;
+    list_each(struct http_connection, connection, &server->connections, link) {
+        if (connection->phase != HTTP_ANSWERING && connection->phase != HTTP_SENDING) {
+            oldest = &connection->link;
             break;
         }
     }

@@ -48,9 +48,7 @@ static void make_room(struct http_connection *connection)
     charge(&server->held.heads, &call->held.heads, call->reader.head_bytes);
     charge(&server->held.bodies, &call->held.bodies, call->reader.body.size);
     http_connection_note_progress(connection);
-    list_for_each(link, &server->connections)
-    {
-        struct http_connection *other = container_of(link, struct http_connection, link);
+    list_each(struct http_connection, other, &server->connections, link) {
         bool heads_exceed = server->held.heads > server->options.limits.bodies_bytes;
         bool bodies_exceed = server->held.bodies > server->options.limits.bodies_bytes;
         if (!heads_exceed && !bodies_exceed)

@@ -25,11 +25,9 @@ static void drop_unread_responses(struct http_server *server)
 {
     size_t total = 0;
     server->responded_bytes = 0;
-    list_for_each(link, &server->connections) total +=
-        unsent_bytes(container_of(link, struct http_connection, link));
-    list_for_each(link, &server->connections)
-    {
-        struct http_connection *connection = container_of(link, struct http_connection, link);
+    list_each(struct http_connection, http_connection, &server->connections, link)
+        total += unsent_bytes(http_connection);
+    list_each(struct http_connection, connection, &server->connections, link) {
         size_t unsent = unsent_bytes(connection);
         if (total > server->options.limits.unsent_bytes && unsent > 0) {
             total -= unsent;

@@ -361,9 +361,7 @@ enum error log_ask_file(struct log *log, struct segment *segment, struct log_loo
 static struct list *checks_share(struct log_questions *questions, bool is_urgent)
 {
     struct list *awaited = NULL;
-    list_for_each_safe(link, &questions->open)
-    {
-        struct asked *asked = container_of(link, struct asked, link);
+    list_each_safe(struct asked, asked, &questions->open, link) {
         const struct question *question = &asked->question;
         if (!question->is_shared)
             continue;
@@ -377,7 +375,7 @@ static struct list *checks_share(struct log_questions *questions, bool is_urgent
             continue;
         }
         awaited = &other->waiters;
-        list_remove(link);
+        list_remove(&asked->link);
         asked_drop(questions, asked);
     }
     return awaited;
@@ -402,11 +400,10 @@ static void checks_publish(struct log_questions *questions)
 
 static void questions_answer(struct log_questions *questions, bool may_wait)
 {
-    list_for_each_safe(link, &questions->open)
-    {
-        if (!asked_run(container_of(link, struct asked, link), may_wait))
+    list_each_safe(struct asked, other, &questions->open, link) {
+        if (!asked_run(other, may_wait))
             return;
-        list_remove(link);
+        list_remove(&other->link);
     }
     questions->weight = 0;
     questions->checked_bytes = 0;

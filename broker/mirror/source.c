@@ -174,12 +174,9 @@ static enum error attempt_begin(struct source *source)
 
 static struct source *source_find(struct mirrors *mirrors, const char *client)
 {
-    list_for_each(link, &mirrors->sources)
-    {
-        struct source *source = container_of(link, struct source, link);
+    list_each(struct source, source, &mirrors->sources, link)
         if (!source->shown.is_closed && strcmp(source->client, client) == 0)
             return source;
-    }
     return NULL;
 }
 
@@ -257,10 +254,8 @@ void mirror_source_redial(struct mirrors *mirrors, const char *client)
 
 static void sources_stop(struct mirrors *mirrors)
 {
-    list_for_each_safe(link, &mirrors->sources)
-    {
-        source_close(container_of(link, struct source, link));
-    }
+    list_each_safe(struct source, other, &mirrors->sources, link)
+        source_close(other);
 }
 
 static bool sources_idle(const struct mirrors *mirrors)

@@ -26,11 +26,9 @@ static bool look(struct connection *connection)
 static void looks_due(uv_timer_t *timer)
 {
     struct io_loop *loop = timer->data;
-    list_for_each_safe(link, &loop->watched)
-    {
-        if (!look(container_of(link, struct connection, watched)))
-            list_remove(link);
-    }
+    list_each_safe(struct connection, connection, &loop->watched, watched)
+        if (!look(connection))
+            list_remove(&connection->watched);
     if (list_empty(&loop->watched))
         (void)uv_timer_stop(timer);
     loop_settle(loop);

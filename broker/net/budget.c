@@ -63,9 +63,7 @@ static bool holds_too_much(const struct io_loop *loop, size_t most)
 /* Closes connections that hold at least `least`, until all together hold `goal`. */
 static void close_large(struct io_loop *loop, size_t least, size_t goal)
 {
-    list_for_each_safe(link, &loop->connections)
-    {
-        struct connection *connection = container_of(link, struct connection, link);
+    list_each_safe(struct connection, connection, &loop->connections, link) {
         if (connection->held_bytes < least || !holds_too_much(loop, goal))
             continue;
         report(REPORT_WARNING, "connection_closed", "",

@@ -122,9 +122,7 @@ static void connection_poll_closed(uv_handle_t *handle)
 /* Drops every answer not sent, and requests not started. A load still needs the answers' files. */
 static void exchanges_drop(struct connection *connection)
 {
-    list_for_each_safe(link, &connection->exchanges)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, link);
+    list_each_safe(struct exchange, exchange, &connection->exchanges, link) {
         if (exchange->state == EXCHANGE_STARTED || exchange->is_deferred ||
             (exchange->state == EXCHANGE_ANSWERED && connection->is_loading))
             continue;

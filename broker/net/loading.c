@@ -41,9 +41,7 @@ enum error loading_report(const struct connection *connection, struct storage_fi
 static size_t ranges_find(struct connection *connection, struct load *load)
 {
     size_t count = 0, before = 0;
-    list_for_each(link, &connection->exchanges)
-    {
-        const struct exchange *exchange = container_of(link, struct exchange, link);
+    list_each(const struct exchange, exchange, &connection->exchanges, link) {
         if (exchange->state != EXCHANGE_ANSWERED)
             break;
         for (const struct chunk *chunk = exchange->outgoing.first; chunk != NULL;

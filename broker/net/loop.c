@@ -264,8 +264,8 @@ static void sweep_fired(uv_timer_t *timer)
 {
     struct io_loop *loop = timer->data;
     int64_t now_ms = loop_now_ms(loop);
-    list_for_each_safe(link, &loop->connections)
-        connection_check_deadlines(container_of(link, struct connection, link), now_ms);
+    list_each_safe(struct connection, connection, &loop->connections, link)
+        connection_check_deadlines(connection, now_ms);
     loop_settle(loop);
     if (loop->idle_sweeps++ > 0)
         spare_buffers_free(loop);
@@ -332,8 +332,8 @@ void loop_connection_gone(struct io_loop *loop)
 static void drain_fired(uv_timer_t *timer)
 {
     struct io_loop *loop = timer->data;
-    list_for_each_safe(link, &loop->connections)
-        connection_close(container_of(link, struct connection, link));
+    list_each_safe(struct connection, connection, &loop->connections, link)
+        connection_close(connection);
     loop_settle(loop);
 }
 
@@ -353,9 +353,7 @@ static void loop_begin_closing(struct io_loop *loop)
         return;
     }
     (void)uv_timer_start(&loop->drain, drain_fired, (uint64_t)loop->net->grace_ms, 0);
-    list_for_each_safe(link, &loop->connections)
-    {
-        struct connection *connection = container_of(link, struct connection, link);
+    list_each_safe(struct connection, connection, &loop->connections, link) {
         connection_finish(connection);
         connection_cancel(connection, false);
     }
@@ -366,9 +364,7 @@ static void loop_begin_closing(struct io_loop *loop)
  * request to remove the password. */
 static void end_revoked(struct io_loop *loop)
 {
-    list_for_each_safe(link, &loop->connections)
-    {
-        struct connection *connection = container_of(link, struct connection, link);
+    list_each_safe(struct connection, connection, &loop->connections, link) {
         if (connection->login == NULL || !atomic_load(&connection->login->is_revoked))
             continue;
         if (connection->state == CONNECTION_OPEN) {

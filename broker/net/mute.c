@@ -21,9 +21,7 @@ static void mutes_fired(uv_timer_t *timer)
     struct io_loop *loop = timer->data;
     int64_t now_ms = loop_now_ms(loop);
     int64_t next_ms = INT64_MAX;
-    list_for_each_safe(link, &loop->muted)
-    {
-        struct connection *connection = container_of(link, struct connection, muted);
+    list_each_safe(struct connection, connection, &loop->muted, muted) {
         if (connection->muted_until_ms > now_ms) {
             if (connection->muted_until_ms < next_ms)
                 next_ms = connection->muted_until_ms;

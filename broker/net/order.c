@@ -108,16 +108,14 @@ void order_release_early(struct io_loop *loop)
     if (!loop->has_early_clients || atomic_load(&loop->net->holds_clients))
         return;
     loop->has_early_clients = false;
-    list_for_each(link, &loop->connections)
-        order_release(container_of(link, struct connection, link));
+    list_each(struct connection, connection, &loop->connections, link)
+        order_release(connection);
 }
 
 void connection_cancel(struct connection *connection, bool all)
 {
     bool inside = false;
-    list_for_each(link, &connection->exchanges)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, link);
+    list_each(struct exchange, exchange, &connection->exchanges, link) {
         if (exchange->state == EXCHANGE_ANSWERED || (!all && exchange_outlives_sender(exchange)))
             continue;
         if (exchange->state == EXCHANGE_WAITING) {

@@ -84,9 +84,7 @@ static void gather(struct connection *connection, struct gathered *ret_gathered)
     ret_gathered->size = 0;
     ret_gathered->copied = 0;
     ret_gathered->file_follows = false;
-    list_for_each(link, &connection->exchanges)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, link);
+    list_each(struct exchange, exchange, &connection->exchanges, link) {
         if (exchange->state != EXCHANGE_ANSWERED)
             return;
         for (struct chunk *chunk = exchange->outgoing.first; chunk != NULL; chunk = chunk->next) {
@@ -262,9 +260,7 @@ static size_t copy_chunk(struct connection *connection, const struct chunk *chun
 static size_t copy_records(struct connection *connection, size_t room, enum error *ret_error)
 {
     size_t used = 0;
-    list_for_each(link, &connection->exchanges)
-    {
-        const struct exchange *exchange = container_of(link, struct exchange, link);
+    list_each(const struct exchange, exchange, &connection->exchanges, link) {
         if (exchange->state != EXCHANGE_ANSWERED)
             break;
         for (const struct chunk *chunk = exchange->outgoing.first; chunk != NULL;

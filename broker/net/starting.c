@@ -64,8 +64,8 @@ static void checks_run(struct work *work)
     struct io_loop *loop = container_of(work, struct io_loop, checks.work);
     struct codec_context codecs;
     codec_context_init(&codecs);
-    list_for_each(link, &loop->checking)
-        exchange_prepare(container_of(link, struct exchange, step), &codecs, NULL);
+    list_each(struct exchange, exchange, &loop->checking, step)
+        exchange_prepare(exchange, &codecs, NULL);
     codec_context_done(&codecs);
 }
 
@@ -97,12 +97,10 @@ void starting_run(struct io_loop *loop)
     list_move(&loop->starting, &starting);
     loop->starting_bytes = 0;
     monitor_enter(loop->net->monitor);
-    list_for_each(link, &starting) exchange_admit(container_of(link, struct exchange, step));
+    list_each(struct exchange, other, &starting, step)
+        exchange_admit(other);
     monitor_leave(loop->net->monitor);
-    list_for_each(link, &starting)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, step);
+    list_each(struct exchange, exchange, &starting, step)
         exchange_prepare(exchange, &loop->codecs, effort_of(exchange->connection));
-    }
     start_each(loop, &starting);
 }

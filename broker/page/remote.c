@@ -194,9 +194,7 @@ enum error remote_members_take(struct picture *picture, struct monitor *monitor,
     if (!is_needed)
         return ERROR_NONE;
     enum error error = remote_gather_take(&requests, monitor, broker, describe_send, picture);
-    list_for_each(link, &requests.gather.requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
+    list_each(struct client_request, request, &requests.gather.requests, link) {
         remote_note_failure(picture, request->target.node_id, request->error);
         if (error == ERROR_NONE && request->error == ERROR_NONE)
             error = answer_copy(picture, request);
@@ -275,9 +273,7 @@ enum error remote_groups_take(struct picture *picture, struct monitor *monitor,
     waiter_leave_and_wait(&waiter, monitor);
     enum error error = list.error == ERROR_NONE ? groups_copy(picture, &list) : list.error;
     picture->groups_missing = picture->groups_missing || list.leaderless > 0;
-    list_for_each(link, &list.gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &list.gather.requests, link) {
         picture->groups_missing = picture->groups_missing || request->error != ERROR_NONE;
         remote_note_failure(picture, request->target.node_id, request->error);
     }

@@ -103,9 +103,7 @@ enum error shares_take(struct picture *picture, struct monitor *monitor, struct 
     if (!is_needed)
         return ERROR_NONE;
     enum error error = remote_gather_take(&requests, monitor, broker, nodes_ask, picture);
-    list_for_each(link, &requests.gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &requests.gather.requests, link) {
         /* A time-out does not mark the node as silent: it may have waited for a third one. */
         if (error == ERROR_NONE && request->error == ERROR_NONE)
             error = answer_copy(picture, request);

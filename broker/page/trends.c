@@ -148,9 +148,7 @@ enum error trends_take(struct trends *trends, struct picture *picture, struct mo
         node_add(&fetching, picture->node_id, own);
     }
     enum error error = remote_gather_take(&requests, monitor, broker, requests_send, &fetching);
-    list_for_each(link, &requests.gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &requests.gather.requests, link) {
         const struct text_stat_response *response = request->response;
         remote_note_failure(picture, request->target.node_id, request->error);
         if (error == ERROR_NONE && request->error == ERROR_NONE)

@@ -268,12 +268,9 @@ static bool waits_behind_held(struct partition *partition, const struct partitio
 {
     if (append->marker == NULL || !partition_has_local_limit(partition))
         return !list_empty(&partition->queue.held);
-    list_for_each(link, &partition->queue.held)
-    {
-        const struct partition_append *held = container_of(link, struct partition_append, link);
+    list_each(const struct partition_append, held, &partition->queue.held, link)
         if (held->facts.header.producer_id == append->marker->producer_id)
             return true;
-    }
     return false;
 }
 
@@ -353,12 +350,9 @@ void partition_table_refused(struct partition_table *table, int32_t partition_in
 
 static void appends_hasten(struct executor *executor, struct list *appends)
 {
-    list_for_each(link, appends)
-    {
-        struct partition_append *append = container_of(link, struct partition_append, link);
+    list_each(struct partition_append, append, appends, link)
         if (timer_running(&append->timer))
             executor_timer_start(executor, &append->timer, 0);
-    }
 }
 
 static void appends_time_out(void *context, struct partition *partition)

@@ -77,9 +77,7 @@ static void round_run(struct work *work)
     struct partition_table *table = container_of(work, struct partition_table, writer.work);
     struct directory_writer *writer = &table->writer;
     log_checkpoint_run(table->options.directory, &writer->checkpoint);
-    list_for_each(link, &writer->moves_served)
-    {
-        struct directory_move *move = move_at(link);
+    list_each(struct directory_move, move, &writer->moves_served, link) {
         char from[MOVE_PATH_BYTES], to[MOVE_PATH_BYTES];
         directory_move_paths(move, from, to);
         move->error =
@@ -147,17 +145,16 @@ static void round_begin(struct task *task)
     writer->is_running = true;
     list_move(&writer->waits, &writer->waits_served);
     uint32_t left = executor_turn_size(table->options.executor, MOVES_IN_A_ROUND);
-    list_for_each_safe(link, &writer->moves)
-    {
-        if (move_at(link)->is_held)
+    list_each_safe(struct directory_move, move, &writer->moves, link) {
+        if (move->is_held)
             continue;
         if (left == 0) {
             checkpoint_ask(table);
             break;
         }
         left--;
-        list_remove(link);
-        list_push(&writer->moves_served, link);
+        list_remove(&move->link);
+        list_push(&writer->moves_served, &move->link);
     }
     if (log_checkpoint_begin(table->options.directory, &writer->checkpoint) ||
         !list_empty(&writer->moves_served))
@@ -225,13 +222,10 @@ void directory_move_release(struct partition_table *table, struct directory_move
 
 static bool moves_name(const struct list *moves, const struct partition *partition)
 {
-    list_for_each(link, moves)
-    {
-        const struct directory_move *move = container_of(link, struct directory_move, name_link);
+    list_each(const struct directory_move, move, moves, name_link)
         if (move->index == partition->index &&
             strcmp(move->topic, partition->topic->directory) == 0)
             return true;
-    }
     return false;
 }
 

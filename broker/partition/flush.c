@@ -99,9 +99,8 @@ static void piece_run(struct work *work)
     struct sync_together *piece = &table->flush.piece;
     if (piece->count > 1)
         sync_write_back_together(table->options.storage, piece);
-    list_for_each(link, &piece->members)
-    {
-        struct log_sync *sync = container_of(link, struct partition, sync_link)->sync;
+    list_each(struct partition, other, &piece->members, sync_link) {
+        struct log_sync *sync = other->sync;
         if (!piece->whole && sync->error == ERROR_NONE)
             log_sync_run(sync);
     }

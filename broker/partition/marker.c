@@ -99,11 +99,8 @@ static bool may_end(const struct partition_marker *marker, const struct partitio
 
 void guards_break(struct partition *partition, const struct partition_marker *marker)
 {
-    list_for_each(link, &partition->guards)
-    {
-        struct partition_guard *guard = container_of(link, struct partition_guard, link);
+    list_each(struct partition_guard, guard, &partition->guards, link)
         guard->is_broken = guard->is_broken || may_end(marker, guard);
-    }
 }
 
 void guards_abandon(struct partition *partition)

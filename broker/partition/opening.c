@@ -241,11 +241,10 @@ static void batch_run(struct work *work)
     struct executor *executor = first->options.executor;
     int64_t until_ms = executor_monotonic_ms(executor) + BATCH_MS;
     opening_run(first);
-    list_for_each(link, &first->batch)
-    {
+    list_each(struct opening, other, &first->batch, link) {
         if (executor_monotonic_ms(executor) > until_ms)
             break;
-        opening_run(container_of(link, struct opening, link));
+        opening_run(other);
     }
 }
 

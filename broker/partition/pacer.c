@@ -87,11 +87,10 @@ static void look(struct pacer *pacer)
     int64_t now_ms = executor_monotonic_ms(pacer->executor);
     ASSERT(!list_empty(&pacer->waiting));
     pacer->has_gap = false;
-    list_for_each(link, &pacer->waiting)
-    {
-        uint32_t urgency = urgency_of(pacer, job_at(link));
-        if (urgency == PACE_URGENT || now_ms - job_at(link)->begun_ms >= WAIT_MS_MAX) {
-            turn_give(pacer, job_at(link));
+    list_each(struct paced_job, job, &pacer->waiting, link) {
+        uint32_t urgency = urgency_of(pacer, job);
+        if (urgency == PACE_URGENT || now_ms - job->begun_ms >= WAIT_MS_MAX) {
+            turn_give(pacer, job);
             return;
         }
         highest = urgency > highest ? urgency : highest;

@@ -25,11 +25,6 @@ struct grant {
     bool is_used;   /* Since the last look. */
 };
 
-static struct grant *grant_at(struct list *link)
-{
-    return container_of(link, struct grant, link);
-}
-
 static bool is_lending(const struct grant *grant)
 {
     return grant->loan.partition != NULL;
@@ -87,9 +82,7 @@ static void grants_look(struct timer *timer)
     struct partition_table *table =
         container_of(timer, struct partition_table, preallocation.timer);
     uint64_t bytes = step_bytes(table);
-    list_for_each(link, &table->preallocation.grants)
-    {
-        struct grant *grant = grant_at(link);
+    list_each(struct grant, grant, &table->preallocation.grants, link) {
         if (!is_lending(grant) && (!grant->is_used || grant->bytes > 2 * bytes))
             step_ask(grant, 0);
         grant->is_used = false;
@@ -100,11 +93,9 @@ static void grants_look(struct timer *timer)
 
 static struct grant *grant_find(const struct partition *partition)
 {
-    list_for_each(link, &partition->table->preallocation.grants)
-    {
-        if (grant_at(link)->partition == partition)
-            return grant_at(link);
-    }
+    list_each(struct grant, other, &partition->table->preallocation.grants, link)
+        if (other->partition == partition)
+            return other;
     return NULL;
 }
 
@@ -155,9 +146,7 @@ void preallocation_start(struct partition_table *table)
 void preallocation_stop(struct partition_table *table)
 {
     executor_timer_stop(table->options.executor, &table->preallocation.timer);
-    list_for_each_safe(link, &table->preallocation.grants)
-    {
-        if (!is_lending(grant_at(link)))
-            grant_free(grant_at(link));
-    }
+    list_each_safe(struct grant, other, &table->preallocation.grants, link)
+        if (!is_lending(other))
+            grant_free(other);
 }

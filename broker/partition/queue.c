@@ -89,11 +89,9 @@ struct queued_batch *queue_find(struct partition *partition, int64_t base_offset
 {
     struct list *lists[] = {&partition->queue.waiting, &partition->queue.running};
     for (int i = 0; i < 2; i++) {
-        list_for_each(link, lists[i])
-        {
-            if (batch_at(link)->facts.header.base_offset == base_offset)
-                return batch_at(link);
-        }
+        list_each(struct queued_batch, batch, lists[i], link)
+            if (batch->facts.header.base_offset == base_offset)
+                return batch;
     }
     return NULL;
 }
@@ -356,9 +354,8 @@ static enum error write_waiting(struct partition *partition)
     struct log_queue *queue = &partition->queue;
     const struct batch_facts *batches[WRITE_LOOK_MAX];
     uint32_t count = 0;
-    list_for_each(link, &queue->waiting)
-    {
-        batches[count++] = &batch_at(link)->facts;
+    list_each(struct queued_batch, batch, &queue->waiting, link) {
+        batches[count++] = &batch->facts;
         if (count == WRITE_LOOK_MAX)
             break;
     }
@@ -499,11 +496,9 @@ void queue_revoke(struct partition *partition, enum error error)
     if (queue->write != NULL)
         queue->revoked = error;
     /* They are answered when the write ends. Their successors may come before that. */
-    list_for_each(link, &queue->running)
-    {
-        refusals_note(&partition->table->refusals, partition_index(partition),
-                      &batch_at(link)->facts.header, error);
-    }
+    list_each(struct queued_batch, batch, &queue->running, link)
+        refusals_note(&partition->table->refusals, partition_index(partition), &batch->facts.header,
+                      error);
     producer_state_clear(&queue->producers);
 }
 

@@ -196,9 +196,8 @@ static bool due_fill(struct partition_table *table)
 static void due_retain(struct partition_table *table)
 {
     uint32_t left = executor_turn_size(table->options.executor, PARTITIONS_IN_A_TURN);
-    list_for_each_safe(link, &table->retention.due)
-    {
-        retain(container_of(link, struct partition, retention_link));
+    list_each_safe(struct partition, partition, &table->retention.due, retention_link) {
+        retain(partition);
         if (--left == 0 || table->retention.partition != NULL)
             break;
     }

@@ -16,11 +16,8 @@ enum { TAKEOVER_MS = 90000 };
 
 void partition_tell(struct partition *partition, unsigned kinds)
 {
-    list_for_each(link, &partition->news)
-    {
-        struct partition_news *news = container_of(link, struct partition_news, link);
+    list_each(struct partition_news, news, &partition->news, link)
         news->changed(news, kinds);
-    }
 }
 
 void partition_news_add(struct partition *partition, struct partition_news *news)

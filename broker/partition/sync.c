@@ -247,30 +247,20 @@ static uint32_t syncs_in_a_turn(const struct partition_table *table)
                           : executor_turn_size(table->options.executor, SYNCS_IN_A_TURN);
 }
 
-static struct log_sync *sync_of(struct list *link)
-{
-    return container_of(link, struct partition, sync_link)->sync;
-}
-
 void sync_write_back_together(struct storage *storage, struct sync_together *together)
 {
     together->whole = storage_can_sync_all(storage, together->count);
-    list_for_each(link, &together->members)
-    {
-        log_sync_write_back(sync_of(link), false);
-    }
-    list_for_each(link, &together->members)
-    {
-        log_sync_write_back(sync_of(link), true);
-    }
+    list_each(struct partition, member, &together->members, sync_link)
+        log_sync_write_back(member->sync, false);
+    list_each(struct partition, member, &together->members, sync_link)
+        log_sync_write_back(member->sync, true);
     if (!together->whole)
         return;
     enum error error = storage_sync_all(storage);
-    list_for_each(link, &together->members)
-    {
-        if (sync_of(link)->error == ERROR_NONE)
-            sync_of(link)->error = error;
-        log_sync_conclude(sync_of(link));
+    list_each(struct partition, member, &together->members, sync_link) {
+        if (member->sync->error == ERROR_NONE)
+            member->sync->error = error;
+        log_sync_conclude(member->sync);
     }
 }
 
@@ -301,8 +291,9 @@ static void together_done(struct work *work)
     table->together.under_way = false;
     struct list *link;
     while ((link = list_take(&members)) != NULL) {
-        if (table->together.whole || sync_of(link)->error != ERROR_NONE)
-            sync_finish(container_of(link, struct partition, sync_link));
+        struct partition *member = container_of(link, struct partition, sync_link);
+        if (table->together.whole || member->sync->error != ERROR_NONE)
+            sync_finish(member);
         else
             list_push(&each, link);
     }

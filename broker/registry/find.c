@@ -372,13 +372,9 @@ void registry_referrer_each(const struct registry *registry, const struct regist
 {
     for (const struct stored_reference *at = NULL;
          (at = reference_next(registry, version, at)) != NULL;) {
-        list_for_each(link, &at->from->shown.versions)
-        {
-            const struct registry_version *referrer =
-                container_of(link, struct registry_version, of_schema);
+        list_each(const struct registry_version, referrer, &at->from->shown.versions, of_schema)
             if (with_deleted || !referrer->is_deleted)
                 each(context, referrer);
-        }
     }
 }
 
@@ -388,14 +384,10 @@ const struct registry_version *referrer_find(const struct registry *registry,
 {
     for (const struct stored_reference *at = NULL;
          (at = reference_next(registry, version, at)) != NULL;) {
-        list_for_each(link, &at->from->shown.versions)
-        {
-            const struct registry_version *referrer =
-                container_of(link, struct registry_version, of_schema);
+        list_each(const struct registry_version, referrer, &at->from->shown.versions, of_schema)
             if ((with_deleted || !referrer->is_deleted) &&
                 (except == NULL || !scope_has(*except, referrer->subject->name)))
                 return referrer;
-        }
     }
     return NULL;
 }

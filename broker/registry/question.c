@@ -37,10 +37,8 @@ static void holders_give(struct registry_question *question)
                    question->is_key ? "key" : "value");
     if (registry_version_with(question->registry, schema, slice_of(own)) != NULL)
         word_give(question, slice_of(own)); /* It may be an alias. */
-    list_for_each(link, &schema->versions)
-    {
-        word_give(question, container_of(link, struct registry_version, of_schema)->subject->name);
-    }
+    list_each(struct registry_version, version, &schema->versions, of_schema)
+        word_give(question, version->subject->name);
 }
 
 static void items_give(struct registry_question *question)

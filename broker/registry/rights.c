@@ -96,10 +96,7 @@ bool registry_shows_schema(const struct registry *registry, const struct registr
     struct search search = {.registry = registry, .user = user};
     if (registry_allows(user, RIGHT_READ, SLICE_NULL))
         return true;
-    list_for_each(link, &schema->versions)
-    {
-        const struct registry_version *version =
-            container_of(link, struct registry_version, of_schema);
+    list_each(const struct registry_version, version, &schema->versions, of_schema) {
         if (registry_allows(user, RIGHT_READ, version->subject->name))
             return true;
         search_from(&search, version);

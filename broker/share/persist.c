@@ -407,17 +407,15 @@ static uint32_t due_take(struct share_leader *leader, struct list *taken)
         container_of(leader->due.next, struct share_partition, due);
     uint32_t count = 0, runs = 0;
     uint32_t count_max = reads_next(first) ? READ_PARTITIONS_MAX : CALL_PARTITIONS_MAX;
-    list_for_each_safe(link, &leader->due)
-    {
-        const struct share_partition *share = container_of(link, struct share_partition, due);
+    list_each_safe(struct share_partition, share, &leader->due, due) {
         if (share->coordinator != first->coordinator || reads_next(share) != reads_next(first) ||
             !slice_equals(share->key.group_id, first->key.group_id))
             continue;
         runs += share->window.count;
         if (count == count_max || (count > 0 && runs > WINDOW_WIDTH_MAX))
             break;
-        list_remove(link);
-        list_push(taken, link);
+        list_remove(&share->due);
+        list_push(taken, &share->due);
         count++;
     }
     return count;
@@ -478,9 +476,7 @@ void persist_flush(struct task *task)
 {
     struct share_leader *leader = container_of(task, struct share_leader, flush);
     list_init(&leader->flush.link);
-    list_for_each_safe(link, &leader->due)
-    {
-        struct share_partition *share = container_of(link, struct share_partition, due);
+    list_each_safe(struct share_partition, share, &leader->due, due) {
         share->coordinator = leader->link->coordinator(leader->link, &share->key);
         if (share->phase == SHARE_LOADING && share->leader_epoch > 0)
             log_open_wait(share);

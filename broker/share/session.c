@@ -109,9 +109,7 @@ void share_session_forget(struct share_session *session, const struct share_plac
 
 void share_session_sweep(struct share_session *session)
 {
-    list_for_each_safe(link, &session->order)
-    {
-        struct share_entry *entry = container_of(link, struct share_entry, link);
+    list_each_safe(struct share_entry, entry, &session->order, link) {
         if (entry->share != NULL && share_partition_check(entry->share) != ERROR_NONE) {
             share_partition_unref(entry->share);
             entry->share = NULL;
@@ -264,7 +262,8 @@ enum error share_session_open(struct share_leader *leader, const struct share_op
     share_session_set_fetch(session, NULL);
     last_answer_forget(session);
     share_session_end_rests(session);
-    list_for_each(link, &session->order) entry_forget(container_of(link, struct share_entry, link));
+    list_each(struct share_entry, entry, &session->order, link)
+        entry_forget(entry);
     /* From now on the end of the former connection leaves the session alone (KAFKA-19950). */
     session->connection_id = opening->connection_id;
     session->expires = opening->expires;

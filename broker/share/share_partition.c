@@ -136,9 +136,7 @@ void share_partition_changed(struct share_partition *share)
 
 static void acknowledgers_fail(struct share_partition *share, enum error error)
 {
-    list_for_each(link, &share->acknowledgers)
-    {
-        struct share_waiter *waiter = container_of(link, struct share_waiter, link);
+    list_each(struct share_waiter, waiter, &share->acknowledgers, link) {
         if (waiter->number > share->window.stored)
             waiter->error = error;
         waiter->number = 0;
@@ -265,17 +263,13 @@ static void serve(struct task *task)
     struct share_partition *share = container_of(task, struct share_partition, serve);
     list_init(&share->serve.link);
     share->is_serving = true;
-    list_for_each_safe(link, &share->acknowledgers)
-    {
-        struct share_waiter *waiter = container_of(link, struct share_waiter, link);
+    list_each_safe(struct share_waiter, waiter, &share->acknowledgers, link) {
         if (waiter->number > share->window.stored)
             break;
         share_waiter_end(waiter);
         waiter->wake(waiter);
     }
-    list_for_each_safe(link, &share->fetchers)
-    {
-        struct share_waiter *waiter = container_of(link, struct share_waiter, link);
+    list_each_safe(struct share_waiter, waiter, &share->fetchers, link) {
         bool has_any = has_work(share);
         if (!has_any && is_loaded(share))
             break;

@@ -239,10 +239,9 @@ static uint32_t additions_count(const struct list *waiting, uint32_t *ret_partit
 {
     uint32_t count = 0;
     *ret_partition_count = 0;
-    list_for_each(link, waiting)
-    {
+    list_each(struct transaction_request, other, waiting, link) {
         const struct transaction_request *first = request_at(waiting->next);
-        const struct transaction_request *request = request_at(link);
+        const struct transaction_request *request = other;
         if (request->kind != TRANSACTION_ADD || request->producer_id != first->producer_id ||
             request->producer_epoch != first->producer_epoch ||
             request->version != first->version ||

@@ -184,9 +184,8 @@ static void shard_drop(struct transaction_coordinator *coordinator, int32_t part
     bool defers = !coordinator->stopping && HASH_COUNT(coordinator->transactions) >
                                                 executor_turn_size(executor, DROPS_A_TURN);
     table_cursors_mark_short(&coordinator->cursors);
-    list_for_each_safe(link, state_shards_list(&coordinator->shards, partition))
-    {
-        struct transaction *transaction = container_of(link, struct transaction, shard_link);
+    list_each_safe(struct transaction, transaction,
+                   state_shards_list(&coordinator->shards, partition), shard_link) {
         if (transaction->shard != partition)
             continue;
         if (!defers || transaction_is_busy(transaction) || !list_empty(&transaction->waiting)) {
@@ -194,8 +193,8 @@ static void shard_drop(struct transaction_coordinator *coordinator, int32_t part
             continue;
         }
         transaction->is_stale = true;
-        list_remove(link);
-        list_push(&coordinator->stale, link);
+        list_remove(&transaction->shard_link);
+        list_push(&coordinator->stale, &transaction->shard_link);
     }
     if (defers)
         executor_next_turn(executor, &coordinator->stale_timer);

@@ -33,13 +33,9 @@ bool transaction_hold_end(struct transaction_coordinator *coordinator)
 
 bool transaction_commits_are_complete(const struct transaction_coordinator *coordinator)
 {
-    list_for_each(link, &coordinator->prepared)
-    {
-        const struct transaction *transaction =
-            container_of(link, struct transaction, prepared_link);
+    list_each(const struct transaction, transaction, &coordinator->prepared, prepared_link)
         if (transaction->record.state == TRANSACTION_PREPARE_COMMIT && !transaction->delivered)
             return false;
-    }
     return coordinator->commits_writing == 0;
 }
 

@@ -19,12 +19,9 @@ static enum error apply(struct state_shards *shards, int32_t partition,
 static void loaded(struct state_shards *shards, int32_t partition)
 {
     struct transaction_coordinator *coordinator = coordinator_of(shards);
-    list_for_each_safe(link, &coordinator->prepared)
-    {
-        struct transaction *transaction = container_of(link, struct transaction, prepared_link);
+    list_each_safe(struct transaction, transaction, &coordinator->prepared, prepared_link)
         if (transaction->shard == partition)
             transaction_go_on(transaction);
-    }
 }
 
 void transaction_shards_init(struct transaction_coordinator *coordinator)

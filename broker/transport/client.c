@@ -109,7 +109,8 @@ void client_node_located(struct peer_node *node, const char *host, uint16_t port
     node->refused_until_ms = 0;
     for (size_t i = 0; i < CALL_CHANNELS; i++)
         link_move(node->links[i], dialling);
-    list_for_each(at, &node->lanes) link_move(container_of(at, struct link, lane_link), dialling);
+    list_each(struct link, other, &node->lanes, lane_link)
+        link_move(other, dialling);
 }
 
 /* A connection to the old address may stay open, and lead to another broker by now. */
@@ -155,9 +156,7 @@ static enum error lane_find(struct peer_node *node, const struct call *call, str
 {
     struct link *spare = NULL;
     uint32_t count = 0;
-    list_for_each(at, &node->lanes)
-    {
-        struct link *link = container_of(at, struct link, lane_link);
+    list_each(struct link, link, &node->lanes, lane_link) {
         if (link->channel != call->channel)
             continue;
         if (link->lane == call->lane) {

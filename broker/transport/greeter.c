@@ -41,9 +41,7 @@ static void *greeter_thread(void *argument)
 static void threads_start(struct peers *peers)
 {
     uint32_t count = 0;
-    list_for_each(link, &peers->greeters)
-    {
-        struct greeter *greeter = container_of(link, struct greeter, link);
+    list_each(struct greeter, greeter, &peers->greeters, link) {
         if (++count > PEER_GREETINGS_MAX)
             return;
         if (greeter->has_thread || atomic_load(&greeter->is_over))
@@ -106,11 +104,8 @@ static void greeter_end(struct greeter *greeter)
 
 void greeters_deliver(struct peers *peers)
 {
-    list_for_each_safe(link, &peers->greeters)
-    {
-        struct greeter *greeter = container_of(link, struct greeter, link);
+    list_each_safe(struct greeter, greeter, &peers->greeters, link)
         if (atomic_load(&greeter->is_over))
             greeter_end(greeter);
-    }
     threads_start(peers);
 }

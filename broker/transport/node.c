@@ -10,9 +10,7 @@
 struct peer_node *peer_node_find(struct peers *peers, int32_t node_id, const char *host,
                                  uint16_t port)
 {
-    list_for_each(link, &peers->nodes)
-    {
-        struct peer_node *node = container_of(link, struct peer_node, link);
+    list_each(struct peer_node, node, &peers->nodes, link) {
         if (node->node_id != node_id)
             continue;
         if (node_id >= 0 || (node->port == port && strcmp(node->host, host) == 0))
@@ -114,9 +112,7 @@ void peer_node_free(struct peer_node *node)
 void peer_guests_prune(struct peers *peers)
 {
     int64_t since_ms = peers_now_ms(peers) - PEER_GUEST_IDLE_MS;
-    list_for_each_safe(link, &peers->nodes)
-    {
-        struct peer_node *node = container_of(link, struct peer_node, link);
+    list_each_safe(struct peer_node, node, &peers->nodes, link) {
         bool used = node->node_id >= 0 || node->used_ms > since_ms || !list_empty(&node->lanes);
         for (size_t i = 0; i < CALL_CHANNELS; i++)
             used = used || (node->links[i] != NULL && !link_is_unused(node->links[i]));

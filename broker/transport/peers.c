@@ -211,9 +211,7 @@ static void connect_take(struct peers *peers, struct peer_connect *connect)
 /* Those that were cancelled while they were dialled; all of them when closing. */
 static void connects_end(struct peers *peers, enum error error)
 {
-    list_for_each_safe(link, &peers->dialing)
-    {
-        struct peer_connect *connect = container_of(link, struct peer_connect, link);
+    list_each_safe(struct peer_connect, connect, &peers->dialing, link) {
         if (error == ERROR_INTERRUPTED && !connect_is_cancelled(peers, connect))
             continue;
         dial_cancel(connect->dial);

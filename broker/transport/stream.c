@@ -92,9 +92,7 @@ static size_t gather(const struct link *link, struct iovec pieces[PIECES_MAX], s
 {
     size_t count = 0;
     *ret_size = 0;
-    list_for_each(at, &link->sending)
-    {
-        const struct outbound *outbound = container_of(at, struct outbound, link);
+    list_each(const struct outbound, outbound, &link->sending, link) {
         for (const struct chunk *chunk = outbound->outgoing.first; chunk != NULL;
              chunk = chunk->next) {
             if (count == PIECES_MAX)

@@ -411,10 +411,9 @@ bool web_drain(struct web *web)
         return true;
     monitor_enter(web->options.listener.monitor);
     web->is_stopped = true;
-    list_for_each(link, &web->served)
-    {
+    list_each(struct open_call, other, &web->served, link) {
         /* A call that needs its client reads a queue or waits for a quota, perhaps for long. */
-        const struct web_call *call = &container_of(link, struct open_call, link)->call;
+        const struct web_call *call = &other->call;
         has_change = has_change || (call->http->method != HTTP_METHOD_GET && !call->needs_client);
     }
     monitor_leave(web->options.listener.monitor);

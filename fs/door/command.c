@@ -178,13 +178,10 @@ static struct files_door *door_of(struct files_service *service)
 static struct command *command_find(struct files_door *door, uint64_t connection_id)
 {
     const struct list *sessions = door_sessions(door);
-    list_for_each(link, sessions)
-    {
-        struct session *session = container_of(link, struct session, link);
+    list_each(struct session, session, sessions, link)
         if (session->front_end == &front_end && !session->is_cut &&
             command_of(session)->connection_id == connection_id)
             return command_of(session);
-    }
     return NULL;
 }
 

@@ -66,9 +66,7 @@ static void budget_enforce(struct task *task)
 {
     struct files_door *door = container_of(task, struct files_door, eviction);
     for (size_t least = door->clients_bytes_max / 2; least > 0; least /= 2) {
-        list_for_each_safe(link, &door->sessions)
-        {
-            struct session *session = container_of(link, struct session, link);
+        list_each_safe(struct session, session, &door->sessions, link) {
             if (!is_over_budget(door))
                 return;
             if (session->charged_bytes < least || !can_evict(session))
@@ -122,9 +120,7 @@ static bool has_room(const struct files_door *door, const struct front_end *fron
                      const struct principal *caller)
 {
     uint32_t all = 0, own = 0;
-    list_for_each(link, &door->sessions)
-    {
-        const struct session *session = container_of(link, struct session, link);
+    list_each(const struct session, session, &door->sessions, link) {
         all += session->front_end == front_end;
         own += session->front_end == front_end && session->caller == caller;
     }
@@ -154,12 +150,9 @@ static enum error caller_find(struct files_door *door, const struct requester *r
 /* Only an idle door can forget its visitors, and followers never leave by themselves. */
 static void readers_evict(struct files_door *door)
 {
-    list_for_each_safe(link, &door->sessions)
-    {
-        struct session *session = container_of(link, struct session, link);
+    list_each_safe(struct session, session, &door->sessions, link)
         if (can_evict(session))
             session->front_end->evict(session, "the node makes room for new users: ask again");
-    }
 }
 
 enum error door_admit(struct files_door *door, const struct front_end *front_end,
@@ -228,9 +221,7 @@ static bool sessions_stop(struct files_door *door)
     monitor_enter(door->monitor);
     door->broker->files = NULL;
     derived_cache_stop(door->cache);
-    list_for_each(link, &door->sessions)
-    {
-        struct session *session = container_of(link, struct session, link);
+    list_each(struct session, session, &door->sessions, link) {
         session->is_stopped = true;
         is_working = is_working || session->is_working;
     }

@@ -65,9 +65,7 @@ static void step_cancel(struct session *session)
 {
     if (session->is_change)
         return;
-    list_for_each(link, &session->tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each(struct op, op, &session->tree->parked, link) {
         if (op->fuse == session_as_request(session)) {
             op->cancel(op);
             return;

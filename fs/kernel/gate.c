@@ -41,9 +41,8 @@ gate_finder *gate_finder_of(fuse_req_t request, fuse_ino_t parent, const char *n
 
 static bool has_guest(const struct tree *tree)
 {
-    list_for_each(link, &tree->file_owners)
-    {
-        uid_t uid = container_of(link, struct file_owner, link)->uid;
+    list_each(struct file_owner, owner, &tree->file_owners, link) {
+        uid_t uid = owner->uid;
         if (!admission_is_owner(tree->admission, uid))
             return true;
     }
@@ -57,20 +56,15 @@ static bool is_refused_now(const struct tree *tree, uid_t uid)
 
 static bool is_open_for(const struct tree *tree, const struct inode *inode, uid_t uid)
 {
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (file->inode == inode && file->owner->uid == uid)
             return true;
-    }
     return false;
 }
 
 static struct op *reader_refused(struct tree *tree)
 {
-    list_for_each(link, &tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each(struct op, op, &tree->parked, link) {
         if (!op->is_interruptible || op->fuse == NULL)
             continue;
         uid_t uid = fuse_req_ctx(op->fuse)->uid;

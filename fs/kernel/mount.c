@@ -461,9 +461,8 @@ static bool waits_left(struct tree *tree, int64_t waited_ms)
 {
     monitor_enter(tree->monitor);
     bool left = atomic_load(&tree->replies_deferred) > 0;
-    list_for_each(link, &tree->parked) /* No next record is worth a long wait. */
-        left = left || waited_ms < tree_can(tree)->follower_grace_ms ||
-               !container_of(link, struct op, link)->is_interruptible;
+    list_each(struct op, op, &tree->parked, link) /* No next record is worth a long wait. */
+        left = left || waited_ms < tree_can(tree)->follower_grace_ms || !op->is_interruptible;
     monitor_leave(tree->monitor);
     return left;
 }

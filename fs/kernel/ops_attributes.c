@@ -26,12 +26,9 @@ static bool size_as_opened(struct tree *tree, const struct inode *inode, pid_t c
     const struct open_file *opened = NULL;
     monitor_enter(tree->monitor);
     if (inode->open_files > 0) {
-        list_for_each(link, &tree->open_files)
-        {
-            const struct open_file *file = container_of(link, struct open_file, link);
+        list_each(const struct open_file, file, &tree->open_files, link)
             if (file->inode == inode && file->is_rendered && file->opener == caller)
                 opened = file;
-        }
     }
     if (opened != NULL) {
         guard_stat(tree, opened->caller, opened->inode, ret_stat);

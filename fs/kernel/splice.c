@@ -59,9 +59,7 @@ void splice_note_open(struct tree *tree, const struct open_file *file)
 void splice_resume(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link) {
         if (inode_is_stream(file->inode))
             size_raise(tree, file->inode, STREAM_SIZE);
         else if (file->ops->is_immutable) /* Rules may hold now: see ops_getattr. */

@@ -139,12 +139,9 @@ void kinds_finish(struct tree *tree)
 {
     monitor_enter(tree->monitor);
     client_producer_stop(tree->appending->producer);
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link)
         if (file->ops->finish != NULL)
             file->ops->finish(tree, file);
-    }
     monitor_leave(tree->monitor);
 }
 

@@ -112,21 +112,14 @@ bool pacing_end_is_known(const struct source_read *read)
 
 /* ---- turns ---- */
 
-static struct source_read *read_at(struct list *link)
-{
-    return container_of(link, struct source_read, turn_link);
-}
-
 /* A broker that is away must not keep the others from being read. */
 static bool turn_is_free(struct sources *sources, int32_t node_id)
 {
     if (sources->asking_count < TURNS_MAX)
         return true;
-    list_for_each(link, &sources->asking)
-    {
-        if (read_at(link)->turn_node_id == node_id)
+    list_each(struct source_read, other, &sources->asking, turn_link)
+        if (other->turn_node_id == node_id)
             return false;
-    }
     return true;
 }
 
@@ -182,9 +175,7 @@ void pacing_turn_leave(struct source_read *read)
     if (!had_turn)
         return;
     sources->asking_count--;
-    list_for_each_safe(link, &sources->queued)
-    {
-        struct source_read *next = read_at(link);
+    list_each_safe(struct source_read, next, &sources->queued, turn_link) {
         if (sources->asking_count >= TURNS_MAX && !turn_is_free(sources, read->turn_node_id))
             return;
         if (sources->asking_count >= TURNS_MAX && next->turn_node_id != read->turn_node_id)

@@ -49,12 +49,9 @@ struct remote_call {
 
 static struct remote_topic *topic_find(struct remotes *remotes, const struct uuid *topic_id)
 {
-    list_for_each(link, &remotes->topics)
-    {
-        struct remote_topic *topic = container_of(link, struct remote_topic, link);
+    list_each(struct remote_topic, topic, &remotes->topics, link)
         if (uuid_equals(&topic->id, topic_id))
             return topic;
-    }
     return NULL;
 }
 
@@ -68,8 +65,8 @@ static void replicas_release(struct remote_topic *topic)
 
 void remotes_release_replicas(struct tree *tree)
 {
-    list_for_each(link, &tree->sources->remotes.topics)
-        replicas_release(container_of(link, struct remote_topic, link));
+    list_each(struct remote_topic, topic, &tree->sources->remotes.topics, link)
+        replicas_release(topic);
 }
 
 static void topic_free(struct remote_topic *topic)

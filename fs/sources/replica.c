@@ -76,9 +76,8 @@ static bool replica_is_gone(const struct source *source)
 
 void tree_leave_replicas(struct tree *tree)
 {
-    list_for_each(link, &tree->sources->cursors)
-    {
-        struct source *source = container_of(link, struct source_cursor, link)->source;
+    list_each(struct source_cursor, cursor, &tree->sources->cursors, link) {
+        struct source *source = cursor->source;
         if (replica_is_gone(source))
             replica_leave(tree, source);
     }

@@ -17,13 +17,10 @@ static bool is_same_file(const struct open_file *one, const struct open_file *ot
 
 static bool is_refused(const struct tree *tree, const struct open_file *file, int mode)
 {
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *other = container_of(link, struct open_file, link);
+    list_each(const struct open_file, other, &tree->open_files, link)
         if (other != file && other->lock != 0 && is_same_file(file, other) &&
             (mode == LOCK_EX || other->lock == LOCK_EX))
             return true;
-    }
     return false;
 }
 
@@ -67,12 +64,9 @@ void flock_release(struct tree *tree, struct open_file *file)
     if (file->lock == 0)
         return;
     lock_set(tree, file, 0);
-    list_for_each(link, &tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each(struct op, op, &tree->parked, link)
         if (op->waits_for_lock && is_same_file(file, node_op_of(op)->file))
             procedure_signal(&node_op_of(op)->procedure);
-    }
 }
 
 /* As on a local file, a lock that changes its mode is given up first. */

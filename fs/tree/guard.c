@@ -506,12 +506,9 @@ void guard_stat(struct tree *tree, const struct principal *caller, struct inode 
 /* The first reader that waits for records which he may no longer read. */
 static struct op *reader_outlawed(struct tree *tree)
 {
-    list_for_each(link, &tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each(struct op, op, &tree->parked, link)
         if (op->is_interruptible && !guard_allows(tree, op->caller, op->inode, NEED_READ))
             return op;
-    }
     return NULL;
 }
 

@@ -34,13 +34,10 @@ const struct open_file *held_file_find(const struct node_op *op, const struct in
     pid_t thread = request_thread(tree, op->op.fuse);
     /* Hundreds may follow the file, and a first thread needs no system call for each of them. */
     bool is_first = process_has_thread(thread, thread);
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (is_first ? file->process == thread && holds_name(file, inode)
                      : holds_name(file, inode) && process_has_thread(file->process, thread))
             return file;
-    }
     return NULL;
 }
 
@@ -59,11 +56,8 @@ struct inode *held_inode_shown(struct tree *tree, struct inode *inode)
 {
     if (inode->holder == 0 || inode->open_files > 0)
         return inode;
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (file->process == inode->holder && holds_name(file, inode))
             return file->inode;
-    }
     return inode;
 }

@@ -95,20 +95,17 @@ static void inode_free(struct inode *inode)
 void inode_table_close(struct inode_table *table)
 {
     for (size_t i = 0; i < table->bucket_count; i++) {
-        list_for_each(link, &table->buckets[i])
-        {
-            struct inode *inode = container_of(link, struct inode, bucket);
+        list_each(struct inode, inode, &table->buckets[i], bucket)
             if (inode_ops_of(inode)->close != NULL)
                 inode_ops_of(inode)->close(inode);
-        }
     }
 }
 
 void inode_table_done(struct inode_table *table)
 {
     for (size_t i = 0; i < table->bucket_count; i++)
-        list_for_each_safe(link, &table->buckets[i])
-            inode_free(container_of(link, struct inode, bucket));
+        list_each_safe(struct inode, other, &table->buckets[i], bucket)
+            inode_free(other);
     memory_free(table->buckets);
     *table = (struct inode_table){0};
 }
@@ -147,9 +144,7 @@ static struct inode *inode_find(struct inode_table *table, const struct inode_ke
                                 const struct uuid *topic_id, uint64_t identity, pid_t holder)
 {
     struct inode *found = NULL;
-    list_for_each(link, &table->buckets[identity & (table->bucket_count - 1)])
-    {
-        struct inode *inode = container_of(link, struct inode, bucket);
+    list_each(struct inode, inode, &table->buckets[identity & (table->bucket_count - 1)], bucket) {
         if (inode->holder != holder || inode->is_removed ||
             !inode_is(inode, key, topic_id, identity))
             continue;
@@ -252,12 +247,9 @@ void inode_set_removed(struct inode *inode)
 
 struct inode *inode_directory_named(const struct inode *parent, const char *file_name)
 {
-    list_for_each(link, &parent->directories)
-    {
-        struct inode *inode = container_of(link, struct inode, sibling);
+    list_each(struct inode, inode, &parent->directories, sibling)
         if (strcmp(inode->file_name, file_name) == 0)
             return inode;
-    }
     return NULL;
 }
 

@@ -34,34 +34,26 @@ static bool is_near(const struct inode *inode, const struct inode *stored)
 
 bool late_is_pending(struct tree *tree, const struct inode *inode)
 {
-    list_for_each(link, &tree->late_stores)
-    {
-        const struct late_store *store = container_of(link, struct late_store, link);
+    list_each(const struct late_store, store, &tree->late_stores, link)
         if (is_near(inode, store->inode) &&
             executor_monotonic_ms(tree_executor(tree)) < store->until_ms)
             return true;
-    }
     return false;
 }
 
 bool late_may_begin(struct tree *tree, const struct inode *inode)
 {
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link)
         if (atomic_load(&file->is_unended) &&
             (uuid_is_zero(&inode->topic_id) || is_near(inode, file->inode)))
             return true;
-    }
     return false;
 }
 
 /* Whether the release of an open file may store something that a writer of `inode` must follow. */
 static bool has_unended(struct tree *tree, const struct inode *inode)
 {
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link) {
         /* `.tx` belongs to no topic, and writes to all. */
         if (atomic_load(&file->is_unended) &&
             (uuid_is_zero(&inode->topic_id) ||
@@ -80,12 +72,9 @@ static bool is_for(const struct op *line, const struct uuid *topic_id, int32_t p
 bool late_holds_open(const struct op *op, const struct inode *inode)
 {
     struct tree *tree = op->tree;
-    list_for_each(link, &tree->after_close)
-    {
-        const struct op *line = container_of(link, struct op, after_close);
+    list_each(const struct op, line, &tree->after_close, after_close)
         if (!line->is_in_line && is_for(line, &inode->topic_id, inode->index))
             return true;
-    }
     return op->is_again &&
            executor_monotonic_ns(tree_executor(tree)) - op->started_ns <
                REPEATED_RELEASE_MS * INT64_C(1000000) &&
@@ -94,11 +83,8 @@ bool late_holds_open(const struct op *op, const struct inode *inode)
 
 bool late_line_precedes(const struct op *op, const struct uuid *topic_id, int32_t partition)
 {
-    list_for_each(link, &op->tree->after_close)
-    {
-        const struct op *line = container_of(link, struct op, after_close);
+    list_each(const struct op, line, &op->tree->after_close, after_close)
         if (line->started_ns <= op->started_ns && is_for(line, topic_id, partition))
             return true;
-    }
     return false;
 }

@@ -20,12 +20,9 @@ struct mapping {
 
 struct principal *principal_get(struct list *all, const char *name, size_t size)
 {
-    list_for_each(link, all)
-    {
-        struct principal *principal = container_of(link, struct principal, link);
+    list_each(struct principal, principal, all, link)
         if (strlen(principal->name) == size && memcmp(principal->name, name, size) == 0)
             return principal;
-    }
     struct principal *principal = memory_allocate(sizeof *principal + size + 1);
     if (principal == NULL)
         return NULL;

@@ -97,12 +97,9 @@ static void system_ask(uid_t uid, struct user_groups_draft *draft)
 /* NULL: out of memory. */
 static const struct slice *user_with(struct member *member, struct slice groups)
 {
-    list_for_each(link, &member->texts)
-    {
-        const struct user_text *known = container_of(link, struct user_text, link);
+    list_each(const struct user_text, known, &member->texts, link)
         if (slice_equals(user_split(known->user).groups, groups))
             return &known->user;
-    }
     struct user_text *made = memory_allocate(sizeof *made);
     if (made == NULL)
         return NULL;
@@ -143,12 +140,9 @@ static void member_free(struct member *member)
 static struct member *member_get(struct members *members, struct principal *named, uid_t uid,
                                  struct slice groups)
 {
-    list_for_each(link, &members->all)
-    {
-        struct member *known = container_of(link, struct member, link);
+    list_each(struct member, known, &members->all, link)
         if (known->uid == uid && known->principal->named == named)
             return known;
-    }
     struct member *member = memory_allocate(sizeof *member);
     if (member == NULL)
         return NULL;
@@ -220,9 +214,7 @@ static void members_destroy(struct members *members)
 static struct member *member_due_first(const struct members *members)
 {
     struct member *first = NULL;
-    list_for_each(link, &members->all)
-    {
-        struct member *member = container_of(link, struct member, link);
+    list_each(struct member, member, &members->all, link) {
         if (member->principal == members->nobody)
             continue;
         if (member->awaited_until_ms != 0)

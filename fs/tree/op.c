@@ -255,9 +255,7 @@ static void op_interrupted(struct fuse_req *request, void *context)
 {
     struct tree *tree = context;
     monitor_enter(tree->monitor);
-    list_for_each(link, &tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each(struct op, op, &tree->parked, link) {
         if (op->fuse != request)
             continue;
         op->interrupt.fire = op_look_at_signals;

@@ -17,12 +17,9 @@
 
 static struct file_owner *owner_find(struct tree *tree, uid_t uid)
 {
-    list_for_each(link, &tree->file_owners)
-    {
-        struct file_owner *owner = container_of(link, struct file_owner, link);
+    list_each(struct file_owner, owner, &tree->file_owners, link)
         if (owner->uid == uid)
             return owner;
-    }
     return NULL;
 }
 

@@ -18,12 +18,9 @@ bool own_inode_has_writer(const struct tree *tree, const struct inode *inode)
 {
     if (inode->open_files == 0 || !has_own_inodes(inode))
         return false;
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (file->inode == inode && file->is_writable)
             return true;
-    }
     return false;
 }
 

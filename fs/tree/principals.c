@@ -508,8 +508,8 @@ static void accounts_follow(struct principals *principals)
 {
     if (principals->closing)
         return;
-    list_for_each(link, &principals->accounts)
-        account_follow(principals, container_of(link, struct account, link));
+    list_each(struct account, account, &principals->accounts, link)
+        account_follow(principals, account);
 }
 
 /* Finds the account, or adds it as `first`. Without room for it, that is the result. */
@@ -517,9 +517,7 @@ static struct principal *account_get(struct principals *principals, uid_t uid, c
                                      size_t group_count, struct principal *first)
 {
     size_t size = group_count * sizeof groups[0];
-    list_for_each(link, &principals->accounts)
-    {
-        struct account *known = container_of(link, struct account, link);
+    list_each(struct account, known, &principals->accounts, link) {
         if (known->uid != uid || known->group_count != group_count ||
             memcmp(known->groups, groups, size) != 0)
             continue;
@@ -567,9 +565,7 @@ static size_t opener_groups(struct principals *principals, uid_t uid, pid_t open
     if (count > 0 || was != NULL || mappings->group_count == 0)
         return count;
     /* A daemon's opener has often ended. One search of /proc serves all files of the user. */
-    list_for_each(link, &principals->accounts)
-    {
-        const struct account *known = container_of(link, struct account, link);
+    list_each(const struct account, known, &principals->accounts, link) {
         if (known->uid != uid)
             continue;
         memcpy(ret_groups, known->groups, known->group_count * sizeof ret_groups[0]);

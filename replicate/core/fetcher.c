@@ -159,8 +159,8 @@ static void fetched_news(struct partition_news *news, unsigned kinds)
 static void fetcher_rested(struct timer *timer)
 {
     struct fetcher *fetcher = container_of(timer, struct fetcher, timer);
-    list_for_each(link, &fetcher->lanes)
-        fetch_lane_consider(container_of(link, struct fetch_lane, link));
+    list_each(struct fetch_lane, lane, &fetcher->lanes, link)
+        fetch_lane_consider(lane);
 }
 
 void fetcher_restart(struct fetcher *fetcher, bool pause)
@@ -170,9 +170,7 @@ void fetcher_restart(struct fetcher *fetcher, bool pause)
     fetcher->generation++;
     fetcher->session_id = 0;
     fetch_lanes_reset(fetcher);
-    list_for_each(link, &fetcher->all)
-    {
-        struct fetched *fetched = container_of(link, struct fetched, all_link);
+    list_each(struct fetched, fetched, &fetcher->all, all_link) {
         fetched->lane = fetcher->first;
         fetched->awaited = false;
         fetched->renewed = false;
@@ -195,12 +193,9 @@ void fetcher_restart(struct fetcher *fetcher, bool pause)
 
 static struct fetcher *fetcher_find(struct fetchers *fetchers, int32_t node_id)
 {
-    list_for_each(link, &fetchers->list)
-    {
-        struct fetcher *fetcher = container_of(link, struct fetcher, link);
+    list_each(struct fetcher, fetcher, &fetchers->list, link)
         if (fetcher->node_id == node_id)
             return fetcher;
-    }
     return NULL;
 }
 
@@ -299,9 +294,8 @@ static void unfollow(struct partition_feed *feed, struct partition *partition)
     struct fetchers *fetchers = container_of(feed, struct fetchers, feed);
     struct partition_key key = {.topic_id = partition_topic_id(partition),
                                 .index = partition_index(partition)};
-    list_for_each(link, &fetchers->list)
-    {
-        struct fetched *fetched = fetched_find(container_of(link, struct fetcher, link), &key);
+    list_each(struct fetcher, other, &fetchers->list, link) {
+        struct fetched *fetched = fetched_find(other, &key);
         if (fetched != NULL && fetched->partition == partition) {
             fetched_remove(fetched);
             return;
@@ -342,8 +336,8 @@ void fetchers_watch(struct fetchers *fetchers, int64_t patience_ms)
 {
     if (fetchers->stopping)
         return;
-    list_for_each(link, &fetchers->list)
-        fetch_lanes_watch(container_of(link, struct fetcher, link), patience_ms);
+    list_each(struct fetcher, other, &fetchers->list, link)
+        fetch_lanes_watch(other, patience_ms);
 }
 
 void fetchers_stop(struct fetchers *fetchers)
@@ -354,9 +348,7 @@ void fetchers_stop(struct fetchers *fetchers)
     repair_calls_stop(fetchers);
     (void)partition_table_feed(fetchers->options.partitions, NULL);
     throttle_stop(fetchers);
-    list_for_each(link, &fetchers->list)
-    {
-        struct fetcher *fetcher = container_of(link, struct fetcher, link);
+    list_each(struct fetcher, fetcher, &fetchers->list, link) {
         ASSERT(fetcher->by_key.count == 0);
         executor_timer_stop(fetchers->options.executor, &fetcher->timer);
         fetch_lanes_stop(fetcher);
@@ -368,11 +360,9 @@ bool fetchers_idle(const struct fetchers *fetchers)
     ASSERT(fetchers->stopping);
     if (fetchers->truncations > 0 || !list_empty(&fetchers->repair_calls))
         return false;
-    list_for_each(link, &fetchers->list)
-    {
-        if (!fetch_lanes_idle(container_of(link, struct fetcher, link)))
+    list_each(struct fetcher, other, &fetchers->list, link)
+        if (!fetch_lanes_idle(other))
             return false;
-    }
     return true;
 }
 

@@ -38,11 +38,9 @@ static void lane_woken(struct task *task)
 
 struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number)
 {
-    list_for_each(link, &fetcher->lanes)
-    {
-        if (container_of(link, struct fetch_lane, link)->number == number)
-            return container_of(link, struct fetch_lane, link);
-    }
+    list_each(struct fetch_lane, other, &fetcher->lanes, link)
+        if (other->number == number)
+            return other;
     struct fetch_lane *lane = memory_allocate(sizeof *lane);
     if (lane == NULL)
         return NULL;
@@ -196,9 +194,7 @@ struct fetch_lane *fetched_next_lane(struct fetched *fetched)
 void fetch_lanes_reset(struct fetcher *fetcher)
 {
     width_set(&fetcher->spread, 0);
-    list_for_each(link, &fetcher->lanes)
-    {
-        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+    list_each(struct fetch_lane, lane, &fetcher->lanes, link) {
         lane->session_epoch = 0;
         lane->forgotten_count = 0;
         while (lane->number != 0 && !list_empty(&lane->news))
@@ -226,9 +222,7 @@ void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms)
     bool has_stall = false;
     /* The wait ends with the last partition. A request from before may still block the next one. */
     fetcher_expect_answer(fetcher);
-    list_for_each(link, &fetcher->lanes)
-    {
-        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+    list_each(struct fetch_lane, lane, &fetcher->lanes, link) {
         if (atomic_exchange(&lane->flows, false)) {
             lane->flowed_ms = now_ms;
             link_wait_note_flow(options->view, fetcher->node_id);
@@ -244,14 +238,13 @@ void fetch_lanes_watch(struct fetcher *fetcher, int64_t patience_ms)
 
 void fetch_lanes_stop(struct fetcher *fetcher)
 {
-    list_for_each(link, &fetcher->lanes) lane_cancel(container_of(link, struct fetch_lane, link));
+    list_each(struct fetch_lane, lane, &fetcher->lanes, link)
+        lane_cancel(lane);
 }
 
 bool fetch_lanes_idle(const struct fetcher *fetcher)
 {
-    list_for_each(link, &fetcher->lanes)
-    {
-        const struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+    list_each(const struct fetch_lane, lane, &fetcher->lanes, link) {
         for (int i = 0; i < FLIGHTS; i++) {
             if (lane->flights[i].sent || lane->flights[i].landed)
                 return false;
@@ -262,9 +255,7 @@ bool fetch_lanes_idle(const struct fetcher *fetcher)
 
 void fetch_lanes_free(struct fetcher *fetcher)
 {
-    list_for_each_safe(link, &fetcher->lanes)
-    {
-        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+    list_each_safe(struct fetch_lane, lane, &fetcher->lanes, link) {
         codec_context_done(&lane->early_codec);
         codec_context_done(&lane->pool_codec);
         memory_free(lane->forgotten);

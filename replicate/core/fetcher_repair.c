@@ -80,6 +80,6 @@ void repair_calls_init(struct fetchers *fetchers)
 void repair_calls_stop(struct fetchers *fetchers)
 {
     partition_table_peers(fetchers->options.partitions, NULL);
-    list_for_each(link, &fetchers->repair_calls)
-        call_cancel(&container_of(link, struct repair_call, link)->call);
+    list_each(struct repair_call, call, &fetchers->repair_calls, link)
+        call_cancel(&call->call);
 }

@@ -173,9 +173,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
         return false;
     lane->forgotten_count = 0;
     lane->urgency = URGENCY_NONE;
-    list_for_each_safe(link, &lane->news)
-    {
-        struct fetched *fetched = container_of(link, struct fetched, link);
+    list_each_safe(struct fetched, fetched, &lane->news, link) {
         if (most-- == 0)
             break;
         if (!throttle_admits(fetched))

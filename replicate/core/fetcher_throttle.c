@@ -12,9 +12,7 @@ enum { HELD_MS_MAX = 250 };  /* A held follower may have joined the ISR. */
 
 void throttle_release(struct fetchers *fetchers)
 {
-    list_for_each(link, &fetchers->list)
-    {
-        struct fetcher *fetcher = container_of(link, struct fetcher, link);
+    list_each(struct fetcher, fetcher, &fetchers->list, link) {
         struct list *held;
         while ((held = list_take(&fetcher->held)) != NULL)
             fetched_announce(container_of(held, struct fetched, link));

@@ -85,9 +85,7 @@ static void refuse(struct handovers *handovers, struct catalog_proposal *proposa
 
 static void refuse_all(struct handovers *handovers, struct list *commands, enum error error)
 {
-    list_for_each_safe(link, commands)
-    {
-        struct delayed *delayed = container_of(link, struct delayed, link);
+    list_each_safe(struct delayed, delayed, commands, link) {
         refuse(handovers, delayed->proposal, error);
         delayed_free(delayed);
     }
@@ -109,9 +107,7 @@ static void decided(struct catalog_proposal *submitted)
 static void round_submit(struct handovers *handovers)
 {
     handovers->phase = PHASE_COMMIT;
-    list_for_each(link, &handovers->round)
-    {
-        struct delayed *delayed = container_of(link, struct delayed, link);
+    list_each(struct delayed, delayed, &handovers->round, link) {
         delayed->submitted = (struct catalog_proposal){
             .bytes = delayed->proposal->bytes, .size = delayed->proposal->size, .done = decided};
         delayed->proposal->bytes = NULL;
@@ -166,13 +162,10 @@ static bool moves_refresh(struct handovers *handovers)
         return false;
     handovers->previewed_index = index;
     moves_unwant(handovers);
-    list_for_each(link, &handovers->round)
-    {
-        const struct delayed *delayed = container_of(link, struct delayed, link);
+    list_each(const struct delayed, delayed, &handovers->round, link)
         if (catalog_preview(handovers->options.broker->catalog, &delayed->command, &preview) !=
             ERROR_NONE)
             handovers->lacks_memory = true;
-    }
     for (const struct move *move = handovers->moves; move != NULL; move = move->hh.next) {
         if (move->is_wanted &&
             (!move->was_wanted || move->now.leader_epoch != move->polled.leader_epoch ||
@@ -235,12 +228,9 @@ static void poll_answered(struct call *call)
 /* NULL: out of memory. */
 static struct poll *poll_of(struct handovers *handovers, int32_t node_id)
 {
-    list_for_each(link, &handovers->polls)
-    {
-        struct poll *known = container_of(link, struct poll, link);
+    list_each(struct poll, known, &handovers->polls, link)
         if (known->call.node_id == node_id)
             return known;
-    }
     struct poll *poll = memory_allocate(sizeof *poll);
     if (poll == NULL)
         return NULL;
@@ -302,9 +292,7 @@ static void polls_start(struct handovers *handovers, enum handover_step step)
         move->was_wanted = move->is_wanted;
     }
     handovers->is_ready = true;
-    list_for_each_safe(link, &handovers->polls)
-    {
-        struct poll *poll = container_of(link, struct poll, link);
+    list_each_safe(struct poll, poll, &handovers->polls, link) {
         if (poll->call.node_id == broker->node_id)
             poll_end(poll, hand_over_take(broker, &poll->request));
         else
@@ -478,8 +466,8 @@ void handovers_stop(struct handovers *handovers)
     refuse_all(handovers, &handovers->waiting, ERROR_CLOSING);
     if (handovers->phase != PHASE_COMMIT)
         refuse_all(handovers, &handovers->round, ERROR_CLOSING);
-    list_for_each(link, &handovers->polls)
-        call_cancel(&container_of(link, struct poll, link)->call);
+    list_each(struct poll, other, &handovers->polls, link)
+        call_cancel(&other->call);
 }
 
 bool handovers_idle(const struct handovers *handovers)

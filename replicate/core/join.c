@@ -320,10 +320,7 @@ void joins_end(struct controller *controller, enum error error)
 {
     executor_timer_stop(controller->options.executor, &controller->join_timer);
     controller->join_until_ms = 0;
-    list_for_each_safe(link, &controller->joins)
-    {
-        struct membership_join *join = container_of(link, struct membership_join, link);
+    list_each_safe(struct membership_join, join, &controller->joins, link)
         if (!controller->joining || join != first_join(controller))
             answer(controller, join, error);
-    }
 }

@@ -279,9 +279,7 @@ static void quorum_changed(struct quorum_watcher *watcher)
         route->hinted_leader_id = -1;
     if (leader_id < 0 || (leader_id == route->options.node_id && !leads))
         return; /* Nobody to go to yet. */
-    list_for_each_safe(link, &route->routed)
-    {
-        struct routed *routed = container_of(link, struct routed, link);
+    list_each_safe(struct routed, routed, &route->routed, link) {
         if (routed->proposal == NULL)
             continue;
         if (routed->state == ROUTED_SENT && routed->call.node_id != leader_id)
@@ -296,12 +294,9 @@ static void quorum_changed(struct quorum_watcher *watcher)
 static void applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct route *route = container_of(watcher, struct route, catalog_watcher);
-    list_for_each_safe(link, &route->routed)
-    {
-        struct routed *routed = container_of(link, struct routed, link);
+    list_each_safe(struct routed, routed, &route->routed, link)
         if (routed->state == ROUTED_APPLYING && routed->outcome.index <= index)
             answer_applied(routed);
-    }
 }
 
 /* ---- the window ---- */
@@ -407,9 +402,7 @@ struct catalog_proposer *route_proposer(struct route *route)
 void route_stop(struct route *route)
 {
     route->stopped = true;
-    list_for_each_safe(link, &route->routed)
-    {
-        struct routed *routed = container_of(link, struct routed, link);
+    list_each_safe(struct routed, routed, &route->routed, link) {
         executor_timer_stop(route->options.executor, &routed->timer);
         if (routed->proposal != NULL)
             answer_error(routed, ERROR_CLOSING);
@@ -433,9 +426,7 @@ void route_free(struct route *route)
     executor_timer_stop(route->options.executor, &route->admit_timer);
     while (!list_empty(&route->queue))
         routed_free(queue_take(route));
-    list_for_each_safe(link, &route->routed)
-    {
-        struct routed *routed = container_of(link, struct routed, link);
+    list_each_safe(struct routed, routed, &route->routed, link) {
         if (routed->state == ROUTED_LOCAL)
             memory_free(routed->local.bytes);
         routed_free(routed);

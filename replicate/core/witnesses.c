@@ -36,11 +36,9 @@ static struct witness *witness_at(const struct list *link)
 
 static struct witness *witness_find(const struct witnesses *witnesses, int32_t node_id)
 {
-    list_for_each(link, &witnesses->voters)
-    {
-        if (witness_at(link)->node_id == node_id)
-            return witness_at(link);
-    }
+    list_each(struct witness, other, &witnesses->voters, link)
+        if (other->node_id == node_id)
+            return other;
     return NULL;
 }
 
@@ -94,9 +92,7 @@ static void ask(struct timer *timer)
         return;
     }
     executor_timer_start(options->executor, timer, ASK_INTERVAL_MS);
-    list_for_each(link, &witnesses->voters)
-    {
-        struct witness *witness = witness_at(link);
+    list_each(struct witness, witness, &witnesses->voters, link) {
         if (!(witness->is_voter || witness->is_missed) || witness->is_asked)
             continue;
         call_init(&witness->call, options->caller, api_find(API_NODE_HEARTBEAT), witness->node_id,
@@ -142,10 +138,8 @@ static void doubt_begin(struct witnesses *witnesses, int32_t controller_id)
     uint32_t voters = 0, own = 0;
     witnesses->controller_id = controller_id;
     witnesses->begun_ms = now_ms(witnesses);
-    list_for_each(link, &witnesses->voters)
-    {
-        witness_at(link)->is_voter = witness_at(link)->is_missed = false;
-    }
+    list_each(struct witness, other, &witnesses->voters, link)
+        other->is_voter = other->is_missed = false;
     for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
         if (members[i].role != QUORUM_VOTER)
             continue;
@@ -183,11 +177,9 @@ bool witnesses_note_loss(struct witnesses *witnesses, int32_t controller_id, int
 
 static bool misses_voter(const struct witnesses *witnesses)
 {
-    list_for_each(link, &witnesses->voters)
-    {
-        if (witness_at(link)->is_voter && witness_at(link)->is_missed)
+    list_each(struct witness, other, &witnesses->voters, link)
+        if (other->is_voter && other->is_missed)
             return true;
-    }
     return false;
 }
 
@@ -198,10 +190,8 @@ static void doubt_continue_as_controller(struct witnesses *witnesses)
     int64_t limit_ms = witnesses_limit_ms(witnesses);
     doubt_begin(witnesses, witnesses->options->node_id);
     witnesses->begun_ms = limit_ms - WITNESS_LEASE_MS;
-    list_for_each(link, &witnesses->voters)
-    {
-        witness_at(link)->until_ms = NEVER;
-    }
+    list_each(struct witness, other, &witnesses->voters, link)
+        other->until_ms = NEVER;
 }
 
 void witnesses_note_answer(struct witnesses *witnesses, int32_t controller_id, int64_t sent_ms)
@@ -222,14 +212,11 @@ int64_t witnesses_limit_ms(const struct witnesses *witnesses)
     if (witnesses->controller_id < 0 || witnesses->needed == 0)
         return INT64_MAX;
     int64_t limit_ms = witnesses->begun_ms + WITNESS_LEASE_MS;
-    list_for_each(link, &witnesses->voters)
-    {
-        int64_t until_ms = witness_at(link)->until_ms;
+    list_each(struct witness, other, &witnesses->voters, link) {
+        int64_t until_ms = other->until_ms;
         uint32_t count = 0;
-        list_for_each(other, &witnesses->voters)
-        {
-            count += witness_at(other)->is_voter && witness_at(other)->until_ms >= until_ms;
-        }
+        list_each(struct witness, each, &witnesses->voters, link)
+            count += each->is_voter && each->until_ms >= until_ms;
         if (count >= witnesses->needed && until_ms > limit_ms)
             limit_ms = until_ms;
     }
@@ -254,20 +241,16 @@ void witnesses_init(struct witnesses *witnesses, const struct heartbeat_options 
 void witnesses_stop(struct witnesses *witnesses)
 {
     executor_timer_stop(witnesses->options->executor, &witnesses->timer);
-    list_for_each(link, &witnesses->voters)
-    {
-        if (witness_at(link)->is_asked)
-            call_cancel(&witness_at(link)->call);
-    }
+    list_each(struct witness, other, &witnesses->voters, link)
+        if (other->is_asked)
+            call_cancel(&other->call);
 }
 
 bool witnesses_idle(const struct witnesses *witnesses)
 {
-    list_for_each(link, &witnesses->voters)
-    {
-        if (witness_at(link)->is_asked)
+    list_each(struct witness, other, &witnesses->voters, link)
+        if (other->is_asked)
             return false;
-    }
     return true;
 }
 

@@ -121,10 +121,8 @@ static enum error log_job_run(struct disk *disk, const struct log_job *job)
     size_t count = 0;
     switch (job->kind) {
     case LOG_APPEND:
-        list_for_each(link, &disk->log_running)
-        {
-            disk->runs[count++] = container_of(link, struct log_job, link)->run;
-        }
+        list_each(struct log_job, other, &disk->log_running, link)
+            disk->runs[count++] = other->run;
         return raft_log_append(log, disk->runs, count);
     case LOG_TRUNCATE:
         error = raft_log_truncate(log, job->index);

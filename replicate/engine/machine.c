@@ -26,12 +26,9 @@ void submission_answer(struct submission *submission, const struct catalog_outco
  * another leader's entry, and its callback has not come yet. */
 static struct submission *submission_of(struct engine *engine, uint64_t index, uint64_t term)
 {
-    list_for_each(link, &engine->submitted)
-    {
-        struct submission *submission = container_of(link, struct submission, link);
+    list_each(struct submission, submission, &engine->submitted, link)
         if (submission->apply.index == index && submission->term == term)
             return submission;
-    }
     return NULL;
 }
 

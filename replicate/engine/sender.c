@@ -191,12 +191,7 @@ void sender_connected(struct sender *sender, int descriptor)
         return;
     }
     sender->failed = true;
-    unsigned count = 0;
-    list_for_each(link, &sender->waiting)
-    {
-        count++;
-    }
-    for (; count > WAITING_MAX; count--)
+    for (size_t count = list_length(&sender->waiting); count > WAITING_MAX; count--)
         letter_free(container_of(list_take(&sender->waiting), struct letter, link));
 }
 

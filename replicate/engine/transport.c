@@ -63,10 +63,8 @@ struct arrival {
 static void retry_fired(uv_timer_t *timer)
 {
     struct engine_transport *transport = timer->data;
-    list_for_each(link, &transport->senders)
-    {
-        sender_retry(container_of(link, struct sender, link));
-    }
+    list_each(struct sender, other, &transport->senders, link)
+        sender_retry(other);
 }
 
 static void finished_add(struct connecting *connecting, int descriptor)
@@ -170,12 +168,9 @@ static void sender_closed(struct sender *sender)
 
 static struct sender *sender_to(struct engine_transport *transport, const struct letter *letter)
 {
-    list_for_each(link, &transport->senders)
-    {
-        struct sender *sender = container_of(link, struct sender, link);
+    list_each(struct sender, sender, &transport->senders, link)
         if (sender->to == letter->to)
             return sender;
-    }
     struct sender *sender = memory_allocate(sizeof *sender);
     char *address = memory_copy_text(letter->address, strlen(letter->address));
     if (sender == NULL || address == NULL) {
@@ -296,9 +291,7 @@ static void woken(uv_async_t *wake)
 
 static void connects_cancel(struct engine_transport *transport)
 {
-    list_for_each(link, &transport->connecting)
-    {
-        struct connecting *connecting = container_of(link, struct connecting, link);
+    list_each(struct connecting, connecting, &transport->connecting, link) {
         (void)pthread_mutex_lock(&transport->mutex);
         bool finished = !list_empty(&connecting->finished_link);
         (void)pthread_mutex_unlock(&transport->mutex);
@@ -321,10 +314,9 @@ static void carrier_close(struct carrier *carrier, void (*closed)(void *context)
         list_push(&transport->senders, link);
         sender_close(container_of(link, struct sender, link));
     }
-    list_for_each(link, &transport->receivers)
-    {
+    for (struct list *link = transport->receivers.next; link != &transport->receivers;
+         link = link->next)
         receiver_close(receiver_of_link(link));
-    }
     (void)uv_async_send(&transport->wake);
 }
 

@@ -5,8 +5,8 @@
 #include "base/text.h"
 #include "log/set_aside.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define ID "AAAAAAAAAAAAAAAAAAAAAQ"
@@ -78,13 +78,12 @@ static enum error entry_remove(void *context, const struct aside_entry *entry)
     return aside_entry_remove(context, entry, &(struct uuid){{1}});
 }
 
-static void each_entry_is_found_and_removed_alone(void **state)
+TEST(each_entry_is_found_and_removed_alone)
 {
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     unsigned left = (1U << ROWS) - 1;
     bool has_any = true;
-    (void)state;
     file_make(storage, "live-0", SEGMENT);
     for (unsigned i = 0; i < ROWS; i++)
         file_make(storage, rows[i].path, rows[i].file);
@@ -103,10 +102,4 @@ static void each_entry_is_found_and_removed_alone(void **state)
     assert_int_equal(set_aside_look(storage, &has_any), ERROR_NONE);
     assert_false(has_any);
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_entry_is_found_and_removed_alone)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,8 +10,8 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "record/build.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 static const char header[] = "\2h\2v";
@@ -179,7 +179,7 @@ static const char *restore(struct scene *scene, unsigned included)
     return restored(scene);
 }
 
-static void cases_are_restored_once(void **state)
+TEST(cases_are_restored_once)
 {
     static const struct {
         const char *copy, *live;
@@ -219,7 +219,6 @@ static void cases_are_restored_once(void **state)
         {"_ a=1", "z @1 a=2", TAIL, "a=1", NULL},
     };
     const unsigned all = FATE_UNDECIDED | FATE_NEWER | FATE_UNCOMPARED;
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct scene scene;
         scene_open(&scene, cases[i].copy, cases[i].live, cases[i].flags);
@@ -237,11 +236,10 @@ static void cases_are_restored_once(void **state)
 }
 
 /* The new leader had another record first, so the repeated batch has another offset. */
-static void a_batch_that_was_sent_again_is_present(void **state)
+TEST(a_batch_that_was_sent_again_is_present)
 {
     struct scene scene;
     struct text repeated = {0}, marker = {0};
-    (void)state;
     scene_open(&scene, "_ a 7:b", "z @1 x y", TAIL);
     word_add(&repeated, (char[]){"7:b"}, 2, 0);
     batch_set_base_offset((uint8_t *)repeated.bytes, 3);
@@ -257,13 +255,12 @@ static void a_batch_that_was_sent_again_is_present(void **state)
     scene_close(&scene);
 }
 
-static void records_below_the_log_start_stay_deleted(void **state)
+TEST(records_below_the_log_start_stay_deleted)
 {
     struct scene scene;
     struct batch_builder builder;
     struct buffer *batch = NULL;
     const struct batch_options options = batch_options_default();
-    (void)state;
     scene_open(&scene, "", "_ @1 x", TAIL);
     batch_builder_init(&builder, &options);
     for (int i = 0; i < 2; i++)
@@ -287,11 +284,10 @@ static void records_below_the_log_start_stay_deleted(void **state)
     scene_close(&scene);
 }
 
-static void times_stay(void **state)
+TEST(times_stay)
 {
     struct scene scene;
     struct aside_cursor cursor;
-    (void)state;
     scene_open(&scene, "_ @3 b", "a", TAIL);
     assert_string_equal(restore(&scene, 0), "b");
     aside_cursor_init(&cursor, &scene.live.memory.log, 1);
@@ -301,9 +297,8 @@ static void times_stay(void **state)
     scene_close(&scene);
 }
 
-static void a_run_may_end_after_any_batch(void **state)
+TEST(a_run_may_end_after_any_batch)
 {
-    (void)state;
     for (int appends = 0; appends < 5; appends++) {
         struct scene scene;
         scene_open(&scene, "_ a=1 a=2 b=1 a=3 c=1", "z=0", TAIL | COMPACTED);
@@ -318,11 +313,10 @@ static void a_run_may_end_after_any_batch(void **state)
 }
 
 /* The second run's first batch has the sequence of the first run's, and another record. */
-static void a_run_that_is_behind_stops(void **state)
+TEST(a_run_that_is_behind_stops)
 {
     struct scene scene;
     struct aside_plan behind;
-    (void)state;
     scene_open(&scene, "_ 7:u a", "z", TAIL);
     scene.writer.batch_bytes_max = 1;
     assert_int_equal(aside_plan_make(&scene.question, &behind), ERROR_NONE);
@@ -334,10 +328,9 @@ static void a_run_that_is_behind_stops(void **state)
     scene_close(&scene);
 }
 
-static void no_evidence_is_not_a_fork(void **state)
+TEST(no_evidence_is_not_a_fork)
 {
     struct scene scene;
-    (void)state;
     scene_open(&scene, "a b c d", "_ _ x y", 0);
     scene.live.memory.log.start_offset = 2;
     plan_make(&scene);
@@ -367,10 +360,9 @@ static void no_evidence_is_not_a_fork(void **state)
     scene_close(&scene);
 }
 
-static void an_expired_marker_decides_nothing(void **state)
+TEST(an_expired_marker_decides_nothing)
 {
     struct scene scene;
-    (void)state;
     scene_open(&scene, "_ 7:u", "_ _ _ @1 7C", TAIL);
     scene.live.memory.log.start_offset = 3;
     assert_string_equal(restore(&scene, 0), "");
@@ -378,7 +370,7 @@ static void an_expired_marker_decides_nothing(void **state)
     scene_close(&scene);
 }
 
-static void results_of_jobs_stay_aside(void **state)
+TEST(results_of_jobs_stay_aside)
 {
     /* The value of a record of __transaction_state has this id in its bytes 2 to 9. */
 #define KNOWN "3472328296227680304"
@@ -394,7 +386,6 @@ static void results_of_jobs_stay_aside(void **state)
         {"_ 7:commit 7C", "vv00000000", "input plain", 0},
         {"_ _ @1 commit", "vv00000000", "result input plain", 2},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct scene scene;
         struct test_log offsets, transactions;
@@ -419,11 +410,10 @@ static void results_of_jobs_stay_aside(void **state)
 }
 
 /* Without its abort marker, a record would seem to belong to the next transaction. */
-static void damage_revives_nothing(void **state)
+TEST(damage_revives_nothing)
 {
     struct scene scene;
     struct test_log first;
-    (void)state;
     log_make(&first, "_ 7:no 7A", false);
     scene_open(&scene, "_ 7:no 7A 7:a 7C", "z", TAIL);
     scene.copy.bytes.bytes[first.bytes.size - 1] ^= 1;
@@ -448,9 +438,8 @@ static bool covers(const char *longer, const char *other)
     return result;
 }
 
-static void the_longest_copy_stands_for_its_fork(void **state)
+TEST(the_longest_copy_stands_for_its_fork)
 {
-    (void)state;
     assert_true(covers("_ a b c", "_ a b"));
     assert_true(covers("_ a b", "z a b"));
     assert_false(covers("_ a b", "_ a b c"));
@@ -458,10 +447,9 @@ static void the_longest_copy_stands_for_its_fork(void **state)
     assert_false(covers("_ _ b c", "_ a b"));
 }
 
-static void forks_with_a_common_beginning_give_it_once(void **state)
+TEST(forks_with_a_common_beginning_give_it_once)
 {
     struct scene scene;
-    (void)state;
     scene_open(&scene, "_ a b", "z @1 x", TAIL);
     assert_string_equal(restore(&scene, 0), "a b");
     text_done(&scene.copy.bytes);
@@ -470,9 +458,8 @@ static void forks_with_a_common_beginning_give_it_once(void **state)
     scene_close(&scene);
 }
 
-static void refused_memory_is_an_error(void **state)
+TEST(refused_memory_is_an_error)
 {
-    (void)state;
     for (long granted = 0, has_fired = 1; has_fired; granted++) {
         struct scene scene;
         scene_open(&scene, "_ _ 7:b=1 7C 8:c=1 8A d=1", "7:a=1 z=2 @1 7A d=2", TAIL | COMPACTED);
@@ -484,24 +471,4 @@ static void refused_memory_is_an_error(void **state)
         assert_true(has_fired || scene.plan.counts.missing == 2);
         scene_close(&scene);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(cases_are_restored_once),
-        cmocka_unit_test(a_batch_that_was_sent_again_is_present),
-        cmocka_unit_test(records_below_the_log_start_stay_deleted),
-        cmocka_unit_test(times_stay),
-        cmocka_unit_test(a_run_may_end_after_any_batch),
-        cmocka_unit_test(a_run_that_is_behind_stops),
-        cmocka_unit_test(no_evidence_is_not_a_fork),
-        cmocka_unit_test(an_expired_marker_decides_nothing),
-        cmocka_unit_test(results_of_jobs_stay_aside),
-        cmocka_unit_test(damage_revives_nothing),
-        cmocka_unit_test(the_longest_copy_stands_for_its_fork),
-        cmocka_unit_test(forks_with_a_common_beginning_give_it_once),
-        cmocka_unit_test(refused_memory_is_an_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include "backup/fixture.h"
 #include "backup/generation.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const struct uuid generation = {{1}}, topic = {{2}};
@@ -16,9 +16,8 @@ static struct slice payload_of(const struct buffer *object)
     return slice_from(object->data, object->size - OBJECT_TRAILER_BYTES);
 }
 
-static void test_names_sort_by_time_and_are_read_strictly(void **state)
+TEST(test_names_sort_by_time_and_are_read_strictly)
 {
-    (void)state;
     char key[BUCKET_KEY_BYTES];
     struct checkpoint_name read,
         name = checkpoint_name_make(&generation, 1798299123123, 0x9f3a, false);
@@ -39,9 +38,8 @@ static void test_names_sort_by_time_and_are_read_strictly(void **state)
         "01000000000000000000000000000000/checkpoints/20261326-153203-123-9f3a", &read));
 }
 
-static void test_a_format_object_names_its_cluster(void **state)
+TEST(test_a_format_object_names_its_cluster)
 {
-    (void)state;
     struct generation read, made = {.id = generation,
                                     .cluster_id = {{3}},
                                     .cluster_name = {"shop"},
@@ -67,9 +65,8 @@ static enum error there_and_back(const struct checkpoint *made, struct checkpoin
     return error;
 }
 
-static void test_a_checkpoint_comes_back_or_is_refused(void **state)
+TEST(test_a_checkpoint_comes_back_or_is_refused)
 {
-    (void)state;
     struct checkpoint_row rows[] = {
         {.topic_id = topic, .start_offset = 1, .end_offset = 9, .span_count = 1},
         {.topic_id = topic, .partition = 4, .last_epoch = -1, .is_behind = true}};
@@ -172,9 +169,8 @@ static const char *chain_of(struct simulated_store *store, const struct checkpoi
     return text;
 }
 
-static void test_a_row_takes_the_newest_extents_and_names_a_lost_tail(void **state)
+TEST(test_a_row_takes_the_newest_extents_and_names_a_lost_tail)
 {
-    (void)state;
     struct simulated_store *store = simulated_store_new(1);
     char keys[4][BUCKET_KEY_BYTES];
     /* An unclean election has replaced the records of the first tail. */
@@ -205,15 +201,4 @@ static void test_a_row_takes_the_newest_extents_and_names_a_lost_tail(void **sta
     row.first_tail = 2;
     assert_non_null(strstr(chain_of(store, &checkpoint), "before offset 31"));
     simulated_store_free(store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names_sort_by_time_and_are_read_strictly),
-        cmocka_unit_test(test_a_format_object_names_its_cluster),
-        cmocka_unit_test(test_a_checkpoint_comes_back_or_is_refused),
-        cmocka_unit_test(test_a_row_takes_the_newest_extents_and_names_a_lost_tail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,12 +5,11 @@
 #include "backup/fixture.h"
 #include "handle/cluster/clock_state.h"
 #include "health/lines_text.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 enum { MINUTE_MS = 60000 };
 #define MONTH_MS INT64_C(2592000000)
@@ -38,6 +37,8 @@ static int node_teardown(void **state)
     return 0;
 }
 
+FIXTURE(node_setup, node_teardown);
+
 static void run_with_clock(struct backup_node *node, int64_t ahead_ms, int64_t ms)
 {
     simulated_executor_skew(node->node.events, ahead_ms);
@@ -53,7 +54,7 @@ static bool health_has(struct backup_node *node, const char *words)
     return has;
 }
 
-static void everything_expires_only_after_the_wait(void **state)
+TEST(everything_expires_only_after_the_wait)
 {
     struct backup_node *node = *state;
     (void)backup_node_produce(node, "orders", 0, "one");
@@ -76,7 +77,7 @@ static void everything_expires_only_after_the_wait(void **state)
     assert_int_equal(catalog_trash_count(node->node.catalog), 0);
 }
 
-static void data_from_a_slow_clock_outlives_its_correction(void **state)
+TEST(data_from_a_slow_clock_outlives_its_correction)
 {
     struct backup_node *node = *state;
     simulated_executor_skew(node->node.events, -MONTH_MS);
@@ -92,7 +93,7 @@ static void data_from_a_slow_clock_outlives_its_correction(void **state)
     assert_int_equal(catalog_trash_count(node->node.catalog), 1);
 }
 
-static void limits_by_size_go_on(void **state)
+TEST(limits_by_size_go_on)
 {
     struct backup_node *node = *state;
     backup_node_configure(node, "orders", "retention.bytes=2000 segment.bytes=1024");
@@ -109,7 +110,7 @@ static bool tombstone_outlives_cleaning(struct backup_node *node)
     return strncmp(backup_node_read(node, "keys", 0, false), "1:gone= ", 8) == 0;
 }
 
-static void a_tombstone_waits_too(void **state)
+TEST(a_tombstone_waits_too)
 {
     struct backup_node *node = *state;
     backup_node_topic(node, "keys", 1, "cleanup.policy=compact segment.bytes=1024");
@@ -122,7 +123,7 @@ static void a_tombstone_waits_too(void **state)
     assert_false(tombstone_outlives_cleaning(node));
 }
 
-static void transactions_keep_their_timeout(void **state)
+TEST(transactions_keep_their_timeout)
 {
     struct backup_node *node = *state;
     struct backup_producer producer = backup_node_producer(node, "writer");
@@ -161,7 +162,7 @@ static int brief_node_setup(void **state)
     return 0;
 }
 
-static void future_times_expire_as_usual(void **state)
+TEST_WITH(future_times_expire_as_usual, brief_node_setup, node_teardown)
 {
     struct backup_node *node = *state;
     backup_node_topic(node, "plans", 1, "message.timestamp.after.max.ms=9223372036854775807");
@@ -202,7 +203,7 @@ static void future_times_expire_as_usual(void **state)
 }
 
 /* All stored times then look like future ones. */
-static void a_start_with_a_slow_clock_expires_nothing_early(void **state)
+TEST(a_start_with_a_slow_clock_expires_nothing_early)
 {
     struct backup_node *node = *state;
     (void)backup_node_produce(node, "orders", 0, "one");
@@ -216,7 +217,7 @@ static void a_start_with_a_slow_clock_expires_nothing_early(void **state)
     assert_int_equal(backup_node_committed(node, "readers", "orders", 0), 1);
 }
 
-static void future_times_do_not_stop_compaction(void **state)
+TEST_WITH(future_times_do_not_stop_compaction, brief_node_setup, node_teardown)
 {
     struct backup_node *node = *state;
     backup_node_topic(node, "keys", 1,
@@ -240,7 +241,7 @@ static void work_with_clock(struct backup_node *node, int64_t ahead_ms, int minu
     }
 }
 
-static void the_backup_keeps_a_deleted_topic_for_the_usual_time(void **state)
+TEST_WITH(the_backup_keeps_a_deleted_topic_for_the_usual_time, brief_node_setup, node_teardown)
 {
     struct backup_node *node = *state;
     for (int deletes_first = 0; deletes_first < 2; deletes_first++) {
@@ -258,7 +259,7 @@ static void the_backup_keeps_a_deleted_topic_for_the_usual_time(void **state)
     }
 }
 
-static void a_prune_by_time_needs_a_trusted_clock(void **state)
+TEST(a_prune_by_time_needs_a_trusted_clock)
 {
     struct backup_node *node = *state;
     for (int64_t ahead_ms = MONTH_MS; ahead_ms >= 0; ahead_ms -= MONTH_MS) {
@@ -272,24 +273,4 @@ static void a_prune_by_time_needs_a_trusted_clock(void **state)
         assert_int_equal(prune.failure.code, ahead_ms > 0 ? ERROR_INVALID_REQUEST : ERROR_NONE);
         assert_true(prune.newest.time_ms <= now_ms + MINUTE_MS);
     }
-}
-
-#define BRIEF_NODE_TEST(name) cmocka_unit_test_setup_teardown(name, brief_node_setup, node_teardown)
-#define NODE_TEST(name) cmocka_unit_test_setup_teardown(name, node_setup, node_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        NODE_TEST(everything_expires_only_after_the_wait),
-        NODE_TEST(data_from_a_slow_clock_outlives_its_correction),
-        NODE_TEST(limits_by_size_go_on),
-        NODE_TEST(a_tombstone_waits_too),
-        NODE_TEST(transactions_keep_their_timeout),
-        BRIEF_NODE_TEST(future_times_expire_as_usual),
-        NODE_TEST(a_start_with_a_slow_clock_expires_nothing_early),
-        BRIEF_NODE_TEST(future_times_do_not_stop_compaction),
-        BRIEF_NODE_TEST(the_backup_keeps_a_deleted_topic_for_the_usual_time),
-        NODE_TEST(a_prune_by_time_needs_a_trusted_clock),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

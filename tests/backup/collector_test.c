@@ -7,8 +7,7 @@
 #include "backup/verify.h"
 #include "base/memory.h"
 #include "fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { GRACE_MS = 4000, KEEP_MS = 20000, CHECKPOINTS_MAX = 512 };
 
@@ -40,6 +39,8 @@ static int scene_teardown(void **state)
     simulated_store_free(scene->store);
     return 0;
 }
+
+FIXTURE(scene_setup, scene_teardown);
 
 /* Time counts only up to the newest checkpoint, so the node has to write some. */
 static void work_for(struct backup_node *node, int64_t ms)
@@ -91,7 +92,7 @@ static void first_key(struct scene *scene, const char *part, char ret_key[BUCKET
     memcpy(ret_key, object->key, BUCKET_KEY_BYTES);
 }
 
-static void a_deleted_topic_stays_for_the_stated_time(void **state)
+TEST(a_deleted_topic_stays_for_the_stated_time)
 {
     struct scene *scene = *state;
     char piece[BUCKET_KEY_BYTES];
@@ -106,7 +107,7 @@ static void a_deleted_topic_stays_for_the_stated_time(void **state)
     assert_all_sound(scene);
 }
 
-static void an_idle_cluster_loses_deleted_records_and_keeps_the_others(void **state)
+TEST(an_idle_cluster_loses_deleted_records_and_keeps_the_others)
 {
     struct scene *scene = *state;
     char piece[BUCKET_KEY_BYTES];
@@ -127,7 +128,7 @@ static void an_idle_cluster_loses_deleted_records_and_keeps_the_others(void **st
     assert_all_sound(scene);
 }
 
-static void an_unnamed_object_goes_after_the_grace(void **state)
+TEST(an_unnamed_object_goes_after_the_grace)
 {
     struct scene *scene = *state;
     char key[BUCKET_KEY_BYTES];
@@ -145,7 +146,7 @@ static void an_unnamed_object_goes_after_the_grace(void **state)
     assert_true(count(scene, "/pieces/") >= pieces);
 }
 
-static void a_clock_that_returns_removes_no_new_object(void **state)
+TEST(a_clock_that_returns_removes_no_new_object)
 {
     struct scene *scene = *state;
     struct backup *backup = backup_node_enter(scene->node);
@@ -174,7 +175,7 @@ static void a_clock_that_returns_removes_no_new_object(void **state)
                     0, 500);
 }
 
-static void a_damaged_manifest_stops_the_sweep(void **state)
+TEST(a_damaged_manifest_stops_the_sweep)
 {
     struct scene *scene = *state;
     struct backup *backup = backup_node_enter(scene->node);
@@ -193,7 +194,7 @@ static void a_damaged_manifest_stops_the_sweep(void **state)
     assert_all_sound(scene);
 }
 
-static void failures_lose_nothing(void **state)
+TEST(failures_lose_nothing)
 {
     struct scene *scene = *state;
     simulated_store_faults(scene->store)->page_entries_max = 20;
@@ -212,7 +213,7 @@ static void failures_lose_nothing(void **state)
     assert_true(simulated_store_counts(scene->store)->by_verb[BUCKET_REMOVE] > 100);
 }
 
-static void a_node_stops_in_each_step_of_a_sweep(void **state)
+TEST(a_node_stops_in_each_step_of_a_sweep)
 {
     struct scene *scene = *state;
     simulated_store_faults(scene->store)->latency_ms = 20;
@@ -236,7 +237,7 @@ static void ordered(struct restore_order *order)
     container_of(order, struct order, order)->is_done = true;
 }
 
-static void pieces_that_a_restored_cluster_uses_stay(void **state)
+TEST(pieces_that_a_restored_cluster_uses_stay)
 {
     struct scene *scene = *state;
     backup_node_configure(scene->node, "orders", "remote.storage.enable=true");
@@ -268,7 +269,7 @@ static void pieces_that_a_restored_cluster_uses_stay(void **state)
 }
 
 /* Manifests that share pages, and differ in the pieces before the first page. */
-static void pieces_before_a_shared_page_stay(void **state)
+TEST(pieces_before_a_shared_page_stay)
 {
     struct scene *scene = *state;
     backup_node_fill(scene->node, "orders", 0, 3000);
@@ -292,7 +293,7 @@ static enum error refuse_manifests(void *context, const struct bucket_request *r
                : ERROR_NONE;
 }
 
-static void a_shorter_grace_applies_to_uploads_under_way(void **state)
+TEST(a_shorter_grace_applies_to_uploads_under_way)
 {
     struct scene *scene = *state;
     backup_node_configure(scene->node, NULL, "topicfs.backup.grace.ms=4000000");
@@ -306,10 +307,9 @@ static void a_shorter_grace_applies_to_uploads_under_way(void **state)
     assert_all_sound(scene);
 }
 
-static void a_set_of_ids_grows(void **state)
+TEST_WITH(a_set_of_ids_grows, NULL, NULL)
 {
     struct id_set set = {0};
-    (void)state;
     for (uint32_t i = 0; i < 1000; i += 2) {
         struct uuid id = {{(uint8_t)i, (uint8_t)(i >> 8)}};
         memory_fault_arm(0);
@@ -322,24 +322,4 @@ static void a_set_of_ids_grows(void **state)
         assert_int_equal(id_set_has(&set, &(struct uuid){{(uint8_t)i, (uint8_t)(i >> 8)}}),
                          i % 2 == 0);
     id_set_done(&set);
-}
-
-#define WITH_SCENE(test) cmocka_unit_test_setup_teardown(test, scene_setup, scene_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_set_of_ids_grows),
-        WITH_SCENE(a_deleted_topic_stays_for_the_stated_time),
-        WITH_SCENE(an_idle_cluster_loses_deleted_records_and_keeps_the_others),
-        WITH_SCENE(an_unnamed_object_goes_after_the_grace),
-        WITH_SCENE(a_clock_that_returns_removes_no_new_object),
-        WITH_SCENE(a_damaged_manifest_stops_the_sweep),
-        WITH_SCENE(failures_lose_nothing),
-        WITH_SCENE(a_node_stops_in_each_step_of_a_sweep),
-        WITH_SCENE(pieces_before_a_shared_page_stay),
-        WITH_SCENE(a_shorter_grace_applies_to_uploads_under_way),
-        WITH_SCENE(pieces_that_a_restored_cluster_uses_stay),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

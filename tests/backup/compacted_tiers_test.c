@@ -2,17 +2,16 @@
 /* A topic that was compacted becomes tiered. */
 #include "backup/fixture.h"
 #include "partition/tiering.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 /* Compaction removes too little for the backup to upload the log again by itself. */
 enum { OVERWRITTEN = 50, KEPT = 200, SETTLE_MS = 40000 };
 
-static void pieces_from_before_a_compaction_are_replaced(void **state)
+TEST(pieces_from_before_a_compaction_are_replaced)
 {
-    (void)state;
     static const struct node_setting settings[] = {{"log.retention.check.interval.ms", "1000"},
                                                    {0}};
     struct simulated_store *store = simulated_store_new(1);
@@ -43,11 +42,4 @@ static void pieces_from_before_a_compaction_are_replaced(void **state)
     free(all);
     backup_node_free(node);
     simulated_store_free(store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_from_before_a_compaction_are_replaced)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

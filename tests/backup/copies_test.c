@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A cluster that is restored beside a living one never takes its place in the bucket. */
 #include "backup/restore_scene.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const struct restore_order whole;
 
@@ -25,10 +24,9 @@ static struct backup_node *restored_new(struct scene *scene, uint32_t seed, cons
     return node;
 }
 
-static void test_an_idle_cluster_answers_its_copy(void **state)
+TEST(test_an_idle_cluster_answers_its_copy)
 {
     enum { RUNS, STOPS, RETURNS, WAYS };
-    (void)state;
     for (int way = 0; way < WAYS; way++) {
         struct scene scene = production_saved();
         char hex[OBJECT_HEX_BYTES];
@@ -56,9 +54,8 @@ static void test_an_idle_cluster_answers_its_copy(void **state)
     }
 }
 
-static void test_each_restore_after_a_loss_needs_no_option(void **state)
+TEST(test_each_restore_after_a_loss_needs_no_option)
 {
-    (void)state;
     struct scene scene = production_saved();
     backup_node_stop(scene.old);
     backup_node_free(restored_new(&scene, 3, "second"));
@@ -71,9 +68,8 @@ static void test_each_restore_after_a_loss_needs_no_option(void **state)
     scene_free(&scene);
 }
 
-static void test_a_cluster_without_a_checkpoint_takes_a_topic_from_its_parent(void **state)
+TEST(test_a_cluster_without_a_checkpoint_takes_a_topic_from_its_parent)
 {
-    (void)state;
     struct scene scene = production_saved();
     char hex[OBJECT_HEX_BYTES];
     object_hex(&scene.old->node.core.backup->generation, hex);
@@ -87,14 +83,4 @@ static void test_a_cluster_without_a_checkpoint_takes_a_topic_from_its_parent(vo
     assert_string_equal(backup_node_read(node, "again", 0, true), "0:real ");
     backup_node_free(node);
     scene_free(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_idle_cluster_answers_its_copy),
-        cmocka_unit_test(test_each_restore_after_a_loss_needs_no_option),
-        cmocka_unit_test(test_a_cluster_without_a_checkpoint_takes_a_topic_from_its_parent),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

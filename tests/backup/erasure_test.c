@@ -4,8 +4,8 @@
  */
 #include "backup/verify.h"
 #include "fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { GRACE_MS = 4000, KEEP_MS = 12000, LAG_MS = 5000 };
@@ -66,6 +66,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static bool is_verified;
 
 static void verified(struct backup_verify *verify)
@@ -88,9 +90,8 @@ static void assert_newest_is_sound(void)
     assert_true(bucket_has("stays"));
 }
 
-static void the_value_leaves_and_then_its_key(void **state)
+TEST(the_value_leaves_and_then_its_key)
 {
-    (void)state;
     backup_node_run(node, LAG_MS + 2000);
     assert_false(log_has("secret"));
     assert_true(log_has("ann="));
@@ -110,9 +111,8 @@ static void the_value_leaves_and_then_its_key(void **state)
     assert_int_equal(uploads, 0);
 }
 
-static void restarts_do_not_keep_it(void **state)
+TEST(restarts_do_not_keep_it)
 {
-    (void)state;
     for (int i = 0; i < 100 && log_has("secret"); i++)
         backup_node_run(node, 100);
     for (int i = 0; i < 3; i++) {
@@ -122,13 +122,4 @@ static void restarts_do_not_keep_it(void **state)
     }
     assert_false(bucket_has("secret"));
     assert_newest_is_sound();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_value_leaves_and_then_its_key, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(restarts_do_not_keep_it, set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

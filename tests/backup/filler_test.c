@@ -6,8 +6,8 @@
 #include "catalog/mirroring.h"
 #include "health/lines_text.h"
 #include "log/repair/sieve.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -112,9 +112,8 @@ static void transact(struct backup_producer *producer, const char *words, bool c
     backup_node_run(node, 1000);
 }
 
-static void test_pieces_and_tails_fill_each_kind_of_hole(void **state)
+TEST(test_pieces_and_tails_fill_each_kind_of_hole)
 {
-    (void)state;
     for (int i = 0; i < 12; i++) {
         scene_begin(i % 2 == 0 ? "1024" : "1000000", SEGMENTS);
         struct backup_producer producer = backup_node_producer(node, "writer");
@@ -141,9 +140,8 @@ static void test_pieces_and_tails_fill_each_kind_of_hole(void **state)
 
 /* The lasting keys keep the log large, so the backup keeps its pieces from before the compaction.
  */
-static void test_no_deleted_key_returns_and_no_transaction_stays_open(void **state)
+TEST(test_no_deleted_key_returns_and_no_transaction_stays_open)
 {
-    (void)state;
     for (int segment = 0; segment < 3; segment++) {
         char words[1100];
         scene_begin("1024", COMPACTED " min.compaction.lag.ms=3600000");
@@ -180,9 +178,8 @@ static void test_no_deleted_key_returns_and_no_transaction_stays_open(void **sta
     }
 }
 
-static void test_a_full_sieve_reaches_less_far_and_follows_its_keys(void **state)
+TEST(test_a_full_sieve_reaches_less_far_and_follows_its_keys)
 {
-    (void)state;
     scene_begin("7000", "");
     fill(120);
     const struct catalog_topic *topic = catalog_topic_find(node->node.catalog, slice_of("t"));
@@ -223,9 +220,8 @@ static void test_a_full_sieve_reaches_less_far_and_follows_its_keys(void **state
     scene_free(&scene);
 }
 
-static void test_a_coordinator_comes_back(void **state)
+TEST(test_a_coordinator_comes_back)
 {
-    (void)state;
     scene_begin("1024", SEGMENTS);
     fill(3);
     backup_node_commit(node, NULL, "first", "t", 0, 1);
@@ -239,9 +235,8 @@ static void test_a_coordinator_comes_back(void **state)
     scene_end();
 }
 
-static void test_a_hole_that_stays_costs_few_requests(void **state)
+TEST(test_a_hole_that_stays_costs_few_requests)
 {
-    (void)state;
     scene_begin("1024", SEGMENTS);
     fill(40);
     stop();
@@ -277,9 +272,8 @@ static void piece_reads_watch(void)
     simulated_store_watcher(scene.store)->refuse = piece_read_count;
 }
 
-static void test_a_bad_piece_behind_a_compacted_hole_is_tried_first(void **state)
+TEST(test_a_bad_piece_behind_a_compacted_hole_is_tried_first)
 {
-    (void)state;
     scene_begin("1024", COMPACTED);
     for (int i = 0; i < 30; i++) {
         char words[1100];
@@ -324,9 +318,8 @@ static void mirror_note(int32_t partition, const char *text)
     backup_node_until_set(node, &is_noted);
 }
 
-static void test_nothing_is_filled_while_a_mirror_rewinds(void **state)
+TEST(test_nothing_is_filled_while_a_mirror_rewinds)
 {
-    (void)state;
     char text[MIRRORED_NOTE_BYTES];
     scene_begin("1024", SEGMENTS);
     fill(40);
@@ -346,9 +339,8 @@ static void test_nothing_is_filled_while_a_mirror_rewinds(void **state)
 }
 
 /* An old disk writes other records at the saved offsets, and loses them before any is saved. */
-static void test_another_history_fills_nothing(void **state)
+TEST(test_another_history_fills_nothing)
 {
-    (void)state;
     for (int recovers = 0; recovers < 2; recovers++) {
         scene_begin("1024", SEGMENTS);
         fill(1);
@@ -377,9 +369,8 @@ static void test_another_history_fills_nothing(void **state)
     }
 }
 
-static void test_a_repair_outlives_failed_requests_and_allocations_and_stops(void **state)
+TEST(test_a_repair_outlives_failed_requests_and_allocations_and_stops)
 {
-    (void)state;
     for (int nth = 0; nth < 18; nth++) {
         scene_begin("1024", nth % 2 == 0 ? SEGMENTS : COMPACTED);
         fill(25);
@@ -406,18 +397,7 @@ static void test_a_repair_outlives_failed_requests_and_allocations_and_stops(voi
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_bad_piece_behind_a_compacted_hole_is_tried_first),
-        cmocka_unit_test(test_nothing_is_filled_while_a_mirror_rewinds),
-        cmocka_unit_test(test_a_coordinator_comes_back),
-        cmocka_unit_test(test_no_deleted_key_returns_and_no_transaction_stays_open),
-        cmocka_unit_test(test_a_full_sieve_reaches_less_far_and_follows_its_keys),
-        cmocka_unit_test(test_a_hole_that_stays_costs_few_requests),
-        cmocka_unit_test(test_another_history_fills_nothing),
-        cmocka_unit_test(test_a_repair_outlives_failed_requests_and_allocations_and_stops),
-        cmocka_unit_test(test_pieces_and_tails_fill_each_kind_of_hole),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = tests_run(NULL, NULL);
     free(all);
     return failed;
 }

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The fixture and the simulated bucket do what the tests of the backup rely on. */
 #include "backup/fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static bool is_settled(void *partition)
 {
     return partition_is_settled(partition);
 }
 
-static void test_a_node_keeps_records_transactions_and_offsets(void **state)
+TEST(test_a_node_keeps_records_transactions_and_offsets)
 {
-    (void)state;
     struct simulated_store *store = simulated_store_new(1);
     struct backup_node *a = backup_node_new(store, 1, NULL);
     (void)backup_node_topic(a, "orders", 2, "retention.ms=-1");
@@ -64,9 +62,8 @@ static void start(struct bucket_request *request, struct simulated_bucket *view,
     bucket_start(request);
 }
 
-static void test_a_bucket_lists_in_pages_and_fails(void **state)
+TEST(test_a_bucket_lists_in_pages_and_fails)
 {
-    (void)state;
     struct simulated_store *store = simulated_store_new(1);
     struct simulated_executor *events = simulated_executor_new(1, NULL);
     struct simulated_bucket *view = simulated_bucket_new(store, events);
@@ -113,13 +110,4 @@ static void test_a_bucket_lists_in_pages_and_fails(void **state)
     simulated_bucket_free(view);
     simulated_executor_free(events);
     simulated_store_free(store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_node_keeps_records_transactions_and_offsets),
-        cmocka_unit_test(test_a_bucket_lists_in_pages_and_fails),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

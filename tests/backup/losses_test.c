@@ -6,8 +6,8 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -98,9 +98,8 @@ static bool remove_nth(struct simulated_store *store, const char *part, int nth)
     return true;
 }
 
-static void test_an_idle_backup_heals_after_the_loss_of_any_object(void **state)
+TEST(test_an_idle_backup_heals_after_the_loss_of_any_object)
 {
-    (void)state;
     int noticed = 0;
     bool is_removed = true;
     for (int nth = 0; is_removed; nth++) {
@@ -116,9 +115,8 @@ static void test_an_idle_backup_heals_after_the_loss_of_any_object(void **state)
     assert_true(noticed >= 8);
 }
 
-static void test_a_bucket_that_loses_all_of_a_kind_is_filled_again(void **state)
+TEST(test_a_bucket_that_loses_all_of_a_kind_is_filled_again)
 {
-    (void)state;
     const char *const kinds[] = {"/pieces/", "/manifests/", "/tails/", "/checkpoints/", ""};
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         struct scene scene = scene_written();
@@ -132,9 +130,8 @@ static void test_a_bucket_that_loses_all_of_a_kind_is_filled_again(void **state)
     }
 }
 
-static void test_a_sound_backup_costs_a_listing_and_its_manifests(void **state)
+TEST(test_a_sound_backup_costs_a_listing_and_its_manifests)
 {
-    (void)state;
     struct scene scene = scene_written();
     struct simulated_store_counts before = *simulated_store_counts(scene.store);
     int64_t index = catalog_applied_index(scene.old->node.catalog);
@@ -149,9 +146,8 @@ static void test_a_sound_backup_costs_a_listing_and_its_manifests(void **state)
     scene_free(&scene);
 }
 
-static void test_an_idle_node_notices_a_bucket_that_refuses(void **state)
+TEST(test_an_idle_node_notices_a_bucket_that_refuses)
 {
-    (void)state;
     struct scene scene = scene_written();
     simulated_store_faults(scene.store)->refusal = ERROR_NOT_PERMITTED;
     backup_node_run(scene.old, CHECK_MS);
@@ -197,17 +193,15 @@ static void assert_named_until_it_is_back(struct simulated_store *store, struct 
     assert_string_equal(trouble_of(node), "");
 }
 
-static void test_a_lost_piece_of_a_tiered_topic_is_named_until_it_is_back(void **state)
+TEST(test_a_lost_piece_of_a_tiered_topic_is_named_until_it_is_back)
 {
-    (void)state;
     struct scene scene = scene_tiered();
     assert_named_until_it_is_back(scene.store, scene.old, "/pieces/");
     scene_free(&scene);
 }
 
-static void test_a_restored_tiered_topic_stays_with_its_pieces(void **state)
+TEST(test_a_restored_tiered_topic_stays_with_its_pieces)
 {
-    (void)state;
     char folder[BUCKET_KEY_BYTES];
     struct scene scene = scene_tiered();
     object_folder(OBJECT_PIECE, &backup_node_enter(scene.old)->generation, folder);
@@ -218,9 +212,8 @@ static void test_a_restored_tiered_topic_stays_with_its_pieces(void **state)
     scene_free(&scene);
 }
 
-static void test_a_rehearsal_with_tiers_does_not_begin_in_an_empty_prefix(void **state)
+TEST(test_a_rehearsal_with_tiers_does_not_begin_in_an_empty_prefix)
 {
-    (void)state;
     char hex[OBJECT_HEX_BYTES], setting[80];
     struct scene scene = scene_tiered();
     object_hex(&backup_node_enter(scene.old)->generation, hex);
@@ -247,9 +240,8 @@ static void remove_newest_checkpoint(struct simulated_store *store)
         remove_nth(store, "/checkpoints/", (int)simulated_store_count(store, "/checkpoints/") - 1));
 }
 
-static void test_a_restore_notices_a_copy_that_lacks_checkpoints(void **state)
+TEST(test_a_restore_notices_a_copy_that_lacks_checkpoints)
 {
-    (void)state;
     struct scene scene = scene_written();
     size_t older = simulated_store_count(scene.store, "/checkpoints/");
     /* The later tails lie in the folder before, which is once around the ring. */
@@ -272,9 +264,8 @@ static void test_a_restore_notices_a_copy_that_lacks_checkpoints(void **state)
     scene_free(&scene);
 }
 
-static void test_a_cluster_does_not_settle_in_a_bucket_that_was_swapped(void **state)
+TEST(test_a_cluster_does_not_settle_in_a_bucket_that_was_swapped)
 {
-    (void)state;
     char hex[OBJECT_HEX_BYTES];
     struct scene scene = scene_written();
     while (remove_nth(scene.store, "", 0))
@@ -309,9 +300,8 @@ static void assert_heals(struct scene *scene)
     scene_free(scene);
 }
 
-static void test_each_request_of_a_repair_may_fail(void **state)
+TEST(test_each_request_of_a_repair_may_fail)
 {
-    (void)state;
     uint64_t nth = 1;
     for (bool has_failed = true; has_failed; nth++) {
         struct scene scene = scene_robbed();
@@ -324,9 +314,8 @@ static void test_each_request_of_a_repair_may_fail(void **state)
     assert_true(nth > 10);
 }
 
-static void test_each_allocation_of_a_check_may_fail(void **state)
+TEST(test_each_allocation_of_a_check_may_fail)
 {
-    (void)state;
     long nth = 0;
     for (bool has_fired = true; has_fired; nth += round_step()) {
         struct scene scene = scene_robbed();
@@ -359,9 +348,8 @@ static void assert_age_outlives_restarts(struct backup_node *node)
     }
 }
 
-static void test_the_age_goes_on_through_restarts(void **state)
+TEST(test_the_age_goes_on_through_restarts)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     struct backup_node *node = scene.old;
     struct catalog_note note = catalog_cluster_note("behind");
@@ -386,23 +374,4 @@ static void test_the_age_goes_on_through_restarts(void **state)
     assert_int_equal(status_of(node)->whole_ms, 0);
     simulated_store_faults(scene.store)->is_away = false;
     scene_free(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_idle_backup_heals_after_the_loss_of_any_object),
-        cmocka_unit_test(test_a_bucket_that_loses_all_of_a_kind_is_filled_again),
-        cmocka_unit_test(test_a_sound_backup_costs_a_listing_and_its_manifests),
-        cmocka_unit_test(test_an_idle_node_notices_a_bucket_that_refuses),
-        cmocka_unit_test(test_a_lost_piece_of_a_tiered_topic_is_named_until_it_is_back),
-        cmocka_unit_test(test_a_restored_tiered_topic_stays_with_its_pieces),
-        cmocka_unit_test(test_a_rehearsal_with_tiers_does_not_begin_in_an_empty_prefix),
-        cmocka_unit_test(test_a_restore_notices_a_copy_that_lacks_checkpoints),
-        cmocka_unit_test(test_a_cluster_does_not_settle_in_a_bucket_that_was_swapped),
-        cmocka_unit_test(test_each_request_of_a_repair_may_fail),
-        cmocka_unit_test(test_each_allocation_of_a_check_may_fail),
-        cmocka_unit_test(test_the_age_goes_on_through_restarts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,8 +10,8 @@
 #include "health/lines_text.h"
 #include "mirror/missed.h"
 #include "mirror/state/ledger.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static struct simulated_store *store;
@@ -38,6 +38,8 @@ static int teardown(void **state)
     simulated_store_free(store);
     return 0;
 }
+
+FIXTURE(setup, teardown);
 
 static void proposed(struct catalog_proposal *proposal)
 {
@@ -92,9 +94,8 @@ static void assert_stops_backup(const struct note_kind *kind)
     assert_health("ok\n");
 }
 
-static void the_backup_waits_until_its_note_is_sound(void **state)
+TEST(the_backup_waits_until_its_note_is_sound)
 {
-    (void)state;
     for (const struct note_kind *kind = note_kinds; kind->name != NULL; kind++)
         if (kind->if_malformed == note_stops_backup)
             assert_stops_backup(kind);
@@ -107,9 +108,8 @@ static void ordered(struct restore_order *order)
     has_ended = true;
 }
 
-static void no_restore_replaces_a_malformed_job(void **state)
+TEST(no_restore_replaces_a_malformed_job)
 {
-    (void)state;
     struct restore_order order = {.done = ordered};
     note_set(catalog_cluster_note(NOTE_RESTORE), "2 1 0 soon");
     assert_health(
@@ -141,9 +141,8 @@ static void assert_backup_saves(const char *topic)
     assert_health("ok\n");
 }
 
-static void a_cancel_ends_a_malformed_job(void **state)
+TEST(a_cancel_ends_a_malformed_job)
 {
-    (void)state;
     assert_int_equal(cancel("!1 1 0 soon"), ERROR_NONE);
     assert_backup_saves("orders");
     note_set(catalog_restoring_note(&topic_id, 0), "0 0");
@@ -151,9 +150,8 @@ static void a_cancel_ends_a_malformed_job(void **state)
     assert_backup_saves("orders");
 }
 
-static void a_cancel_of_a_malformed_job_deletes_no_topic(void **state)
+TEST(a_cancel_of_a_malformed_job_deletes_no_topic)
 {
-    (void)state;
     note_set(catalog_restoring_note(&topic_id, 0), "0 0");
     assert_int_equal(cancel("?"), ERROR_INVALID_REQUEST);
     assert_non_null(catalog_topic_find_id(node->node.catalog, &topic_id));
@@ -161,9 +159,8 @@ static void a_cancel_of_a_malformed_job_deletes_no_topic(void **state)
     assert_int_equal(cancel("?"), ERROR_NONE);
 }
 
-static void a_malformed_manifest_note_goes_with_its_topic(void **state)
+TEST(a_malformed_manifest_note_goes_with_its_topic)
 {
-    (void)state;
     (void)backup_node_topic(node, "payments", 1, "");
     note_set((struct catalog_note){NOTE_MANIFEST, topic_id, 0}, "?");
     backup_node_run(node, 1000);
@@ -171,9 +168,8 @@ static void a_malformed_manifest_note_goes_with_its_topic(void **state)
     assert_backup_saves("payments");
 }
 
-static void apply_reads_a_malformed_note_as_the_releases_do(void **state)
+TEST(apply_reads_a_malformed_note_as_the_releases_do)
 {
-    (void)state;
     const struct catalog *catalog = node->node.catalog;
     struct catalog_note place = mirrored_note(&topic_id, -1);
     note_set(place, "7 1 0 1");
@@ -191,9 +187,8 @@ static void apply_reads_a_malformed_note_as_the_releases_do(void **state)
     assert_string_equal(catalog_note_find(catalog, place), expected);
 }
 
-static void other_readers_assume_the_worse_case(void **state)
+TEST(other_readers_assume_the_worse_case)
 {
-    (void)state;
     const struct catalog *catalog = node->node.catalog;
     note_set(catalog_cluster_note("of a later release"), "?");
     assert_health("ok\n");
@@ -221,21 +216,4 @@ static void other_readers_assume_the_worse_case(void **state)
     assert_int_equal(ledger_load(catalog, "source", &arena, &ledger), ERROR_CORRUPT_MESSAGE);
     arena_done(&arena);
     assert_health("(7 notes are malformed)");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_backup_waits_until_its_note_is_sound, setup, teardown),
-        cmocka_unit_test_setup_teardown(no_restore_replaces_a_malformed_job, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_cancel_ends_a_malformed_job, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_cancel_of_a_malformed_job_deletes_no_topic, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_malformed_manifest_note_goes_with_its_topic, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(apply_reads_a_malformed_note_as_the_releases_do, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(other_readers_assume_the_worse_case, setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "backup/fixture.h"
 #include "backup/manifest/format.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 enum { PAGE = MANIFEST_PAGE_PIECES, PIECES = 12 * PAGE };
@@ -51,6 +51,8 @@ static int tear_down(void **state)
     simulated_store_free(store);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 static bool is_done;
 
@@ -140,9 +142,8 @@ static void expect_noted(const struct manifest *known, uint32_t first, uint32_t 
     manifest_free(manifest);
 }
 
-static void test_any_range_is_read_back_and_only_new_pages_are_written(void **state)
+TEST(test_any_range_is_read_back_and_only_new_pages_are_written)
 {
-    (void)state;
     static const struct {
         uint32_t first, end, puts;
     } steps[] = {{0, 1, 1},
@@ -189,9 +190,8 @@ static struct manifest *continued(const struct manifest *known, uint32_t first, 
     return job.store.manifest;
 }
 
-static void test_one_more_piece_copies_none_of_the_others(void **state)
+TEST(test_one_more_piece_copies_none_of_the_others)
 {
-    (void)state;
     uint32_t first = 0, end = 4 * PAGE - 9, copies = 0;
     struct manifest *written = stored(NULL, first, end), *read, *next;
     assert_int_equal(load(noted(), NULL, false, &read), ERROR_NONE);
@@ -225,9 +225,8 @@ static void test_one_more_piece_copies_none_of_the_others(void **state)
     manifest_free(read);
 }
 
-static void test_a_walk_over_roots_gets_only_what_differs(void **state)
+TEST(test_a_walk_over_roots_gets_only_what_differs)
 {
-    (void)state;
     struct manifest *old = stored(NULL, 0, 4 * PAGE + 1), *new = stored(old, 2, 5 * PAGE + 3);
     struct manifest *first, *second;
     assert_int_equal(load(new->head, old, true, &first), ERROR_NONE);
@@ -248,9 +247,8 @@ static void test_a_walk_over_roots_gets_only_what_differs(void **state)
     manifest_free(new);
 }
 
-static void test_a_damaged_or_missing_object_is_named(void **state)
+TEST(test_a_damaged_or_missing_object_is_named)
 {
-    (void)state;
     struct manifest *manifest = stored(NULL, 0, PIECES), *got;
     char key[BUCKET_KEY_BYTES];
     object_key(OBJECT_MANIFEST, &generation, &manifest->pages[9].id, key);
@@ -266,9 +264,8 @@ static void test_a_damaged_or_missing_object_is_named(void **state)
     manifest_free(manifest);
 }
 
-static void test_a_late_cancelled_or_overtaken_store_changes_nothing(void **state)
+TEST(test_a_late_cancelled_or_overtaken_store_changes_nothing)
 {
-    (void)state;
     struct job late = store_of(NULL, 0, 3), cancelled = late, overtaken = late;
     simulated_store_faults(store)->held = "/manifests/";
     late.store.deadline_ms = executor_monotonic_ms(node->bucket->executor) + 50;
@@ -297,9 +294,8 @@ static void test_a_late_cancelled_or_overtaken_store_changes_nothing(void **stat
     assert_int_equal(huge.error, ERROR_TOO_LARGE);
 }
 
-static void test_each_request_and_allocation_may_fail(void **state)
+TEST(test_each_request_and_allocation_may_fail)
 {
-    (void)state;
     manifest_free(stored(NULL, 0, 3 * PAGE));
     struct manifest_head head = noted();
     /* A root and two pages are read, and as many are written. The quorum has sweeps of its own. */
@@ -321,19 +317,4 @@ static void test_each_request_and_allocation_may_fail(void **state)
         manifest_free(got);
         expect_noted(NULL, 0, 3 * PAGE);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_any_range_is_read_back_and_only_new_pages_are_written),
-        TEST(test_one_more_piece_copies_none_of_the_others),
-        TEST(test_a_walk_over_roots_gets_only_what_differs),
-        TEST(test_a_damaged_or_missing_object_is_named),
-        TEST(test_a_late_cancelled_or_overtaken_store_changes_nothing),
-        TEST(test_each_request_and_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,8 +12,8 @@
 #include "log/shedding.h"
 #include "partition/replica.h"
 #include "partition/tiering.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -152,9 +152,8 @@ static void expect_gap(int64_t from_offset, int64_t to_offset)
     memmove(record_at(from_offset), rest, strlen(rest) + 1);
 }
 
-static void test_records_on_the_disk_are_uploaded_again(void **state)
+TEST(test_records_on_the_disk_are_uploaded_again)
 {
-    (void)state;
     const char *const kinds[] = {"/pieces/", "/manifests/", "s/"};
     for (size_t i = 0; i < 2 * (sizeof kinds / sizeof *kinds); i++) {
         scene_begin("local.retention.bytes=100000");
@@ -181,9 +180,8 @@ static void damage_pieces(int64_t from_offset, int64_t to_offset)
     }
 }
 
-static void test_a_bad_piece_is_replaced_before_its_segments_go(void **state)
+TEST(test_a_bad_piece_is_replaced_before_its_segments_go)
 {
-    (void)state;
     for (int fault = 0; fault < 3; fault++) {
         scene_begin("local.retention.bytes=100000");
         if (fault < 2)
@@ -206,9 +204,8 @@ static enum error refuse_reading(void *context, const struct bucket_request *req
     return is_refused ? ERROR_NOT_PERMITTED : ERROR_NONE;
 }
 
-static void test_segments_stay_while_their_pieces_cannot_be_read(void **state)
+TEST(test_segments_stay_while_their_pieces_cannot_be_read)
 {
-    (void)state;
     int reads = 0;
     scene_begin("local.retention.bytes=100000");
     *simulated_store_watcher(scene.store) =
@@ -232,9 +229,8 @@ static bool has_pieces(void *log)
 }
 
 /* A proof may end at this moment, and no round of retention follows for minutes. */
-static void test_segments_that_are_leaving_hide_no_further_ones(void **state)
+TEST(test_segments_that_are_leaving_hide_no_further_ones)
 {
-    (void)state;
     scene_begin("local.retention.bytes=100000");
     fill(60);
     struct log *log = log_of();
@@ -274,9 +270,8 @@ static uint64_t catch_up_try(int64_t local_start)
 }
 
 /* The high watermark is as old as a follower's after a crash. Each request fails in turn. */
-static void test_a_replica_replaces_bad_pieces_before_it_begins_behind_them(void **state)
+TEST(test_a_replica_replaces_bad_pieces_before_it_begins_behind_them)
 {
-    (void)state;
     for (uint64_t nth = 1; nth < 10; nth++) {
         scene_begin("local.retention.bytes=100000");
         damage_pieces(0, 10);
@@ -296,9 +291,8 @@ static void test_a_replica_replaces_bad_pieces_before_it_begins_behind_them(void
     }
 }
 
-static void test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside(void **state)
+TEST(test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside)
 {
-    (void)state;
     scene_begin("local.retention.bytes=100000");
     struct backup_producer producer = backup_node_producer(scene.old, "writer");
     (void)backup_node_produce_in(scene.old, &producer, "t", 0, "open");
@@ -318,9 +312,8 @@ static void test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside(voi
     scene_free(&scene);
 }
 
-static void test_a_catch_up_reads_no_piece_in_vain(void **state)
+TEST(test_a_catch_up_reads_no_piece_in_vain)
 {
-    (void)state;
     scene_begin("local.retention.bytes=100000");
     fill(80);
     uint64_t pieces = simulated_store_count(scene.store, "/pieces/");
@@ -332,9 +325,8 @@ static void test_a_catch_up_reads_no_piece_in_vain(void **state)
     scene_end();
 }
 
-static void test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece(void **state)
+TEST(test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece)
 {
-    (void)state;
     for (int is_bad = 0; is_bad < 2; is_bad++) {
         scene_begin("local.retention.bytes=100000");
         fill(160);
@@ -347,9 +339,8 @@ static void test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece(void **
     }
 }
 
-static void test_a_lost_page_of_a_busy_partition_is_written_again(void **state)
+TEST(test_a_lost_page_of_a_busy_partition_is_written_again)
 {
-    (void)state;
     scene_begin("local.retention.bytes=3000");
     fill(5 * MANIFEST_PAGE_PIECES);
     remove_since("/manifests/", 0);
@@ -387,9 +378,8 @@ static void scene_begin_older(void)
     expect_gap(copy_end, log_local_start(log_of()));
 }
 
-static void test_only_the_named_rest_of_an_older_bucket_is_given_up(void **state)
+TEST(test_only_the_named_rest_of_an_older_bucket_is_given_up)
 {
-    (void)state;
     scene_begin_older();
     assert_int_equal(give_up("t", 0), ERROR_INVALID_REQUEST);
     restart();
@@ -420,9 +410,8 @@ static void test_only_the_named_rest_of_an_older_bucket_is_given_up(void **state
     scene_end();
 }
 
-static void test_an_emptied_bucket_is_filled_on_order(void **state)
+TEST(test_an_emptied_bucket_is_filled_on_order)
 {
-    (void)state;
     scene_begin("local.retention.bytes=3000");
     expect_gap(0, log_local_start(log_of()));
     remove_since("", 0);
@@ -434,9 +423,8 @@ static void test_an_emptied_bucket_is_filled_on_order(void **state)
     scene_end();
 }
 
-static void test_retention_passes_a_gap(void **state)
+TEST(test_retention_passes_a_gap)
 {
-    (void)state;
     scene_begin_older();
     assert_int_equal(save(false).error, ERROR_NOT_FOUND);
     assert_int_equal(give_up("t", 0), ERROR_NONE);
@@ -447,9 +435,8 @@ static void test_retention_passes_a_gap(void **state)
     scene_end();
 }
 
-static void test_a_repair_replaces_damage_and_a_check_short_objects(void **state)
+TEST(test_a_repair_replaces_damage_and_a_check_short_objects)
 {
-    (void)state;
     const char *const kinds[] = {"/pieces/", "/tails/", "/manifests/", "/checkpoints/", "/format"};
     for (size_t i = 0; i < 4 * (sizeof kinds / sizeof *kinds); i++) {
         bool is_short = i % 4 >= 2;
@@ -471,9 +458,8 @@ static void test_a_repair_replaces_damage_and_a_check_short_objects(void **state
     }
 }
 
-static void test_damage_stays_named_and_a_piece_that_is_back_is_not_given_up(void **state)
+TEST(test_damage_stays_named_and_a_piece_that_is_back_is_not_given_up)
 {
-    (void)state;
     scene_begin("local.retention.bytes=3000");
     struct simulated_object *first = simulated_store_next(scene.store, "/pieces/", NULL);
     while (load_be64(first->bytes) != 0)
@@ -487,9 +473,8 @@ static void test_damage_stays_named_and_a_piece_that_is_back_is_not_given_up(voi
     scene_end();
 }
 
-static void test_giving_up_outlives_failed_requests_and_allocations_and_stops(void **state)
+TEST(test_giving_up_outlives_failed_requests_and_allocations_and_stops)
 {
-    (void)state;
     for (int nth = 0; nth < 45; nth++) {
         scene_begin_older();
         assert_int_equal(save(false).error, ERROR_NOT_FOUND);
@@ -515,9 +500,8 @@ static enum error refuse_puts(void *context, const struct bucket_request *reques
                                                                                    : ERROR_NONE;
 }
 
-static void test_a_full_bucket_is_pruned_and_keeps_pieces_on_their_way(void **state)
+TEST(test_a_full_bucket_is_pruned_and_keeps_pieces_on_their_way)
 {
-    (void)state;
     scene_begin("local.retention.bytes=3000");
     backup_node_delete_records(scene.old, "t", 0, 20);
     fill(1);
@@ -540,9 +524,8 @@ static void test_a_full_bucket_is_pruned_and_keeps_pieces_on_their_way(void **st
     scene_end();
 }
 
-static void test_many_ranges_are_merged_at_the_old_end(void **state)
+TEST(test_many_ranges_are_merged_at_the_old_end)
 {
-    (void)state;
     struct loss loss = {0};
     for (int64_t i = 0; i <= LOSS_RANGES_MAX; i++) {
         loss_add(&loss, 10 * i, 10 * i + 2);
@@ -556,26 +539,7 @@ static void test_many_ranges_are_merged_at_the_old_end(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_replica_replaces_bad_pieces_before_it_begins_behind_them),
-        cmocka_unit_test(test_records_of_a_bad_piece_in_an_open_transaction_are_set_aside),
-        cmocka_unit_test(test_a_catch_up_reads_no_piece_in_vain),
-        cmocka_unit_test(test_a_leader_reads_all_of_a_long_log_only_after_a_bad_piece),
-        cmocka_unit_test(test_records_on_the_disk_are_uploaded_again),
-        cmocka_unit_test(test_a_bad_piece_is_replaced_before_its_segments_go),
-        cmocka_unit_test(test_segments_stay_while_their_pieces_cannot_be_read),
-        cmocka_unit_test(test_segments_that_are_leaving_hide_no_further_ones),
-        cmocka_unit_test(test_a_lost_page_of_a_busy_partition_is_written_again),
-        cmocka_unit_test(test_only_the_named_rest_of_an_older_bucket_is_given_up),
-        cmocka_unit_test(test_an_emptied_bucket_is_filled_on_order),
-        cmocka_unit_test(test_retention_passes_a_gap),
-        cmocka_unit_test(test_a_repair_replaces_damage_and_a_check_short_objects),
-        cmocka_unit_test(test_damage_stays_named_and_a_piece_that_is_back_is_not_given_up),
-        cmocka_unit_test(test_giving_up_outlives_failed_requests_and_allocations_and_stops),
-        cmocka_unit_test(test_a_full_bucket_is_pruned_and_keeps_pieces_on_their_way),
-        cmocka_unit_test(test_many_ranges_are_merged_at_the_old_end),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = tests_run(NULL, NULL);
     free(all);
     return failed;
 }

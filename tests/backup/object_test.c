@@ -5,8 +5,7 @@
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "sim/simulated_bucket.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const char piece_key[] =
     "01000000000000000000000000000000/pieces/ab/cd0000000000000000000000000000";
@@ -20,12 +19,11 @@ static struct buffer *sealed(void)
     return object;
 }
 
-static void a_key_reads_back(void **state)
+TEST(a_key_reads_back)
 {
     struct uuid generation = {{1}}, id = {{0xab, 0xcd}}, read_generation, read_id;
     enum object_kind kind;
     char key[BUCKET_KEY_BYTES];
-    (void)state;
     object_key(OBJECT_PIECE, &generation, &id, key);
     assert_string_equal(key, piece_key);
     assert_true(bucket_key_valid(key));
@@ -39,11 +37,10 @@ static void a_key_reads_back(void **state)
     assert_false(bucket_key_valid("a//b") || bucket_key_valid("/a") || bucket_key_valid("a/../b"));
 }
 
-static void any_damage_is_named(void **state)
+TEST(any_damage_is_named)
 {
     struct buffer *object = sealed();
     struct slice whole = slice_from(object->data, object->size), payload;
-    (void)state;
     assert_int_equal(object_open(whole, OBJECT_PIECE, piece_key, &payload, NULL), ERROR_NONE);
     assert_true(slice_equals_text(payload, "payload"));
     assert_int_equal(object_open(whole, OBJECT_TAIL, piece_key, &payload, NULL),
@@ -88,14 +85,13 @@ static enum error carry_out(struct simulated_executor *events, struct bucket_req
     return request->error;
 }
 
-static void a_read_only_bucket_is_only_read(void **state)
+TEST(a_read_only_bucket_is_only_read)
 {
     struct simulated_executor *events = simulated_executor_new(1, NULL);
     struct simulated_store *store = simulated_store_new(1);
     struct simulated_bucket *view = simulated_bucket_new(store, events);
     struct bucket *bucket = simulated_bucket_seam(view);
     struct bucket_request request;
-    (void)state;
     for (int is_read_only = 0; is_read_only <= 1; is_read_only++) {
         bucket->is_read_only = is_read_only;
         bucket_request_init(&request, bucket, BUCKET_PUT, piece_key);
@@ -115,14 +111,4 @@ static void a_read_only_bucket_is_only_read(void **state)
     simulated_bucket_free(view);
     simulated_store_free(store);
     simulated_executor_free(events);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_reads_back),
-        cmocka_unit_test(any_damage_is_named),
-        cmocka_unit_test(a_read_only_bucket_is_only_read),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

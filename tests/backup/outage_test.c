@@ -5,8 +5,8 @@
 #include "health/backup_state.h"
 #include "health/lines_text.h"
 #include "log/tier.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -80,11 +80,10 @@ static void assert_restorable(struct backup_node *node)
     backup_node_free(fresh);
 }
 
-static void a_bucket_is_away_for_an_hour(void **state)
+TEST(a_bucket_is_away_for_an_hour)
 {
     static const struct node_setting settings[] = {
         {"topicfs.backup.interval.ms", "10000"}, {"log.retention.check.interval.ms", "30000"}, {0}};
-    (void)state;
     struct simulated_store *store = simulated_store_new(1);
     struct backup_node *node = backup_node_new(store, 1, settings);
     for (int i = 0; i < TOPICS; i++)
@@ -114,10 +113,4 @@ static void a_bucket_is_away_for_an_hour(void **state)
     assert_restorable(node);
     backup_node_free(node);
     simulated_store_free(store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_bucket_is_away_for_an_hour)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

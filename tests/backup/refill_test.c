@@ -8,8 +8,8 @@
 #include "catalog/setback.h"
 #include "sim/simulated_disk.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 static void propose(struct backup_node *node, struct catalog_command command)
@@ -92,9 +92,8 @@ static void grown_end(struct grown *grown)
 static const char *const configs[] = {"", "cleanup.policy=compact",
                                       "remote.storage.enable=true local.retention.bytes=1"};
 
-static void test_the_records_come_back_in_every_kind_of_topic(void **state)
+TEST(test_the_records_come_back_in_every_kind_of_topic)
 {
-    (void)state;
     for (int i = 0; i < 24; i++) {
         struct grown grown = grown_begin(configs[i / 8], NULL);
         if ((i & 1) != 0)
@@ -113,9 +112,8 @@ static void test_the_records_come_back_in_every_kind_of_topic(void **state)
     }
 }
 
-static void test_records_that_the_cluster_had_replaced_are_cut(void **state)
+TEST(test_records_that_the_cluster_had_replaced_are_cut)
 {
-    (void)state;
     for (int i = 0; i < 12; i++) {
         struct grown grown = grown_begin(configs[i / 4], NULL);
         simulated_store_faults(grown.scene.store)->is_away = true;
@@ -135,9 +133,8 @@ static void test_records_that_the_cluster_had_replaced_are_cut(void **state)
     }
 }
 
-static void test_a_survivor_that_is_ahead_loses_nothing(void **state)
+TEST(test_a_survivor_that_is_ahead_loses_nothing)
 {
-    (void)state;
     struct grown grown = grown_begin("", NULL);
     struct backup_node *node = grown.node;
     struct backup_producer producer = backup_node_producer(node, "open");
@@ -173,10 +170,9 @@ static const char *user_get(struct backup_node *node, const char *name)
         catalog_resource_config(node->node.catalog, CATALOG_RESOURCE_USER, slice_of(name)), "key");
 }
 
-static void test_newer_topics_settings_and_users_come_back(void **state)
+TEST(test_newer_topics_settings_and_users_come_back)
 {
     static const char *const names[] = {"trashed", "purged", "new"};
-    (void)state;
     struct grown grown = grown_begin("retention.bytes=100000", NULL);
     struct backup_node *node = grown.node;
     struct uuid renamed = backup_node_topic(node, "before", 1, "");
@@ -238,9 +234,8 @@ static void assert_kept(struct grown *grown, char *name)
     free(name);
 }
 
-static void test_partitions_wait_for_the_bucket_until_the_records_are_given_up(void **state)
+TEST(test_partitions_wait_for_the_bucket_until_the_records_are_given_up)
 {
-    (void)state;
     for (int is_copying = 0; is_copying < 2; is_copying++) {
         struct grown grown = grown_begin("", NULL);
         grow(&grown, 20);
@@ -263,11 +258,10 @@ static void test_partitions_wait_for_the_bucket_until_the_records_are_given_up(v
     }
 }
 
-static void test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named(void **state)
+TEST(test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named)
 {
     static const struct node_setting settings[] = {
         {"topicfs.backup.grace.ms", "4000"}, {"topicfs.backup.keep.ms", "4000"}, {0}};
-    (void)state;
     for (int overtakes = 0; overtakes < 2; overtakes++) {
         struct grown grown = grown_begin("", settings);
         grow(&grown, 20);
@@ -289,9 +283,8 @@ static void test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named(void 
 }
 
 /* A copy of a running node looks like a crash. That of a stopped one halts the backup. */
-static void test_an_old_disk_that_only_the_backup_notices_is_a_setback(void **state)
+TEST(test_an_old_disk_that_only_the_backup_notices_is_a_setback)
 {
-    (void)state;
     for (int is_running = 0; is_running < 2; is_running++) {
         struct grown grown = grown_begin("", NULL);
         struct backup_node *node = grown.node;
@@ -317,9 +310,8 @@ static void test_an_old_disk_that_only_the_backup_notices_is_a_setback(void **st
     }
 }
 
-static void test_a_partition_with_a_leader_is_never_overwritten(void **state)
+TEST(test_a_partition_with_a_leader_is_never_overwritten)
 {
-    (void)state;
     struct grown grown = grown_begin("", NULL);
     struct restore_order order = {.topic = "orders", .has_partition = true};
     (void)backup_node_checkpoint(grown.node);
@@ -336,9 +328,8 @@ static void test_a_partition_with_a_leader_is_never_overwritten(void **state)
     grown_free(&grown);
 }
 
-static void test_an_empty_bucket_gives_nothing_up(void **state)
+TEST(test_an_empty_bucket_gives_nothing_up)
 {
-    (void)state;
     struct grown grown = grown_begin("", NULL);
     recover(grown.node, grown.copy, true);
     for (const struct simulated_object *object;
@@ -372,9 +363,8 @@ static void recover_with_older_bucket(struct grown *grown)
     simulated_store_faults(grown->scene.store)->is_away = false;
 }
 
-static void test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint(void **state)
+TEST(test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint)
 {
-    (void)state;
     for (int i = 0; i < 6; i++) {
         struct grown grown = grown_begin(configs[i / 2], NULL);
         if ((i & 1) != 0)
@@ -391,9 +381,8 @@ static void test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint(v
     }
 }
 
-static void test_a_restore_names_a_missing_piece_that_it_does_not_download(void **state)
+TEST(test_a_restore_names_a_missing_piece_that_it_does_not_download)
 {
-    (void)state;
     struct grown grown = grown_begin("remote.storage.enable=true", NULL);
     const struct simulated_object *first =
         simulated_store_next(grown.scene.store, "/pieces/", NULL);
@@ -408,9 +397,8 @@ static void test_a_restore_names_a_missing_piece_that_it_does_not_download(void 
     grown_free(&grown);
 }
 
-static void test_a_cancelled_restore_notes_that_it_deleted_the_schemas(void **state)
+TEST(test_a_cancelled_restore_notes_that_it_deleted_the_schemas)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     (void)backup_node_topic(scene.old, "_schemas", 1, "");
     backup_node_fill(scene.old, "_schemas", 0, 10);
@@ -450,9 +438,8 @@ static bool fault_meet(struct grown *grown, enum fault fault, int nth)
     return is_met;
 }
 
-static void test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open(void **state)
+TEST(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open)
 {
-    (void)state;
     struct grown grown = grown_begin("", NULL);
     elect(grown.node);
     struct backup_producer producer = backup_node_producer(grown.node, "open");
@@ -479,9 +466,8 @@ static bool is_skipping(void *context)
     return strstr(node->reports, "lost=\"its records\"") != NULL;
 }
 
-static void test_a_fault_after_a_skipped_manifest_gives_no_offset_twice(void **state)
+TEST(test_a_fault_after_a_skipped_manifest_gives_no_offset_twice)
 {
-    (void)state;
     for (int i = 0; i < 4; i++) {
         bool is_met = true;
         int nth = 1;
@@ -499,25 +485,4 @@ static void test_a_fault_after_a_skipped_manifest_gives_no_offset_twice(void **s
         }
         assert_true(nth > 2);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_records_come_back_in_every_kind_of_topic),
-        cmocka_unit_test(test_records_that_the_cluster_had_replaced_are_cut),
-        cmocka_unit_test(test_a_survivor_that_is_ahead_loses_nothing),
-        cmocka_unit_test(test_newer_topics_settings_and_users_come_back),
-        cmocka_unit_test(test_partitions_wait_for_the_bucket_until_the_records_are_given_up),
-        cmocka_unit_test(test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named),
-        cmocka_unit_test(test_an_old_disk_that_only_the_backup_notices_is_a_setback),
-        cmocka_unit_test(test_a_partition_with_a_leader_is_never_overwritten),
-        cmocka_unit_test(test_an_empty_bucket_gives_nothing_up),
-        cmocka_unit_test(test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint),
-        cmocka_unit_test(test_a_fault_after_a_skipped_manifest_gives_no_offset_twice),
-        cmocka_unit_test(test_a_restore_names_a_missing_piece_that_it_does_not_download),
-        cmocka_unit_test(test_a_cancelled_restore_notes_that_it_deleted_the_schemas),
-        cmocka_unit_test(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

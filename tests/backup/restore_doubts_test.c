@@ -4,8 +4,8 @@
 
 #include "registry/registry.h"
 #include "sim/simulated_disk.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -31,9 +31,8 @@ static struct simulated_object object_take(struct simulated_store *store, const 
     return copy;
 }
 
-static void test_tails_without_their_checkpoint_refuse_a_restore(void **state)
+TEST(test_tails_without_their_checkpoint_refuse_a_restore)
 {
-    (void)state;
     struct scene scene = orders_saved("", NULL);
     (void)backup_node_produce(scene.old, "orders", 0, "second");
     free(object_take(scene.store, backup_node_checkpoint(scene.old)).bytes);
@@ -50,9 +49,8 @@ static void test_tails_without_their_checkpoint_refuse_a_restore(void **state)
     scene_free(&scene);
 }
 
-static void test_expired_records_refuse_a_restore_or_are_kept(void **state)
+TEST(test_expired_records_refuse_a_restore_or_are_kept)
 {
-    (void)state;
     struct scene scene = orders_saved("retention.ms=60000", NULL);
     struct backup_node *fresh = fresh_start(&scene);
     backup_node_run(fresh, 70000);
@@ -65,10 +63,9 @@ static void test_expired_records_refuse_a_restore_or_are_kept(void **state)
     scene_free(&scene);
 }
 
-static void test_a_shorter_retention_of_the_new_nodes_refuses_a_restore(void **state)
+TEST(test_a_shorter_retention_of_the_new_nodes_refuses_a_restore)
 {
     static const struct node_setting week[] = {{"log.retention.hours", "168"}, {0}};
-    (void)state;
     struct scene scene = orders_saved("", NULL);
     backup_node_fill(scene.old, "orders", 0, 20);
     (void)backup_node_checkpoint(scene.old);
@@ -86,13 +83,12 @@ static void test_a_shorter_retention_of_the_new_nodes_refuses_a_restore(void **s
     scene_free(&scene);
 }
 
-static void test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead(void **state)
+TEST(test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead)
 {
     static const struct node_setting settings[] = {{"topicfs.backup.check.ms", "2000"},
                                                    {"topicfs.backup.grace.ms", "8000"},
                                                    {"topicfs.backup.keep.ms", "8000"},
                                                    {0}};
-    (void)state;
     struct scene scene = orders_saved("", settings);
     struct backup_node *node = scene.old;
     struct simulated_storage *disk = snapshot(node);
@@ -121,9 +117,8 @@ static void test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead(void *
     scene_free(&scene);
 }
 
-static void test_the_origin_is_ahead_of_a_log_that_lost_records_before_they_were_saved(void **state)
+TEST(test_the_origin_is_ahead_of_a_log_that_lost_records_before_they_were_saved)
 {
-    (void)state;
     struct scene scene = orders_saved("", NULL);
     (void)backup_node_produce(scene.old, "orders", 0, "lost");
     char *name = strdup(strrchr(backup_node_checkpoint(scene.old), '/') + 1);
@@ -176,10 +171,9 @@ static int32_t schema_register(struct backup_node *node, const char *name)
     return asked.request.id;
 }
 
-static void test_no_schema_id_is_given_twice_before_the_backup_answers(void **state)
+TEST(test_no_schema_id_is_given_twice_before_the_backup_answers)
 {
     enum { AWAY, HANGING, EMPTY, THERE, WAYS };
-    (void)state;
     for (int way = 0; way < WAYS; way++) {
         struct scene scene = orders_saved("", NULL);
         struct backup_node *node = scene.old;
@@ -208,9 +202,8 @@ static void test_no_schema_id_is_given_twice_before_the_backup_answers(void **st
     }
 }
 
-static void test_cancelling_doubts_a_topic_that_takes_records(void **state)
+TEST(test_cancelling_doubts_a_topic_that_takes_records)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     struct backup_node *node = scene.old;
     (void)backup_node_topic(node, "t", 2, "");
@@ -231,19 +224,4 @@ static void test_cancelling_doubts_a_topic_that_takes_records(void **state)
     assert_null(catalog_topic_find(node->node.catalog, slice_of("copy")));
     simulated_store_faults(scene.store)->held = NULL;
     scene_free(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_cancelling_doubts_a_topic_that_takes_records),
-        cmocka_unit_test(test_tails_without_their_checkpoint_refuse_a_restore),
-        cmocka_unit_test(test_expired_records_refuse_a_restore_or_are_kept),
-        cmocka_unit_test(test_a_shorter_retention_of_the_new_nodes_refuses_a_restore),
-        cmocka_unit_test(test_a_checkpoint_that_is_copied_in_after_a_recovery_is_ahead),
-        cmocka_unit_test(
-            test_the_origin_is_ahead_of_a_log_that_lost_records_before_they_were_saved),
-        cmocka_unit_test(test_no_schema_id_is_given_twice_before_the_backup_answers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,8 @@
 #include "backup/restore/positions.h"
 #include "backup/restore_scene.h"
 #include "record/build.h"
+#include "tests/test.h"
 #include "wire/api_join_group.h"
-
-#include <cmocka.h>
 
 static const struct restore_order as_copy = {.topic = "orders", .new_name = "copy"};
 
@@ -46,9 +45,8 @@ static void assert_groups(struct backup_node *node, const char *topic)
     assert_string_equal(progress_of(node).remark.where, "");
 }
 
-static void test_groups_go_on_under_either_name(void **state)
+TEST(test_groups_go_on_under_either_name)
 {
-    (void)state;
     struct scene scene = groups_write();
     struct backup_node *node = scene.old;
     assert_true(simulated_store_count(scene.store, "/pieces/") > 0);
@@ -82,9 +80,8 @@ static void member_join(struct backup_node *node, const char *group)
     exchange_done(&exchange);
 }
 
-static void test_own_offsets_stay_and_a_group_with_members_is_named(void **state)
+TEST(test_own_offsets_stay_and_a_group_with_members_is_named)
 {
-    (void)state;
     struct scene scene = groups_write();
     struct backup_node *node = scene.old;
     member_join(node, "ahead");
@@ -106,9 +103,8 @@ static void test_own_offsets_stay_and_a_group_with_members_is_named(void **state
     scene_free(&scene);
 }
 
-static void test_damaged_offsets_are_named_and_the_topic_comes_back(void **state)
+TEST(test_damaged_offsets_are_named_and_the_topic_comes_back)
 {
-    (void)state;
     struct scene scene = groups_write();
     const struct simulated_object *piece = simulated_store_next(scene.store, "/pieces/", NULL);
     simulated_store_damage(scene.store, piece->key, 30);
@@ -120,9 +116,8 @@ static void test_damaged_offsets_are_named_and_the_topic_comes_back(void **state
     scene_free(&scene);
 }
 
-static void test_the_node_ends_or_the_job_is_cancelled_after_each_event(void **state)
+TEST(test_the_node_ends_or_the_job_is_cancelled_after_each_event)
 {
-    (void)state;
     struct scene scene = groups_write();
     int nth = 0;
     for (bool prepares = true; prepares; nth++) {
@@ -149,9 +144,8 @@ static void test_the_node_ends_or_the_job_is_cancelled_after_each_event(void **s
     scene_free(&scene);
 }
 
-static void test_each_request_fails_once(void **state)
+TEST(test_each_request_fails_once)
 {
-    (void)state;
     struct scene scene = groups_write();
     uint64_t nth = 0;
     do {
@@ -164,9 +158,8 @@ static void test_each_request_fails_once(void **state)
     scene_free(&scene);
 }
 
-static void test_each_allocation_fails_once(void **state)
+TEST(test_each_allocation_fails_once)
 {
-    (void)state;
     struct scene scene = groups_write();
     long nth = 0;
     for (bool has_fired = true; has_fired; nth++) {
@@ -213,9 +206,8 @@ static enum error feed(uint8_t key_version, int64_t producer_id, struct slice va
     return batch_feed(batch);
 }
 
-static void test_old_records_tombstones_and_late_markers(void **state)
+TEST(test_old_records_tombstones_and_late_markers)
 {
-    (void)state;
     /* The version, the offset, the metadata "m", and two times. */
     uint8_t value[2 + 8 + 3 + 16] = {[1] = 1, [9] = 7, [11] = 1, [12] = 'm'};
     struct buffer *marker;
@@ -241,18 +233,4 @@ static void test_old_records_tombstones_and_late_markers(void **state)
     value[1] = 1;
     positions.bytes = POSITIONS_BYTES_MAX;
     assert_int_equal(feed(1, -1, slice_from(value, sizeof value)), ERROR_TOO_LARGE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_old_records_tombstones_and_late_markers),
-        cmocka_unit_test(test_groups_go_on_under_either_name),
-        cmocka_unit_test(test_own_offsets_stay_and_a_group_with_members_is_named),
-        cmocka_unit_test(test_damaged_offsets_are_named_and_the_topic_comes_back),
-        cmocka_unit_test(test_the_node_ends_or_the_job_is_cancelled_after_each_event),
-        cmocka_unit_test(test_each_request_fails_once),
-        cmocka_unit_test(test_each_allocation_fails_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The restore of a topic that has lost records by a slip names the checkpoint that has them. */
 #include "backup/restore_scene.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { MINUTE_MS = 60000 };
@@ -59,7 +59,7 @@ static void assert_stays(struct backup_node *node, struct restore_order order, c
     assert_int_equal(backup_node_offsets(node, "back", 0).log_start_offset, 0);
 }
 
-static void test_a_shortened_retention_is_named_and_lifted(void **state)
+TEST(test_a_shortened_retention_is_named_and_lifted)
 {
     static const struct {
         const char *before, *topic, *slip, *mend;
@@ -71,7 +71,6 @@ static void test_a_shortened_retention_is_named_and_lifted(void **state)
                  {"", NULL, "log.retention.ms=1000", NULL},
                  {"", NULL, "log.retention.ms=1000", "log.retention.ms="}};
     char name[CHECKPOINT_NAME_BYTES];
-    (void)state;
     for (size_t i = 0; i < 2 * sizeof cases / sizeof *cases; i++) {
         struct scene scene = orders_new(cases[i / 2].before, i % 2 == 0);
         struct backup_node *node = scene.old;
@@ -89,10 +88,9 @@ static void test_a_shortened_retention_is_named_and_lifted(void **state)
     }
 }
 
-static void test_a_checkpoint_with_the_short_retention_needs_an_option(void **state)
+TEST(test_a_checkpoint_with_the_short_retention_needs_an_option)
 {
     char name[CHECKPOINT_NAME_BYTES];
-    (void)state;
     struct scene scene = orders_new("", true);
     struct backup_node *node = scene.old;
     time_pass(node, 10 * MINUTE_MS);
@@ -109,11 +107,10 @@ static void test_a_checkpoint_with_the_short_retention_needs_an_option(void **st
     scene_free(&scene);
 }
 
-static void test_deleted_records_are_named_until_they_are_pruned(void **state)
+TEST(test_deleted_records_are_named_until_they_are_pruned)
 {
     static const char *const configs[] = {"", "retention.ms=86400000", "retention.bytes=1000000"};
     char last[CHECKPOINT_NAME_BYTES], named[CHECKPOINT_NAME_BYTES];
-    (void)state;
     for (size_t i = 0; i < sizeof configs / sizeof *configs; i++) {
         struct scene scene = orders_new(configs[i], true);
         struct backup_node *node = scene.old;
@@ -141,13 +138,12 @@ static void test_deleted_records_are_named_until_they_are_pruned(void **state)
     }
 }
 
-static void test_ordinary_retention_raises_no_doubt(void **state)
+TEST(test_ordinary_retention_raises_no_doubt)
 {
     static const char *const configs[] = {"retention.ms=1000", "retention.ms=300000",
                                           "retention.ms=300000 segment.ms=20000",
                                           "retention.bytes=500 segment.ms=20000"};
     char name[16];
-    (void)state;
     for (size_t i = 0; i < sizeof configs / sizeof *configs; i++) {
         struct scene scene = orders_new(configs[i], true);
         struct backup_node *node = scene.old;
@@ -165,10 +161,9 @@ static void test_ordinary_retention_raises_no_doubt(void **state)
     }
 }
 
-static void test_a_new_topic_of_the_same_name_hides_no_records(void **state)
+TEST(test_a_new_topic_of_the_same_name_hides_no_records)
 {
     char name[CHECKPOINT_NAME_BYTES];
-    (void)state;
     for (int is_deleted_again = 0; is_deleted_again < 2; is_deleted_again++) {
         struct scene scene = orders_new("", false);
         struct backup_node *node = scene.old;
@@ -183,16 +178,4 @@ static void test_a_new_topic_of_the_same_name_hides_no_records(void **state)
         assert_stays(node, advice_of(node, name), "0:a 1:b ");
         scene_free(&scene);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_shortened_retention_is_named_and_lifted),
-        cmocka_unit_test(test_a_checkpoint_with_the_short_retention_needs_an_option),
-        cmocka_unit_test(test_deleted_records_are_named_until_they_are_pruned),
-        cmocka_unit_test(test_ordinary_retention_raises_no_doubt),
-        cmocka_unit_test(test_a_new_topic_of_the_same_name_hides_no_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,8 +7,8 @@
 #include "catalog/survivors.h"
 #include "handle/security/access.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -85,9 +85,8 @@ static void assert_orders(struct scene *scene)
     assert_int_equal(backup_node_committed(scene->fresh, "group", "orders", 0), 5);
 }
 
-static void test_the_records_come_back_and_open_transactions_are_aborted(void **state)
+TEST(test_the_records_come_back_and_open_transactions_are_aborted)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     (void)backup_node_topic(scene.old, "open", 1, "");
@@ -118,9 +117,8 @@ static void test_the_records_come_back_and_open_transactions_are_aborted(void **
     scene_free(&scene);
 }
 
-static void test_settings_users_rules_and_the_trash_come_back(void **state)
+TEST(test_settings_users_rules_and_the_trash_come_back)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     struct backup_node *old = scene.old;
     struct uuid trashed = backup_node_topic(old, "t", 1, "");
@@ -182,9 +180,8 @@ static void rule_set(struct backup_node *node, const char *rule, const char *val
                                            .pair_count = 1});
 }
 
-static void test_rights_that_an_older_checkpoint_revives_are_doubts(void **state)
+TEST(test_rights_that_an_older_checkpoint_revives_are_doubts)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     struct backup_node *old = scene.old;
     rule_set(old, "ALLOW READ * User:leaver", "");
@@ -219,9 +216,8 @@ static void test_rights_that_an_older_checkpoint_revives_are_doubts(void **state
     scene_free(&scene);
 }
 
-static void test_a_partition_is_closed_until_it_is_complete(void **state)
+TEST(test_a_partition_is_closed_until_it_is_complete)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     resource_set(scene.old, CATALOG_RESOURCE_ACL, "CLUSTER LITERAL kafka-cluster", "old");
@@ -254,9 +250,8 @@ static void test_a_partition_is_closed_until_it_is_complete(void **state)
     scene_free(&scene);
 }
 
-static void test_only_an_empty_cluster_is_restored(void **state)
+TEST(test_only_an_empty_cluster_is_restored)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     assert_refused(scene.old, whole, "not empty");
@@ -294,9 +289,8 @@ static void test_only_an_empty_cluster_is_restored(void **state)
 }
 
 /* The restore would make each topic again that the trash removes. */
-static void test_a_trash_whose_time_is_over_does_not_hold_up_the_restore(void **state)
+TEST(test_a_trash_whose_time_is_over_does_not_hold_up_the_restore)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     struct backup_node *fresh = fresh_start(&scene);
@@ -345,21 +339,18 @@ static void one_topic_restore(const char *config)
     scene_free(&scene);
 }
 
-static void test_one_topic_comes_back_beside_its_producers(void **state)
+TEST(test_one_topic_comes_back_beside_its_producers)
 {
-    (void)state;
     one_topic_restore("");
 }
 
-static void test_a_tiered_topic_comes_back_beside_its_producers(void **state)
+TEST(test_a_tiered_topic_comes_back_beside_its_producers)
 {
-    (void)state;
     one_topic_restore("remote.storage.enable=true");
 }
 
-static void test_cancelling_removes_the_unfinished_topic(void **state)
+TEST(test_cancelling_removes_the_unfinished_topic)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     struct backup_node *node = scene.old;
     orders_write(node, "");
@@ -389,9 +380,8 @@ static void pieces_damage(struct scene *scene, const char *generation)
         simulated_store_damage(scene->store, object->key, 30);
 }
 
-static void test_a_restore_in_part_does_not_replace_the_backup(void **state)
+TEST(test_a_restore_in_part_does_not_replace_the_backup)
 {
-    (void)state;
     for (int skips = 0; skips < 2; skips++) {
         char lost[OBJECT_HEX_BYTES];
         struct scene scene = scene_new(NULL);
@@ -420,9 +410,8 @@ static void test_a_restore_in_part_does_not_replace_the_backup(void **state)
 }
 
 /* Objects of older checkpoints are in the bucket too, and do not matter. */
-static void test_a_damaged_object_is_named_and_stops_only_its_partitions(void **state)
+TEST(test_a_damaged_object_is_named_and_stops_only_its_partitions)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     const char *const kinds[] = {"/pieces/", "/manifests/", "/tails/"};
@@ -462,9 +451,8 @@ static enum error piece_count(void *context, const struct bucket_request *reques
     return ERROR_NONE;
 }
 
-static void test_pieces_are_taken_by_reference(void **state)
+TEST(test_pieces_are_taken_by_reference)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     (void)backup_node_topic(scene.old, "state", 1, "cleanup.policy=compact");
@@ -481,9 +469,8 @@ static void test_pieces_are_taken_by_reference(void **state)
     scene_free(&scene);
 }
 
-static void test_slow_partitions_share_their_requests(void **state)
+TEST(test_slow_partitions_share_their_requests)
 {
-    (void)state;
     enum { TOPICS = 5, ROUNDS = 6 };
     struct scene scene = scene_new(NULL);
     for (int round = 0; round < ROUNDS; round++) {
@@ -505,9 +492,8 @@ static void test_slow_partitions_share_their_requests(void **state)
     scene_free(&scene);
 }
 
-static void test_each_request_fails_once(void **state)
+TEST(test_each_request_fails_once)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     uint64_t nth = 0;
@@ -521,9 +507,8 @@ static void test_each_request_fails_once(void **state)
     scene_free(&scene);
 }
 
-static void test_each_allocation_fails_once(void **state)
+TEST(test_each_allocation_fails_once)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     long nth = 0;
@@ -539,9 +524,8 @@ static void test_each_allocation_fails_once(void **state)
     scene_free(&scene);
 }
 
-static void test_the_power_is_cut_after_each_event(void **state)
+TEST(test_the_power_is_cut_after_each_event)
 {
-    (void)state;
     struct scene scene = scene_new(NULL);
     orders_write(scene.old, "");
     int nth = 0;
@@ -560,9 +544,8 @@ static void test_the_power_is_cut_after_each_event(void **state)
     scene_free(&scene);
 }
 
-static void test_a_job_that_is_cut_short_is_malformed(void **state)
+TEST(test_a_job_that_is_cut_short_is_malformed)
 {
-    (void)state;
     struct restore_job job = {.state = RESTORE_COPYING, .attempt = 2, .checkpoint.text = "name"};
     char text[RESTORE_JOB_BYTES];
     restore_job_write(&job, text);
@@ -573,28 +556,4 @@ static void test_a_job_that_is_cut_short_is_malformed(void **state)
     }
     assert_int_equal(restore_mark_read("-5 1 x").bytes, 1);
     assert_string_equal(restore_mark_read("5 1 two words").failure.where, "two words");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_records_come_back_and_open_transactions_are_aborted),
-        cmocka_unit_test(test_rights_that_an_older_checkpoint_revives_are_doubts),
-        cmocka_unit_test(test_settings_users_rules_and_the_trash_come_back),
-        cmocka_unit_test(test_a_partition_is_closed_until_it_is_complete),
-        cmocka_unit_test(test_only_an_empty_cluster_is_restored),
-        cmocka_unit_test(test_a_trash_whose_time_is_over_does_not_hold_up_the_restore),
-        cmocka_unit_test(test_one_topic_comes_back_beside_its_producers),
-        cmocka_unit_test(test_cancelling_removes_the_unfinished_topic),
-        cmocka_unit_test(test_a_restore_in_part_does_not_replace_the_backup),
-        cmocka_unit_test(test_a_damaged_object_is_named_and_stops_only_its_partitions),
-        cmocka_unit_test(test_slow_partitions_share_their_requests),
-        cmocka_unit_test(test_a_tiered_topic_comes_back_beside_its_producers),
-        cmocka_unit_test(test_pieces_are_taken_by_reference),
-        cmocka_unit_test(test_each_request_fails_once),
-        cmocka_unit_test(test_the_power_is_cut_after_each_event),
-        cmocka_unit_test(test_each_allocation_fails_once),
-        cmocka_unit_test(test_a_job_that_is_cut_short_is_malformed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

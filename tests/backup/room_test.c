@@ -4,8 +4,8 @@
 #include "backup/tiers/state.h"
 #include "base/reserve_file.h"
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 enum { BATCHES = 100, SETTLE_MS = 5000 };
@@ -94,7 +94,9 @@ static int with_defaults(void **state)
     return 0;
 }
 
-static void new_pieces_free_the_disk_at_once(void **state)
+FIXTURE(with_defaults, finished);
+
+TEST(new_pieces_free_the_disk_at_once)
 {
     struct fixture *f = *state;
     backup_node_configure(f->node, "t", "topicfs.durability=replicated");
@@ -105,7 +107,7 @@ static void new_pieces_free_the_disk_at_once(void **state)
     assert_in_range(used_bytes(f) - before, 20000, 100000);
 }
 
-static void a_writer_waits_for_a_slow_upload(void **state)
+TEST(a_writer_waits_for_a_slow_upload)
 {
     struct fixture *f = *state;
     leave_room(f);
@@ -118,7 +120,7 @@ static void a_writer_waits_for_a_slow_upload(void **state)
     assert_true(local_start(f) > MORE_THAN_FITS / 2);
 }
 
-static void writers_are_refused_in_the_end_and_leave_room(void **state)
+TEST(writers_are_refused_in_the_end_and_leave_room)
 {
     struct fixture *f = *state;
     struct backup *backup = backup_node_enter(f->node);
@@ -139,7 +141,7 @@ static void appended(struct partition_append *append)
 }
 
 /* The upload needs the end of the transaction, and the writer needs the upload. */
-static void a_marker_passes_a_waiting_writer(void **state)
+TEST(a_marker_passes_a_waiting_writer)
 {
     struct fixture *f = *state;
     struct backup_producer producer = backup_node_producer(f->node, "id");
@@ -167,7 +169,7 @@ static void a_marker_passes_a_waiting_writer(void **state)
     buffer_unref(batch);
 }
 
-static void a_full_disk_frees_itself(void **state)
+TEST(a_full_disk_frees_itself)
 {
     struct fixture *f = *state;
     backup_node_configure(f->node, "t", "local.retention.bytes= local.retention.ms=100000");
@@ -182,7 +184,7 @@ static void a_full_disk_frees_itself(void **state)
     reads_all(f);
 }
 
-static void the_cache_gives_way_to_records(void **state)
+TEST(the_cache_gives_way_to_records)
 {
     struct fixture *f = *state;
     (void)backup_node_topic(f->node, "plain", 1, "");
@@ -194,19 +196,4 @@ static void the_cache_gives_way_to_records(void **state)
     assert_in_range(status(f)->cache_bytes, MARGIN_BYTES / 48, ROOM_BYTES / 3);
     backup_node_fill(f->node, "plain", 0, 2000);
     assert_true(status(f)->cache_bytes <= MARGIN_BYTES / 64);
-}
-
-#define WITH_DEFAULTS(test) cmocka_unit_test_setup_teardown(test, with_defaults, finished)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_DEFAULTS(new_pieces_free_the_disk_at_once),
-        WITH_DEFAULTS(a_writer_waits_for_a_slow_upload),
-        WITH_DEFAULTS(writers_are_refused_in_the_end_and_leave_room),
-        WITH_DEFAULTS(a_marker_passes_a_waiting_writer),
-        WITH_DEFAULTS(a_full_disk_frees_itself),
-        WITH_DEFAULTS(the_cache_gives_way_to_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "backup/fixture.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static bool has_ended;
@@ -20,9 +20,8 @@ static void restore_begun(struct restore_order *order)
     assert_string_equal(order->failure.where, "");
 }
 
-static void test_the_topic_is_not_saved_as_empty(void **state)
+TEST(test_the_topic_is_not_saved_as_empty)
 {
-    (void)state;
     static const struct node_setting rarely[] = {
         {"topicfs.backup.piece.bytes", "16777216"}, {"topicfs.backup.interval.ms", "3600000"}, {0}};
     struct simulated_store *store = simulated_store_new(1);
@@ -56,10 +55,4 @@ static void test_the_topic_is_not_saved_as_empty(void **state)
     assert_int_equal(checkpoint_row_find(rounds_newest(backup), &id, 0)->end_offset, 1);
     backup_node_free(node);
     simulated_store_free(store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_topic_is_not_saved_as_empty)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

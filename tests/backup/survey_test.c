@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "sim/simulated_bucket.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define NOON "20261226-120000-000-0001"
 #define ONE "20261226-130000-000-0002"
@@ -53,6 +52,8 @@ static int scene_free(void **state)
     memory_free(s);
     return 0;
 }
+
+FIXTURE(scene_make, scene_free);
 
 static struct uuid id_of(uint8_t first)
 {
@@ -110,7 +111,7 @@ static enum error choose(struct scene *s, const char *generation, uint8_t own, c
     (assert_int_equal(choose(s, generation, own, wanted), error),                                  \
      assert_non_null(strstr(s->failure.where, words)))
 
-static void names_and_times_choose_within_a_lone_generation(void **state)
+TEST(names_and_times_choose_within_a_lone_generation)
 {
     struct scene *s = *state;
     assert_refused("", 0, "", ERROR_NOT_FOUND, "has no checkpoint");
@@ -134,7 +135,7 @@ static void names_and_times_choose_within_a_lone_generation(void **state)
     assert_refused("", 0xa2, "", ERROR_NOT_FOUND, "a2000000 has no checkpoint");
 }
 
-static void a_restore_replaces_its_parent_and_a_rehearsal_does_not(void **state)
+TEST(a_restore_replaces_its_parent_and_a_rehearsal_does_not)
 {
     struct scene *s = *state;
     generation_add(s, 0xc0, 0, noon_ms, NOON);
@@ -153,7 +154,7 @@ static void a_restore_replaces_its_parent_and_a_rehearsal_does_not(void **state)
     assert_chosen("", 0xb0, TWO, TWO);
 }
 
-static void an_early_time_follows_the_parents_up_to_the_restored_checkpoint(void **state)
+TEST(an_early_time_follows_the_parents_up_to_the_restored_checkpoint)
 {
     struct scene *s = *state;
     generation_add(s, 1, 0, noon_ms, NOON);
@@ -177,7 +178,7 @@ static void an_early_time_follows_the_parents_up_to_the_restored_checkpoint(void
     assert_non_null(strstr(s->failure.where, NOON));
 }
 
-static void parents_that_go_round_end_the_search(void **state)
+TEST(parents_that_go_round_end_the_search)
 {
     struct scene *s = *state;
     generation_add(s, 1, 2, noon_ms + hour_ms, ONE);
@@ -185,7 +186,7 @@ static void parents_that_go_round_end_the_search(void **state)
     assert_refused("02", 0, "2026-12-26T11:00:00Z", ERROR_NOT_FOUND, "the oldest is " ONE);
 }
 
-static void siblings_and_a_lost_parentage_are_in_doubt(void **state)
+TEST(siblings_and_a_lost_parentage_are_in_doubt)
 {
     struct scene *s = *state;
     generation_add(s, 1, 0, noon_ms, NOON);
@@ -202,7 +203,7 @@ static void siblings_and_a_lost_parentage_are_in_doubt(void **state)
 }
 
 /* A part of a list must never pass for the whole: the collector would remove what is needed. */
-static void any_error_leaves_no_result(void **state)
+TEST(any_error_leaves_no_result)
 {
     struct scene *s = *state;
     generation_add(s, 1, 0, noon_ms, NOON);
@@ -248,7 +249,7 @@ static void stored_add(struct scene *s, int64_t name_ms, int64_t stored_ms)
     simulated_store_put(s->store, key, slice_of("never read"))->modified_ms = noon_ms + stored_ms;
 }
 
-static void test_a_time_finds_misdated_checkpoints(void **state)
+TEST_WITH(test_a_time_finds_misdated_checkpoints, NULL, NULL)
 {
     enum { MINUTE = 60000, HOUR = 60 * MINUTE, AHEAD = 2 * HOUR, REFUSED = -1 };
     static const struct {
@@ -261,7 +262,6 @@ static void test_a_time_finds_misdated_checkpoints(void **state)
         {{0, HOUR, HOUR + 1, AHEAD}, {0, 60, -900, 120}, 0},            /* Both were far behind. */
         {{0, HOUR, AHEAD, 3 * HOUR}, {-5, -5, -5, -5}, 0},              /* A copy has one time. */
         {{0, AHEAD, AHEAD + 1, AHEAD + 2}, {0, 120, 20, 40}, REFUSED}}; /* Both were set back. */
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         void *made;
         scene_make(&made);
@@ -277,19 +277,4 @@ static void test_a_time_finds_misdated_checkpoints(void **state)
             assert_int_equal(s->name.time_ms - noon_ms, cases[i].names_ms[cases[i].chosen]);
         scene_free(&made);
     }
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, scene_make, scene_free)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_time_finds_misdated_checkpoints),
-        TEST(names_and_times_choose_within_a_lone_generation),
-        TEST(a_restore_replaces_its_parent_and_a_rehearsal_does_not),
-        TEST(an_early_time_follows_the_parents_up_to_the_restored_checkpoint),
-        TEST(parents_that_go_round_end_the_search),
-        TEST(siblings_and_a_lost_parentage_are_in_doubt),
-        TEST(any_error_leaves_no_result),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "backup/fixture.h"
 #include "backup/rounds.h"
 #include "log/check/shared_checks.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { BATCHES = 20, VALUE_BYTES = 100000, SEGMENT_BATCHES = 10, DAMAGED = 7 };
 
@@ -56,13 +55,15 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static int64_t saved_end(const struct uuid *topic_id)
 {
     const struct checkpoint *checkpoint = rounds_newest(backup_node_enter(node));
     return checkpoint_row_find(checkpoint, topic_id, 0)->end_offset;
 }
 
-static void old_records_are_read_once(void **state)
+TEST(old_records_are_read_once)
 {
     uint64_t before = simulated_storage_counters(node->node.disk).bytes_read;
 
@@ -74,7 +75,7 @@ static void old_records_are_read_once(void **state)
 }
 
 /* The CRC leaves out a batch's offset, its length and its leader epoch. */
-static void a_tail_ends_before_any_damage(void **state)
+TEST(a_tail_ends_before_any_damage)
 {
     enum { OFFSET_AT = 7, LENGTH_AT = 11, EPOCH_AT = 15, VALUE_AT = 1000 };
     static const uint64_t places[] = {OFFSET_AT, LENGTH_AT, EPOCH_AT, VALUE_AT};
@@ -92,13 +93,4 @@ static void a_tail_ends_before_any_damage(void **state)
         backup_node_run(node, 5000);
         assert_non_null(strstr(node->reports, "damage"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(old_records_are_read_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_tail_ends_before_any_damage, setup, teardown),
-    };
-    return cmocka_run_group_tests_name("tails", tests, NULL, NULL);
 }

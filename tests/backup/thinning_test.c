@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which checkpoints are kept, with a grace of one day and a week to keep. */
 #include "backup/collector/thinning.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { HOUR = 60, DAY = 24 * HOUR, NAMES_MAX = 10 * DAY }; /* In minutes. */
 
@@ -32,10 +31,9 @@ static uint32_t thin(struct history *history)
     return count;
 }
 
-static void all_of_a_day_stay_and_one_an_hour_of_a_week(void **state)
+TEST(all_of_a_day_stay_and_one_an_hour_of_a_week)
 {
     static struct history history;
-    (void)state;
     for (int64_t minute = 0; minute < 10 * DAY; minute++)
         add(&history, minute, true);
     assert_int_equal(thin(&history), DAY + 1 + 6 * 24);
@@ -44,10 +42,9 @@ static void all_of_a_day_stay_and_one_an_hour_of_a_week(void **state)
     assert_int_equal(thin(&history), DAY + 1 + 6 * 24);
 }
 
-static void a_checkpoint_ages_only_once_it_is_replaced(void **state)
+TEST(a_checkpoint_ages_only_once_it_is_replaced)
 {
     static struct history history;
-    (void)state;
     add(&history, 0, true);
     assert_int_equal(thin(&history), 1);
     add(&history, 100 * DAY, true);
@@ -60,10 +57,9 @@ static void a_checkpoint_ages_only_once_it_is_replaced(void **state)
     assert_int_equal(history.names[0].time_ms, 100 * DAY * 60000LL);
 }
 
-static void a_torn_checkpoint_replaces_no_whole_one(void **state)
+TEST(a_torn_checkpoint_replaces_no_whole_one)
 {
     static struct history history;
-    (void)state;
     add(&history, 0, true);
     add(&history, 1, true);
     add(&history, 2, false);
@@ -80,10 +76,9 @@ static void a_torn_checkpoint_replaces_no_whole_one(void **state)
     assert_true(history.names[0].is_whole);
 }
 
-static void a_jump_of_the_clock_costs_one_day(void **state)
+TEST(a_jump_of_the_clock_costs_one_day)
 {
     static struct history history;
-    (void)state;
     for (int64_t hour = 0; hour < 7 * 24; hour++)
         add(&history, hour * HOUR, true);
     add(&history, 60 * DAY, true);
@@ -91,9 +86,8 @@ static void a_jump_of_the_clock_costs_one_day(void **state)
     assert_int_equal(thin(&history), 6 * 24 + 2);
 }
 
-static void test_names_that_stand_still_keep_their_slots(void **state)
+TEST(test_names_that_stand_still_keep_their_slots)
 {
-    (void)state;
     const struct thinning rule = {.grace_ms = INT64_C(1000) * THINNING_SLOTS_PER_GRACE};
     struct checkpoint_name still[6];
     for (int64_t i = 0; i < 6; i++)
@@ -101,16 +95,4 @@ static void test_names_that_stand_still_keep_their_slots(void **state)
             .time_ms = 900000 + i, .is_whole = true, .stored_ms = 1000 + 500 * i};
     for (uint32_t i = 0; i < 6; i++)
         assert_int_equal(thinning_is_last_of_slot(rule, still, 6, i), i % 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names_that_stand_still_keep_their_slots),
-        cmocka_unit_test(all_of_a_day_stay_and_one_an_hour_of_a_week),
-        cmocka_unit_test(a_checkpoint_ages_only_once_it_is_replaced),
-        cmocka_unit_test(a_torn_checkpoint_replaces_no_whole_one),
-        cmocka_unit_test(a_jump_of_the_clock_costs_one_day),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,10 +6,10 @@
 #include "base/memory.h"
 #include "partition/restoring.h"
 #include "partition/tiering.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -93,6 +93,8 @@ static int finished(void **state)
     return 0;
 }
 
+FIXTURE(tiered, finished);
+
 static void piece_key(struct fixture *f, uint32_t index, char ret_key[BUCKET_KEY_BYTES])
 {
     struct log *log;
@@ -161,7 +163,7 @@ static int64_t list_offset(struct fixture *f, int64_t timestamp, enum error expe
 
 /* ---- retention ---- */
 
-static void old_records_are_read_from_the_bucket(void **state)
+TEST(old_records_are_read_from_the_bucket)
 {
     struct fixture *f = *state;
     uint64_t before = downloads(f);
@@ -179,7 +181,7 @@ static void old_records_are_read_from_the_bucket(void **state)
     reads_all(f);
 }
 
-static void nothing_leaves_the_disk_while_the_bucket_is_away(void **state)
+TEST(nothing_leaves_the_disk_while_the_bucket_is_away)
 {
     struct fixture *f = *state;
     int64_t end = backup_node_offsets(f->node, "t", 0).log_end_offset;
@@ -193,7 +195,7 @@ static void nothing_leaves_the_disk_while_the_bucket_is_away(void **state)
     assert_memory_equal(backup_node_read(f->node, "t", 0, false), f->all, strlen(f->all));
 }
 
-static void a_local_limit_makes_segments_smaller(void **state)
+TEST_WITH(a_local_limit_makes_segments_smaller, filled, finished)
 {
     struct fixture *f = *state;
     backup_node_configure(
@@ -203,7 +205,7 @@ static void a_local_limit_makes_segments_smaller(void **state)
     assert_int_equal(partition_config(partition_of(f, 0))->log.segment_ms, 900000);
 }
 
-static void disabling_keeps_or_deletes_as_told(void **state)
+TEST(disabling_keeps_or_deletes_as_told)
 {
     struct fixture *f = *state;
     int64_t start = local_start(f);
@@ -221,7 +223,7 @@ static void disabling_keeps_or_deletes_as_told(void **state)
 
 /* ---- clients ---- */
 
-static void offsets_are_listed(void **state)
+TEST(offsets_are_listed)
 {
     struct fixture *f = *state;
     struct partition_uploaded uploaded = partition_uploaded(partition_of(f, 0));
@@ -235,7 +237,7 @@ static void offsets_are_listed(void **state)
     assert_int_equal(list_offset(f, 0, ERROR_NONE), 0);
 }
 
-static void a_fetch_does_not_wait_with_local_records_in_hand(void **state)
+TEST(a_fetch_does_not_wait_with_local_records_in_hand)
 {
     struct fixture *f = *state;
     struct fetched each[2] = {0};
@@ -254,7 +256,7 @@ static void a_fetch_does_not_wait_with_local_records_in_hand(void **state)
     assert_int_equal(each[0].next, 1);
 }
 
-static void a_bucket_that_is_away_gives_a_retriable_error(void **state)
+TEST(a_bucket_that_is_away_gives_a_retriable_error)
 {
     struct fixture *f = *state;
     struct fetched one = {0};
@@ -268,7 +270,7 @@ static void a_bucket_that_is_away_gives_a_retriable_error(void **state)
     assert_int_equal(status(f)->troubles[BACKUP_JOB_READS].code, ERROR_NONE);
 }
 
-static void a_damaged_or_missing_object_is_named(void **state)
+TEST(a_damaged_or_missing_object_is_named)
 {
     struct fixture *f = *state;
     char key[BUCKET_KEY_BYTES];
@@ -285,7 +287,7 @@ static void a_damaged_or_missing_object_is_named(void **state)
     assert_int_equal(partition_damage(partition_of(f, 0)), -1);
 }
 
-static void a_missing_piece_is_named_until_it_is_read_or_dropped(void **state)
+TEST(a_missing_piece_is_named_until_it_is_read_or_dropped)
 {
     struct fixture *f = *state;
     struct fetched first = {0}, later = {.next = BATCHES / 4};
@@ -314,7 +316,7 @@ static void a_missing_piece_is_named_until_it_is_read_or_dropped(void **state)
 
 /* ---- the cache ---- */
 
-static void only_a_reader_in_order_gets_pieces_ahead(void **state)
+TEST(only_a_reader_in_order_gets_pieces_ahead)
 {
     struct fixture *f = *state;
     struct fetched one = {0};
@@ -330,7 +332,7 @@ static void only_a_reader_in_order_gets_pieces_ahead(void **state)
         assert_in_range(fetch(f, 500, &one, 1), 0, 100);
 }
 
-static void a_reader_that_goes_backwards_does_not_wait_for_itself(void **state)
+TEST(a_reader_that_goes_backwards_does_not_wait_for_itself)
 {
     struct fixture *f = *state;
     backup_node_configure(f->node, NULL, "topicfs.backup.cache.bytes=4000");
@@ -340,7 +342,7 @@ static void a_reader_that_goes_backwards_does_not_wait_for_itself(void **state)
     }
 }
 
-static void many_readers_share_a_small_cache(void **state)
+TEST_WITH(many_readers_share_a_small_cache, filled, finished)
 {
     struct fixture *f = *state;
     struct fetched each[PARTITIONS] = {0};
@@ -365,7 +367,7 @@ static void many_readers_share_a_small_cache(void **state)
     reads_all(f);
 }
 
-static void a_full_disk_fails_only_the_read(void **state)
+TEST(a_full_disk_fails_only_the_read)
 {
     struct fixture *f = *state;
     struct fetched one = {0};
@@ -409,7 +411,7 @@ static enum error read_at(struct fixture *f, int64_t offset)
     }
 }
 
-static void any_allocation_of_a_read_may_fail(void **state)
+TEST(any_allocation_of_a_read_may_fail)
 {
     struct fixture *f = *state;
     int failures = 0;
@@ -426,7 +428,7 @@ static void any_allocation_of_a_read_may_fail(void **state)
     reads_all(f);
 }
 
-static void a_node_stops_in_the_middle_of_a_download(void **state)
+TEST(a_node_stops_in_the_middle_of_a_download)
 {
     struct fixture *f = *state;
     struct fetched one = {0};
@@ -473,7 +475,7 @@ static enum error adopt(struct fixture *f, int32_t epoch_shift, bool cancels)
     return adopting.error;
 }
 
-static void a_leader_begins_behind_pieces(void **state)
+TEST(a_leader_begins_behind_pieces)
 {
     struct fixture *f = *state;
     assert_int_equal(adopt(f, 0, false), ERROR_FENCED_LEADER_EPOCH);
@@ -490,7 +492,7 @@ static void a_leader_begins_behind_pieces(void **state)
     assert_true(backup_node_produce(f->node, "t", 1, "next") >= local_start(f));
 }
 
-static void a_disk_that_fills_during_an_adoption_needs_no_restart(void **state)
+TEST(a_disk_that_fills_during_an_adoption_needs_no_restart)
 {
     struct fixture *f = *state;
     partition_set_restoring(partition_of(f, 1), true);
@@ -514,7 +516,7 @@ static void a_disk_that_fills_during_an_adoption_needs_no_restart(void **state)
 
 /* ---- a leader that lacks something ---- */
 
-static void a_log_without_partition_metadata_keeps_its_pieces(void **state)
+TEST(a_log_without_partition_metadata_keeps_its_pieces)
 {
     struct fixture *f = *state;
     backup_node_stop(f->node);
@@ -530,7 +532,7 @@ static void a_log_without_partition_metadata_keeps_its_pieces(void **state)
     }
 }
 
-static void a_short_leader_takes_its_pieces_before_it_serves(void **state)
+TEST(a_short_leader_takes_its_pieces_before_it_serves)
 {
     struct fixture *f = *state;
     struct fetched one = {0};
@@ -562,33 +564,4 @@ static void a_short_leader_takes_its_pieces_before_it_serves(void **state)
     assert_int_equal(backup_node_produce(f->node, "t", 0, "next"), end);
     (void)backup_node_checkpoint(f->node);
     assert_null(strstr(f->node->reports, "backup_diverged"));
-}
-
-#define FILLED(test) cmocka_unit_test_setup_teardown(test, filled, finished)
-#define WITH_PIECES(test) cmocka_unit_test_setup_teardown(test, tiered, finished)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_PIECES(old_records_are_read_from_the_bucket),
-        WITH_PIECES(nothing_leaves_the_disk_while_the_bucket_is_away),
-        FILLED(a_local_limit_makes_segments_smaller),
-        WITH_PIECES(disabling_keeps_or_deletes_as_told),
-        WITH_PIECES(offsets_are_listed),
-        WITH_PIECES(a_fetch_does_not_wait_with_local_records_in_hand),
-        WITH_PIECES(a_bucket_that_is_away_gives_a_retriable_error),
-        WITH_PIECES(a_damaged_or_missing_object_is_named),
-        WITH_PIECES(a_missing_piece_is_named_until_it_is_read_or_dropped),
-        WITH_PIECES(only_a_reader_in_order_gets_pieces_ahead),
-        WITH_PIECES(a_reader_that_goes_backwards_does_not_wait_for_itself),
-        FILLED(many_readers_share_a_small_cache),
-        WITH_PIECES(a_full_disk_fails_only_the_read),
-        WITH_PIECES(any_allocation_of_a_read_may_fail),
-        WITH_PIECES(a_node_stops_in_the_middle_of_a_download),
-        WITH_PIECES(a_leader_begins_behind_pieces),
-        WITH_PIECES(a_disk_that_fills_during_an_adoption_needs_no_restart),
-        WITH_PIECES(a_log_without_partition_metadata_keeps_its_pieces),
-        WITH_PIECES(a_short_leader_takes_its_pieces_before_it_serves),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

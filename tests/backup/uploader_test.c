@@ -4,8 +4,8 @@
 #include "backup/uploader/state.h"
 #include "log/tier.h"
 #include "record/walk.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +56,8 @@ static int tear_down(void **state)
     saved_text = NULL;
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 static struct manifest_head head_of(int32_t partition)
 {
@@ -169,9 +171,8 @@ static void restart(bool has_backup)
 /* ---- when pieces are cut ---- */
 
 /* The stop shows that jobs which end between a look-up and its cut keep no segment. */
-static void test_a_slow_disk_uploads_a_backlog(void **state)
+TEST(test_a_slow_disk_uploads_a_backlog)
 {
-    (void)state;
     restart(false);
     id = backup_node_topic(node, "t", 8, "");
     for (int32_t i = 0; i < 8; i++)
@@ -182,9 +183,8 @@ static void test_a_slow_disk_uploads_a_backlog(void **state)
     assert_in_range(backlog_bytes(), 1, 8 * 1023);
 }
 
-static void test_full_pieces_go_at_once_and_the_rest_waits(void **state)
+TEST(test_full_pieces_go_at_once_and_the_rest_waits)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "");
     (void)backup_node_produce(node, "t", 0, "a b");
     backup_node_run(node, 5000);
@@ -215,9 +215,8 @@ static void test_full_pieces_go_at_once_and_the_rest_waits(void **state)
     assert_int_equal(backlog_bytes(), 0);
 }
 
-static void test_slow_partitions_go_one_by_one_despite_restarts(void **state)
+TEST(test_slow_partitions_go_one_by_one_despite_restarts)
 {
-    (void)state;
     backup_node_configure(node, NULL,
                           "topicfs.backup.piece.ms=3600000 topicfs.backup.interval.ms=600000");
     reads = 0; /* Each start checks the manifests. */
@@ -239,9 +238,8 @@ static void test_slow_partitions_go_one_by_one_despite_restarts(void **state)
     assert_int_equal(requests - reads, 16);
 }
 
-static void test_a_piece_ends_at_the_last_stable_offset(void **state)
+TEST(test_a_piece_ends_at_the_last_stable_offset)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "");
     (void)backup_node_produce(node, "t", 0, "a");
     struct backup_producer producer = backup_node_producer(node, "p");
@@ -255,9 +253,8 @@ static void test_a_piece_ends_at_the_last_stable_offset(void **state)
     expect_all_saved();
 }
 
-static void test_the_largest_goes_first_when_much_is_in_no_piece(void **state)
+TEST(test_the_largest_goes_first_when_much_is_in_no_piece)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 3, "");
     for (int32_t i = 0; i < 3; i++)
         backup_node_fill(node, "t", i, i == 1 ? 3 : 1);
@@ -270,9 +267,8 @@ static void test_the_largest_goes_first_when_much_is_in_no_piece(void **state)
     assert_int_equal(head_of(2).end_offset, 0);
 }
 
-static void test_the_rate_is_kept(void **state)
+TEST(test_the_rate_is_kept)
 {
-    (void)state;
     backup_node_configure(node, NULL, "remote.log.manager.copy.max.bytes.per.second=2000");
     id = backup_node_topic(node, "t", 1, "");
     backup_node_fill(node, "t", 0, 200);
@@ -282,9 +278,8 @@ static void test_the_rate_is_kept(void **state)
     expect_all_saved();
 }
 
-static void test_old_records_are_uploaded_and_idle_logs_stay_closed(void **state)
+TEST(test_old_records_are_uploaded_and_idle_logs_stay_closed)
 {
-    (void)state;
     restart(false);
     id = backup_node_topic(node, "t", 2, "retention.ms=-1");
     backup_node_fill(node, "t", 0, 50);
@@ -307,9 +302,8 @@ static void test_old_records_are_uploaded_and_idle_logs_stay_closed(void **state
 
 /* ---- when pieces are dropped ---- */
 
-static void test_pieces_below_the_log_start_are_dropped(void **state)
+TEST(test_pieces_below_the_log_start_are_dropped)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "internal.segment.bytes=1024");
     backup_node_fill(node, "t", 0, 30);
     flush();
@@ -329,9 +323,8 @@ static void test_pieces_below_the_log_start_are_dropped(void **state)
     assert_int_equal(head_of(0).end_offset, 0);
 }
 
-static void test_pieces_that_the_log_has_lost_are_dropped(void **state)
+TEST(test_pieces_that_the_log_has_lost_are_dropped)
 {
-    (void)state;
     int losses = 0;
     for (int round = 0; round < 6; round++) {
         id = backup_node_topic(node, "t", 1, "topicfs.durability=replicated");
@@ -357,9 +350,8 @@ static void test_pieces_that_the_log_has_lost_are_dropped(void **state)
     assert_non_null(strstr(node->reports, "backup_diverged t-0"));
 }
 
-static void test_a_lost_manifest_is_written_again(void **state)
+TEST(test_a_lost_manifest_is_written_again)
 {
-    (void)state;
     for (int is_tiered = 0; is_tiered < 2; is_tiered++) {
         id = backup_node_topic(node, "t", 1,
                                is_tiered ? "internal.segment.bytes=1024 remote.storage.enable=true "
@@ -387,9 +379,8 @@ static void test_a_lost_manifest_is_written_again(void **state)
 
 /* ---- compaction ---- */
 
-static void test_compaction_waits_for_the_upload_and_then_shrinks_the_backup(void **state)
+TEST(test_compaction_waits_for_the_upload_and_then_shrinks_the_backup)
 {
-    (void)state;
     backup_node_configure(node, NULL, "topicfs.backup.piece.bytes=1000000");
     id = backup_node_topic(node, "t", 1, COMPACTED);
     (void)backup_node_produce(node, "t", 0, "gone=old");
@@ -419,9 +410,8 @@ static void test_compaction_waits_for_the_upload_and_then_shrinks_the_backup(voi
     assert_in_range(head_of(0).batch_bytes, 2000, 12000);
 }
 
-static void test_a_log_that_was_compacted_without_the_backup_is_uploaded_anew(void **state)
+TEST(test_a_log_that_was_compacted_without_the_backup_is_uploaded_anew)
 {
-    (void)state;
     for (int forgets = 0; forgets < 2; forgets++) {
         id = backup_node_topic(node, "t", 1, COMPACTED);
         (void)backup_node_produce(node, "t", 0, "gone=old");
@@ -443,9 +433,8 @@ static void test_a_log_that_was_compacted_without_the_backup_is_uploaded_anew(vo
     }
 }
 
-static void test_a_rewrite_sees_one_state_of_the_log(void **state)
+TEST(test_a_rewrite_sees_one_state_of_the_log)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, COMPACTED " min.compaction.lag.ms=5000");
     backup_node_fill(node, "t", 0, 100);
     flush();
@@ -466,9 +455,8 @@ static void test_a_rewrite_sees_one_state_of_the_log(void **state)
 
 /* ---- trouble ---- */
 
-static void test_a_bucket_that_is_away_is_asked_seldom_and_caught_up_with(void **state)
+TEST(test_a_bucket_that_is_away_is_asked_seldom_and_caught_up_with)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "");
     refusal = ERROR_NOT_PERMITTED;
     backup_node_fill(node, "t", 0, 200);
@@ -482,9 +470,8 @@ static void test_a_bucket_that_is_away_is_asked_seldom_and_caught_up_with(void *
     assert_non_null(strstr(node->reports, "backup_resumed"));
 }
 
-static void test_an_old_upload_is_given_up(void **state)
+TEST(test_an_old_upload_is_given_up)
 {
-    (void)state;
     backup_node_configure(node, NULL, "topicfs.backup.grace.ms=40000");
     id = backup_node_topic(node, "t", 1, "");
     (void)backup_node_produce(node, "t", 0, "a");
@@ -498,9 +485,8 @@ static void test_an_old_upload_is_given_up(void **state)
     expect_all_saved();
 }
 
-static void test_each_request_may_fail(void **state)
+TEST(test_each_request_may_fail)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "");
     for (int nth = 1; nth <= 8; nth++) {
         restart(true);
@@ -525,9 +511,8 @@ static bool is_storing_or_fired(void *context)
     return job->added_count > 0 && job->next_offset == job->end_offset && job->put_count == 0;
 }
 
-static void test_each_allocation_may_fail(void **state)
+TEST(test_each_allocation_may_fail)
 {
-    (void)state;
     backup_node_configure(node, NULL, "topicfs.backup.interval.ms=86400000");
     id = backup_node_topic(node, "t", 1, "");
     bool has_fired = true;
@@ -544,9 +529,8 @@ static void test_each_allocation_may_fail(void **state)
     }
 }
 
-static void test_a_node_may_stop_or_crash_at_any_step(void **state)
+TEST(test_a_node_may_stop_or_crash_at_any_step)
 {
-    (void)state;
     id = backup_node_topic(node, "t", 1, "");
     for (int steps = 0; steps < 60; steps++) {
         backup_node_fill(node, "t", 0, 5);
@@ -560,31 +544,4 @@ static void test_a_node_may_stop_or_crash_at_any_step(void **state)
         backup_node_start(node);
         expect_all_saved();
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(test_a_slow_disk_uploads_a_backlog),
-        TEST(test_full_pieces_go_at_once_and_the_rest_waits),
-        TEST(test_slow_partitions_go_one_by_one_despite_restarts),
-        TEST(test_a_piece_ends_at_the_last_stable_offset),
-        TEST(test_the_largest_goes_first_when_much_is_in_no_piece),
-        TEST(test_the_rate_is_kept),
-        TEST(test_old_records_are_uploaded_and_idle_logs_stay_closed),
-        TEST(test_pieces_below_the_log_start_are_dropped),
-        TEST(test_pieces_that_the_log_has_lost_are_dropped),
-        TEST(test_a_lost_manifest_is_written_again),
-        TEST(test_compaction_waits_for_the_upload_and_then_shrinks_the_backup),
-        TEST(test_a_log_that_was_compacted_without_the_backup_is_uploaded_anew),
-        TEST(test_a_rewrite_sees_one_state_of_the_log),
-        TEST(test_a_bucket_that_is_away_is_asked_seldom_and_caught_up_with),
-        TEST(test_an_old_upload_is_given_up),
-        TEST(test_each_request_may_fail),
-        TEST(test_each_allocation_may_fail),
-        TEST(test_a_node_may_stop_or_crash_at_any_step),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,9 +6,8 @@
 #include "backup/rounds.h"
 #include "base/memory.h"
 #include "handle/cluster/backup_request.h"
+#include "tests/test.h"
 #include "wire/api_backup.h"
-
-#include <cmocka.h>
 
 enum { FILLED = 23, FAULTS_MAX = 64 };
 
@@ -79,6 +78,8 @@ static int scene_free(void **state)
     return 0;
 }
 
+FIXTURE(scene_make, scene_free);
+
 static void fault_keep(struct backup_verify *verify, const struct verify_fault *fault)
 {
     struct scene *s = container_of(verify, struct scene, verify);
@@ -118,7 +119,7 @@ static uint64_t faults_of_newest(struct scene *s)
     return s->verify.fault_count;
 }
 
-static void a_sound_backup_is_read_once(void **state)
+TEST(a_sound_backup_is_read_once)
 {
     struct scene *s = *state;
     assert_int_equal(faults_of_newest(s), 0);
@@ -133,7 +134,7 @@ static void a_sound_backup_is_read_once(void **state)
     assert_int_equal(both->records, FILLED + 3);
 }
 
-static void every_damaged_piece_is_named_with_its_offsets(void **state)
+TEST(every_damaged_piece_is_named_with_its_offsets)
 {
     struct scene *s = *state;
     size_t count = simulated_store_count(s->store, "/pieces/");
@@ -159,7 +160,7 @@ static void every_damaged_piece_is_named_with_its_offsets(void **state)
 }
 
 /* The trailer is made anew, so only the batch's own checksum and offset can tell. */
-static void a_bad_batch_in_a_well_sealed_piece_is_found(void **state)
+TEST(a_bad_batch_in_a_well_sealed_piece_is_found)
 {
     struct scene *s = *state;
     struct simulated_object *piece = simulated_store_next(s->store, "/pieces/", NULL);
@@ -177,7 +178,7 @@ static void a_bad_batch_in_a_well_sealed_piece_is_found(void **state)
     }
 }
 
-static void damage_to_a_tail_costs_only_its_records(void **state)
+TEST(damage_to_a_tail_costs_only_its_records)
 {
     struct scene *s = *state;
     struct simulated_object *tail = NULL;
@@ -198,7 +199,7 @@ static void damage_to_a_tail_costs_only_its_records(void **state)
     assert_non_null(strstr(s->faults[0].failure.where, tail->key));
 }
 
-static void a_damaged_manifest_or_checkpoint_does_not_end_the_run(void **state)
+TEST(a_damaged_manifest_or_checkpoint_does_not_end_the_run)
 {
     struct scene *s = *state;
     char key[BUCKET_KEY_BYTES];
@@ -215,7 +216,7 @@ static void a_damaged_manifest_or_checkpoint_does_not_end_the_run(void **state)
     assert_true(s->faults[1].from_offset == 0 && s->faults[1].to_offset > 0);
 }
 
-static void a_bucket_that_is_away_and_a_shortage_are_no_damage(void **state)
+TEST(a_bucket_that_is_away_and_a_shortage_are_no_damage)
 {
     struct scene *s = *state;
     uint64_t nth = 1;
@@ -254,7 +255,7 @@ static void need_count(struct backup_verify *verify, const struct checkpoint_nam
     container_of(verify, struct scene, verify)->needs++;
 }
 
-static void the_needs_are_found_without_reading_records(void **state)
+TEST(the_needs_are_found_without_reading_records)
 {
     struct scene *s = *state;
     verify_prepare(s, 1, 1)->needs = need_count;
@@ -263,7 +264,7 @@ static void the_needs_are_found_without_reading_records(void **state)
     assert_int_equal(s->verify.bytes, 0);
 }
 
-static void the_request_refuses_nonsense_and_reports_a_bucket_that_refuses(void **state)
+TEST(the_request_refuses_nonsense_and_reports_a_bucket_that_refuses)
 {
     struct scene *s = *state;
     char text[sizeof(struct failure)];
@@ -292,7 +293,7 @@ static void the_request_refuses_nonsense_and_reports_a_bucket_that_refuses(void 
 }
 
 /* Without transactions such a checkpoint counts as whole, so a restore takes it unasked. */
-static void a_partition_that_was_behind_is_named(void **state)
+TEST(a_partition_that_was_behind_is_named)
 {
     struct scene *s = *state;
     static char word[100001];
@@ -323,21 +324,4 @@ static void a_partition_that_was_behind_is_named(void **state)
     assert_int_equal(response->error_code, 0);
     assert_true(slice_equals_text(response->error_message, s->verify.behind.where));
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, scene_make, scene_free)
-    const struct CMUnitTest tests[] = {
-        TEST(a_sound_backup_is_read_once),
-        TEST(a_partition_that_was_behind_is_named),
-        TEST(every_damaged_piece_is_named_with_its_offsets),
-        TEST(a_bad_batch_in_a_well_sealed_piece_is_found),
-        TEST(damage_to_a_tail_costs_only_its_records),
-        TEST(a_damaged_manifest_or_checkpoint_does_not_end_the_run),
-        TEST(a_bucket_that_is_away_and_a_shortage_are_no_damage),
-        TEST(the_needs_are_found_without_reading_records),
-        TEST(the_request_refuses_nonsense_and_reports_a_bucket_that_refuses),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

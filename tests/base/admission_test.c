@@ -3,9 +3,9 @@
 #include "base/admission.h"
 #include "base/clock.h"
 #include "base/socket_owner.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -43,6 +43,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 /* Uses the verdict on ANN until the service has been asked again. All verdicts are admissions. */
 static void wait_until_asked(struct admission *admission)
 {
@@ -52,7 +54,7 @@ static void wait_until_asked(struct admission *admission)
     }
 }
 
-static void a_new_member_gets_in_at_once(void **state)
+TEST(a_new_member_gets_in_at_once)
 {
     assert_false(admission_admits(*state, ANN));
     is_member = true;
@@ -63,7 +65,7 @@ static void a_new_member_gets_in_at_once(void **state)
     assert_true(admission_admits(*state, geteuid()));
 }
 
-static void a_failure_keeps_members_in_and_strangers_out(void **state)
+TEST(a_failure_keeps_members_in_and_strangers_out)
 {
     char reason[ADMISSION_REASON_BYTES];
     is_member = true;
@@ -77,7 +79,7 @@ static void a_failure_keeps_members_in_and_strangers_out(void **state)
     assert_non_null(strstr(reason, "the name service has not answered"));
 }
 
-static void a_hanging_service_holds_up_only_unknown_users(void **state)
+TEST(a_hanging_service_holds_up_only_unknown_users)
 {
     const struct applicant stranger = {.uid = ANN + 10, .since_us = clock_now_us()};
     is_member = true;
@@ -96,10 +98,9 @@ static void a_hanging_service_holds_up_only_unknown_users(void **state)
     (void)sem_post(&released);
 }
 
-static void wrong_entries_are_refused(void **state)
+TEST_WITH(wrong_entries_are_refused, NULL, NULL)
 {
     static const char *const wrong[] = {"@", "a*b", "@staff*", "ann bob", "ann;bob"};
-    (void)state;
     assert_int_equal(admit_list_check(" ann, @domain users ,pipe*,7,*", NULL), ERROR_NONE);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_int_equal(admit_list_check(wrong[i], NULL), ERROR_INVALID_CONFIG);
@@ -107,12 +108,11 @@ static void wrong_entries_are_refused(void **state)
     assert_false(admit_list_has_uid("1000", 100));
 }
 
-static void only_an_open_socket_has_an_owner(void **state)
+TEST_WITH(only_an_open_socket_has_an_owner, NULL, NULL)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof address;
     int diag = socket_owner_open(), listener = socket(AF_INET, SOCK_STREAM, 0);
-    (void)state;
     if (diag < 0) /* qemu-user has no sock_diag. */
         return;
     assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
@@ -133,18 +133,4 @@ static void only_an_open_socket_has_an_owner(void **state)
     }
     (void)close(listener);
     (void)close(diag);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wrong_entries_are_refused),
-        cmocka_unit_test(only_an_open_socket_has_an_owner),
-        cmocka_unit_test_setup_teardown(a_new_member_gets_in_at_once, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_failure_keeps_members_in_and_strangers_out, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_hanging_service_holds_up_only_unknown_users, set_up,
-                                        tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "base/advice.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void expect(const char *lines, const char *expected)
 {
@@ -15,7 +14,7 @@ static void expect(const char *lines, const char *expected)
     text_done(&text);
 }
 
-static void commands_are_rewritten_once(void **state)
+TEST(commands_are_rewritten_once)
 {
     static const char *const cases[][2] = {
         {"gone: echo drain > .brokers/3/.ctl, then wait\nok\n",
@@ -29,14 +28,13 @@ static void commands_are_rewritten_once(void **state)
         {"see .cluster/racks.", "see .cluster/racks (topicfs files cat .cluster/racks)."},
         {"also in .trash, or", "also in .trash (topicfs files ls .trash), or"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         expect(cases[i][0], cases[i][1]);
         expect(cases[i][1], cases[i][1]);
     }
 }
 
-static void other_words_stay(void **state)
+TEST(other_words_stay)
 {
     static const char *const cases[] = {"offline: app.errors/0, .health/1",
                                         "echo has 1 of 3",
@@ -45,30 +43,18 @@ static void other_words_stay(void **state)
                                         "echo 'open",
                                         "echo ",
                                         "cat the records"};
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         expect(cases[i], cases[i]);
 }
 
-static void a_lack_of_room_is_told(void **state)
+TEST(a_lack_of_room_is_told)
 {
     char out[8];
     struct text text = {0};
-    (void)state;
     assert_int_equal(advice_without_mount(slice_of("cat .acls"), out, sizeof out), 23);
     assert_string_equal(out, "topicfs");
     memory_fault_arm(0);
     advice_add_without_mount(&text, slice_of("ok"));
     memory_fault_arm(-1);
     assert_true(text.failed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_are_rewritten_once),
-        cmocka_unit_test(other_words_stay),
-        cmocka_unit_test(a_lack_of_room_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,15 +3,14 @@
 #include "base/arena.h"
 #include "base/arena_join.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
 /* What it grants is aligned and zero-filled even after a reset has recycled the block. */
-static void grants_are_aligned_and_zeroed(void **state)
+TEST(grants_are_aligned_and_zeroed)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
 
@@ -31,9 +30,8 @@ static void grants_are_aligned_and_zeroed(void **state)
 }
 
 /* Hostile counts are refused by the limit and by the overflow check, not by the heap. */
-static void refuses_beyond_its_limit(void **state)
+TEST(refuses_beyond_its_limit)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1000);
 
@@ -46,9 +44,8 @@ static void refuses_beyond_its_limit(void **state)
 }
 
 /* With the Nth heap request refused, the arena says NULL and stays usable. */
-static void a_refused_heap_is_reported(void **state)
+TEST(a_refused_heap_is_reported)
 {
-    (void)state;
     for (long countdown = 0; countdown < 4; countdown++) {
         struct arena arena;
         arena_init(&arena, 1 << 20);
@@ -61,9 +58,8 @@ static void a_refused_heap_is_reported(void **state)
     }
 }
 
-static void joined_memory_outlives_its_first_arena(void **state)
+TEST(joined_memory_outlives_its_first_arena)
 {
-    (void)state;
     struct arena to, from;
     arena_init(&to, 1 << 20);
     arena_init(&from, 1 << 20);
@@ -75,15 +71,4 @@ static void joined_memory_outlives_its_first_arena(void **state)
     assert_non_null(arena_allocate(&to, 3 * ARENA_BLOCK_BYTES));
     assert_true(slice_equals_text(kept, "kept") && slice_equals_text(moved, "moved"));
     arena_done(&to);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(grants_are_aligned_and_zeroed),
-        cmocka_unit_test(refuses_beyond_its_limit),
-        cmocka_unit_test(joined_memory_outlives_its_first_arena),
-        cmocka_unit_test(a_refused_heap_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ASSERT: silent when it holds, says where and aborts when it does not. */
 #include "base/assertion.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -10,18 +10,16 @@
 #include <unistd.h>
 
 /* The expression is evaluated once, also in release. */
-static void a_belief_that_holds_is_evaluated_once(void **state)
+TEST(a_belief_that_holds_is_evaluated_once)
 {
-    (void)state;
     int count = 0;
     ASSERT(++count == 1);
     assert_int_equal(count, 1);
 }
 
 /* A broken belief ends the process by SIGABRT, the file and the expression on stderr. */
-static void a_broken_belief_says_where_and_aborts(void **state)
+TEST(a_broken_belief_says_where_and_aborts)
 {
-    (void)state;
     int ends[2];
     assert_int_equal(pipe(ends), 0);
     pid_t child = fork();
@@ -47,13 +45,4 @@ static void a_broken_belief_says_where_and_aborts(void **state)
     assert_int_equal(WTERMSIG(status), SIGABRT);
     assert_non_null(strstr(said, "assertion_test.c"));
     assert_non_null(strstr(said, "1 + 1 == 3"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_belief_that_holds_is_evaluated_once),
-        cmocka_unit_test(a_broken_belief_says_where_and_aborts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

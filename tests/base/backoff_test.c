@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pauses of a back-off. */
 #include "base/backoff.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void pauses_double_up_to_any_limit(void **state)
+TEST(pauses_double_up_to_any_limit)
 {
-    (void)state;
     assert_int_equal(backoff_after(0, 10, 81), 10);
     assert_int_equal(backoff_after(3, 10, 81), 80);
     const int64_t limits[] = {0, 7, 80, 81, INT64_MAX};
@@ -20,19 +18,9 @@ static void pauses_double_up_to_any_limit(void **state)
     }
 }
 
-static void jitter_takes_at_most_half(void **state)
+TEST(jitter_takes_at_most_half)
 {
-    (void)state;
     assert_int_equal(backoff_jitter(100, 50), 50);
     assert_int_equal(backoff_jitter(100, 51), 100);
     assert_int_equal(backoff_jitter(0, UINT64_MAX), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pauses_double_up_to_any_limit),
-        cmocka_unit_test(jitter_takes_at_most_half),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

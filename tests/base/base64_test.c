@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Base64 there and back, and what is not base64. */
 #include "base/base64.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void expect(const char *bytes, const char *text)
 {
@@ -15,9 +14,8 @@ static void expect(const char *bytes, const char *text)
 }
 
 /* The examples of RFC 4648, section 10. */
-static void bytes_go_there_and_back(void **state)
+TEST(bytes_go_there_and_back)
 {
-    (void)state;
     expect("", "");
     expect("f", "Zg==");
     expect("fo", "Zm8=");
@@ -28,9 +26,8 @@ static void bytes_go_there_and_back(void **state)
     expect("\xff\xfe\xfd", "//79");
 }
 
-static void anything_else_is_refused(void **state)
+TEST(anything_else_is_refused)
 {
-    (void)state;
     static const char *const wrong[] = {"Zg",   "Zg=",  "Zg===",    "Z===", "====",     "Zm9v ",
                                         "Zm=v", "Zm 9", "Zm9vZg\n", "Zm-_", "Zg==Zg==", "Zh=="};
     uint8_t decoded[64];
@@ -41,9 +38,8 @@ static void anything_else_is_refused(void **state)
     assert_true(base64_decode(slice_of("Zm9vYmFy"), decoded, 6, &size));
 }
 
-static void addresses_have_letters_of_their_own(void **state)
+TEST(addresses_have_letters_of_their_own)
 {
-    (void)state;
     static const char *const wrong[] = {"Z", "Zg==", "Zm9vY", "Zh", "__+_", "Zm9v\n", "Zm 9"};
     uint8_t decoded[8];
     size_t size;
@@ -56,14 +52,4 @@ static void addresses_have_letters_of_their_own(void **state)
     assert_false(base64url_decode(slice_of("Zm8"), decoded, 1, &size));
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_false(base64url_decode(slice_of(wrong[i]), decoded, sizeof decoded, &size));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bytes_go_there_and_back),
-        cmocka_unit_test(anything_else_is_refused),
-        cmocka_unit_test(addresses_have_letters_of_their_own),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,15 +2,14 @@
 /* Counted buffers: freed with the last reference, from whichever thread. */
 #include "base/buffer.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <pthread.h>
 #include <string.h>
 
 /* A new buffer is empty and its own; each reference holds it. */
-static void it_lives_until_its_last_reference(void **state)
+TEST(it_lives_until_its_last_reference)
 {
-    (void)state;
     struct buffer *buffer = buffer_new(100);
     assert_non_null(buffer);
     assert_int_equal(buffer->size, 0);
@@ -25,9 +24,8 @@ static void it_lives_until_its_last_reference(void **state)
 }
 
 /* Sizes from outside are bounded by the caller, but an absurd one is refused, not wrapped. */
-static void an_impossible_size_is_refused(void **state)
+TEST(an_impossible_size_is_refused)
 {
-    (void)state;
     assert_null(buffer_new(SIZE_MAX));
     memory_fault_arm(0);
     struct buffer *refused = buffer_new(1);
@@ -43,9 +41,8 @@ static void *ref_and_unref(void *argument)
 }
 
 /* Threads that take and drop references leave exactly the first one. */
-static void references_are_counted_between_threads(void **state)
+TEST(references_are_counted_between_threads)
 {
-    (void)state;
     struct buffer *buffer = buffer_new(1);
     pthread_t threads[4];
     for (int i = 0; i < 4; i++)
@@ -54,14 +51,4 @@ static void references_are_counted_between_threads(void **state)
         assert_int_equal(pthread_join(threads[i], NULL), 0);
     assert_int_equal(atomic_load(&buffer->references), 1);
     buffer_unref(buffer);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_lives_until_its_last_reference),
-        cmocka_unit_test(an_impossible_size_is_refused),
-        cmocka_unit_test(references_are_counted_between_threads),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

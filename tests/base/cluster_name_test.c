@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which texts name a cluster, and which clusters a configured name fits. */
 #include "base/cluster_name.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
-static void names_are_plain_and_bounded(void **state)
+TEST(names_are_plain_and_bounded)
 {
-    (void)state;
     static const char *const good[] = {"MkU3OEVBNTcwNTJENDM2Qk", "abc", "my cluster", "YQ=="};
     static const char *const bad[] = {"a\nb", "a\"b", "a\\b", "caf\xc3\xa9"};
     struct cluster_name name;
@@ -25,9 +23,8 @@ static void names_are_plain_and_bounded(void **state)
     assert_false(cluster_name_read(slice_from(longest, sizeof longest), &name));
 }
 
-static void a_cluster_without_a_name_goes_by_its_uuid(void **state)
+TEST(a_cluster_without_a_name_goes_by_its_uuid)
 {
-    (void)state;
     const struct cluster_name none = {0}, shop = {"shop"}, as_uuid = {"5L6g3nShT-eMCtK--X86sw"};
     struct uuid id;
     assert_true(uuid_from_text(as_uuid.text, &id));
@@ -36,13 +33,4 @@ static void a_cluster_without_a_name_goes_by_its_uuid(void **state)
     assert_true(cluster_name_fits(&shop, &shop, &id));
     assert_false(cluster_name_fits(&shop, &none, &id));
     assert_false(cluster_name_fits(&as_uuid, &shop, &id));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_plain_and_bounded),
-        cmocka_unit_test(a_cluster_without_a_name_goes_by_its_uuid),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

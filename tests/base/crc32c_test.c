@@ -2,8 +2,8 @@
 /* CRC-32C against RFC 3720 B.4 and against the definition, bit by bit. */
 #include "base/crc32c.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static uint32_t crc32c_by_definition(uint32_t crc, const uint8_t *bytes, size_t size)
@@ -18,9 +18,8 @@ static uint32_t crc32c_by_definition(uint32_t crc, const uint8_t *bytes, size_t 
 }
 
 /* The vectors of RFC 3720 appendix B.4 and the usual check value. */
-static void known_sums_are_right(void **state)
+TEST(known_sums_are_right)
 {
-    (void)state;
     uint8_t bytes[32];
     assert_int_equal(crc32c(0, "123456789", 9), 0xe3069283);
     memset(bytes, 0, 32);
@@ -34,9 +33,8 @@ static void known_sums_are_right(void **state)
 }
 
 /* Every length and alignment, whole and in two runs. */
-static void any_run_gives_the_defined_sum(void **state)
+TEST(any_run_gives_the_defined_sum)
 {
-    (void)state;
     struct random random;
     uint8_t bytes[700];
     random_seed(&random, 1);
@@ -53,9 +51,8 @@ static void any_run_gives_the_defined_sum(void **state)
 }
 
 /* Replacing any first bytes of any run gives what counting all of it anew gives. */
-static void replaced_bytes_change_the_sum_as_counting_anew_does(void **state)
+TEST(replaced_bytes_change_the_sum_as_counting_anew_does)
 {
-    (void)state;
     struct random random;
     uint8_t bytes[3000];
     random_seed(&random, 2);
@@ -70,14 +67,4 @@ static void replaced_bytes_change_the_sum_as_counting_anew_does(void **state)
         assert_int_equal(crc32c_replaced(whole, before, after, size - first),
                          crc32c(0, bytes, size));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(known_sums_are_right),
-        cmocka_unit_test(any_run_gives_the_defined_sum),
-        cmocka_unit_test(replaced_bytes_change_the_sum_as_counting_anew_does),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

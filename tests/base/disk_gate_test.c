@@ -5,8 +5,8 @@
 #include "base/descriptor_write.h"
 #include "base/monitor.h"
 #include "base/page_cache.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +43,8 @@ static int teardown(void **state)
     return gate.used_bytes == 0 ? 0 : -1;
 }
 
+FIXTURE(setup, teardown);
+
 static void *reader_run(void *argument)
 {
     struct reader *reader = argument;
@@ -71,9 +73,8 @@ static void reader_line_up(struct reader *reader)
     assert_int_equal(admissions, 0);
 }
 
-static void pieces_take_turns_within_the_limit(void **state)
+TEST(pieces_take_turns_within_the_limit)
 {
-    (void)state;
     struct reader readers[3];
     struct disk_piece first = disk_gate_enter(MIB);
     for (int i = 0; i < 3; i++)
@@ -86,9 +87,8 @@ static void pieces_take_turns_within_the_limit(void **state)
     assert_int_equal(disk_gate_take_peak(&gate), LIMIT);
 }
 
-static void a_hung_piece_stops_counting(void **state)
+TEST(a_hung_piece_stops_counting)
 {
-    (void)state;
     gate.hung_ms = 1;
     struct disk_piece hung = disk_gate_enter(MIB), next = disk_gate_enter(MIB);
     assert_int_equal(next.bytes, LIMIT);
@@ -97,9 +97,8 @@ static void a_hung_piece_stops_counting(void **state)
     disk_gate_leave(next);
 }
 
-static void opening_the_gate_ends_all_waits(void **state)
+TEST(opening_the_gate_ends_all_waits)
 {
-    (void)state;
     struct reader reader;
     struct disk_piece first = disk_gate_enter(MIB);
     reader_line_up(&reader);
@@ -121,9 +120,8 @@ static int sparse_file(void)
     return file;
 }
 
-static void uncached_reads_pass_the_gate_and_start_no_read_ahead(void **state)
+TEST(uncached_reads_pass_the_gate_and_start_no_read_ahead)
 {
-    (void)state;
     struct page_notes notes = {0};
     int file = sparse_file();
     assert_int_equal(page_cache_read(&notes, file, 0, bytes, MIB), MIB);
@@ -136,9 +134,8 @@ static void uncached_reads_pass_the_gate_and_start_no_read_ahead(void **state)
     assert_int_equal(close(file), 0);
 }
 
-static void write_backs_pass_the_gate_and_cached_reads_do_not(void **state)
+TEST(write_backs_pass_the_gate_and_cached_reads_do_not)
 {
-    (void)state;
     static uint8_t found[MIB];
     struct sync_state syncs = {.mutex = PTHREAD_MUTEX_INITIALIZER};
     const struct slice parts[] = {slice_from(bytes, 61), slice_from(bytes + 61, MIB - 61)};
@@ -169,9 +166,8 @@ static void asking_done(struct work *work)
     (void)work;
 }
 
-static void only_cold_reads_and_upkeep_wait(void **state)
+TEST(only_cold_reads_and_upkeep_wait)
 {
-    (void)state;
     struct asking askings[WORK_CLASSES];
     struct monitor *monitor;
     assert_int_equal(monitor_new(1, NULL, NULL, &monitor), ERROR_NONE);
@@ -185,19 +181,4 @@ static void only_cold_reads_and_upkeep_wait(void **state)
     monitor_free(monitor);
     for (int i = 0; i < WORK_CLASSES; i++)
         assert_int_equal(askings[i].waits, i == WORK_COLD || i == WORK_UPKEEP);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(pieces_take_turns_within_the_limit, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_hung_piece_stops_counting, setup, teardown),
-        cmocka_unit_test_setup_teardown(opening_the_gate_ends_all_waits, setup, teardown),
-        cmocka_unit_test_setup_teardown(uncached_reads_pass_the_gate_and_start_no_read_ahead, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(write_backs_pass_the_gate_and_cached_reads_do_not, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(only_cold_reads_and_upkeep_wait, setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

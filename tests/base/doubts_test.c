@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A step is refused until the kind of each doubt is accepted. */
 #include "base/doubts.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static void assert_shows(struct doubts *doubts, const char *expected)
@@ -15,10 +15,9 @@ static void assert_shows(struct doubts *doubts, const char *expected)
     assert_false(doubts_refuse(doubts));
 }
 
-static void each_kind_must_be_accepted(void **state)
+TEST(each_kind_must_be_accepted)
 {
     struct doubts doubts = {.accepted = "settings, record"};
-    (void)state;
     doubt_add(&doubts, "settings", "topic %s", "a\nb");
     assert_false(doubts_refuse(&doubts));
     doubt_add(&doubts, "records", "%d are missing", 3);
@@ -29,11 +28,10 @@ static void each_kind_must_be_accepted(void **state)
     assert_shows(&doubts, "accepted settings: again\n");
 }
 
-static void many_doubts_of_one_kind_hide_no_other(void **state)
+TEST(many_doubts_of_one_kind_hide_no_other)
 {
     struct doubts doubts = {0};
     struct text text = {0};
-    (void)state;
     for (int i = 0; i < DOUBT_LINES_MAX + 5; i++)
         doubt_add(&doubts, "records", "%d", i);
     doubt_add(&doubts, "rules", "one");
@@ -43,11 +41,10 @@ static void many_doubts_of_one_kind_hide_no_other(void **state)
     doubts_done(&doubts);
 }
 
-static void added_doubts_keep_their_number_and_get_the_new_verdict(void **state)
+TEST(added_doubts_keep_their_number_and_get_the_new_verdict)
 {
     struct doubts part = {0}, all = {.accepted = "rules"};
     struct text text = {0};
-    (void)state;
     for (int i = 0; i < DOUBT_LINES_MAX + 2; i++)
         doubt_add(&part, "rules", "%d", i);
     doubt_add(&part, "quotas", "last");
@@ -62,21 +59,9 @@ static void added_doubts_keep_their_number_and_get_the_new_verdict(void **state)
     doubts_done(&all);
 }
 
-static void a_mistyped_kind_is_found(void **state)
+TEST(a_mistyped_kind_is_found)
 {
-    (void)state;
     assert_int_equal(doubts_unknown_kind(NULL, "a").size, 0);
     assert_int_equal(doubts_unknown_kind("b,a\r", "a,b").size, 0);
     assert_true(slice_equals(doubts_unknown_kind("a,bb", "a,b"), slice_of("bb")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_must_be_accepted),
-        cmocka_unit_test(many_doubts_of_one_kind_hide_no_other),
-        cmocka_unit_test(added_doubts_keep_their_number_and_get_the_new_verdict),
-        cmocka_unit_test(a_mistyped_kind_is_found),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The error list: every row has both doors' answers; failures read outermost step first. */
 #include "base/error.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <string.h>
 
 /* Kafka's NONE and errno 0 are success only; no row lacks a text. */
-static void every_error_answers_at_both_doors(void **state)
+TEST(every_error_answers_at_both_doors)
 {
-    (void)state;
     assert_int_equal(error_to_kafka(ERROR_NONE), 0);
     assert_int_equal(error_to_errno(ERROR_NONE), 0);
     for (int i = ERROR_NONE + 1; i < ERROR_COUNT; i++) {
@@ -25,9 +24,8 @@ static void every_error_answers_at_both_doors(void **state)
 }
 
 /* What another node answers is read back as Kafka's own error, never as one of ours. */
-static void codes_of_other_nodes_have_errors(void **state)
+TEST(codes_of_other_nodes_have_errors)
 {
-    (void)state;
     assert_int_equal(error_from_kafka(0), ERROR_NONE);
     assert_int_equal(error_from_kafka(6), ERROR_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(error_from_kafka(error_to_kafka(ERROR_DISK_FULL)), ERROR_STORAGE);
@@ -40,9 +38,8 @@ static void codes_of_other_nodes_have_errors(void **state)
 }
 
 /* What the disk says, as the storage seam promises it. */
-static void errnos_of_the_disk_have_rows(void **state)
+TEST(errnos_of_the_disk_have_rows)
 {
-    (void)state;
     assert_int_equal(error_from_errno(0), ERROR_NONE);
     assert_int_equal(error_from_errno(ENOSPC), ERROR_DISK_FULL);
     assert_int_equal(error_from_errno(EDQUOT), ERROR_DISK_QUOTA);
@@ -57,9 +54,8 @@ static void errnos_of_the_disk_have_rows(void **state)
 }
 
 /* Nothing is broken: each is named, tried again, and answered to clients as worth another try. */
-static void a_shortage_is_no_broken_disk(void **state)
+TEST(a_shortage_is_no_broken_disk)
 {
-    (void)state;
     static const int shortages[] = {ENOSPC, EDQUOT, EMFILE, ENFILE, ENOMEM};
     for (size_t i = 0; i < sizeof shortages / sizeof *shortages; i++) {
         enum error error = error_from_errno(shortages[i]);
@@ -73,9 +69,8 @@ static void a_shortage_is_no_broken_disk(void **state)
 }
 
 /* Each layer prepends its step; the first code stays. */
-static void a_failure_reads_from_the_outermost_step(void **state)
+TEST(a_failure_reads_from_the_outermost_step)
 {
-    (void)state;
     struct failure failure = {.code = ERROR_NONE};
     assert_int_equal(failure_at(&failure, ERROR_STORAGE, "open segment %d", 4096), ERROR_STORAGE);
     assert_int_equal(failure_at(&failure, ERROR_CLOSING, "recover orders/3"), ERROR_CLOSING);
@@ -86,9 +81,8 @@ static void a_failure_reads_from_the_outermost_step(void **state)
 }
 
 /* A step that says it all stands alone; outer steps go before it. */
-static void a_failure_that_says_everything_has_no_text_behind_it(void **state)
+TEST(a_failure_that_says_everything_has_no_text_behind_it)
 {
-    (void)state;
     struct failure failure = {.code = ERROR_NONE};
     assert_int_equal(failure_because(&failure, ERROR_EXISTS, "port %d is taken", 9092),
                      ERROR_EXISTS);
@@ -99,25 +93,10 @@ static void a_failure_that_says_everything_has_no_text_behind_it(void **state)
 }
 
 /* Steps longer than the room are cut, and the text stays terminated. */
-static void a_long_failure_is_cut(void **state)
+TEST(a_long_failure_is_cut)
 {
-    (void)state;
     struct failure failure = {.code = ERROR_NONE};
     for (int i = 0; i < 50; i++)
         (void)failure_at(&failure, ERROR_STORAGE, "%0100d", i);
     assert_int_equal(strlen(failure.where), sizeof failure.where - 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_error_answers_at_both_doors),
-        cmocka_unit_test(codes_of_other_nodes_have_errors),
-        cmocka_unit_test(errnos_of_the_disk_have_rows),
-        cmocka_unit_test(a_shortage_is_no_broken_disk),
-        cmocka_unit_test(a_failure_reads_from_the_outermost_step),
-        cmocka_unit_test(a_failure_that_says_everything_has_no_text_behind_it),
-        cmocka_unit_test(a_long_failure_is_cut),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "base/file_cache.h"
 #include "base/thread.h"
 #include "base/tree_removal.h"
+#include "tests/test.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -11,8 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 enum {
     DESCRIPTORS = 4,
@@ -92,6 +91,8 @@ static int scene_end(void **state)
     return tree_remove(AT_FDCWD, scene.root) != ERROR_NONE || scene.open_count != 0;
 }
 
+FIXTURE(NULL, scene_end);
+
 static bool has_its_byte(int index)
 {
     uint8_t byte = 0;
@@ -106,18 +107,16 @@ static void expect_all_bytes(void)
         assert_true(has_its_byte(i % FILES));
 }
 
-static void a_file_is_synced_once_before_it_is_parked(void **state)
+TEST(a_file_is_synced_once_before_it_is_parked)
 {
-    (void)state;
     scene_begin(false, false);
     expect_all_bytes();
     assert_in_range(scene.sync_count, FILES - DESCRIPTORS, FILES);
     assert_true(storage_files_scarce(scene.cache));
 }
 
-static void the_next_sync_gets_the_error_of_a_parked_file(void **state)
+TEST(the_next_sync_gets_the_error_of_a_parked_file)
 {
-    (void)state;
     scene_begin(true, true);
     assert_int_equal(scene.sync_count, 0);
     for (int i = FILES - 1; i > 0; i--)
@@ -125,9 +124,8 @@ static void the_next_sync_gets_the_error_of_a_parked_file(void **state)
     assert_int_equal(storage_write_back(scene.files[0], true), ERROR_STORAGE);
 }
 
-static void the_error_outlasts_the_close(void **state)
+TEST(the_error_outlasts_the_close)
 {
-    (void)state;
     scene_begin(false, true);
     storage_close(scene.files[0]);
     assert_int_equal(storage_open(scene.cache, "d/0", STORAGE_READ, scene.files), ERROR_NONE);
@@ -135,9 +133,8 @@ static void the_error_outlasts_the_close(void **state)
     assert_int_equal(storage_sync(scene.files[0]), ERROR_NONE);
 }
 
-static void renamed_replaced_and_removed_files_stay_readable(void **state)
+TEST(renamed_replaced_and_removed_files_stay_readable)
 {
-    (void)state;
     scene_begin(true, false);
     assert_int_equal(storage_rename(scene.cache, "d/1", "d/0"), ERROR_NONE);
     assert_int_equal(storage_remove(scene.cache, "d/2"), ERROR_NONE);
@@ -147,18 +144,16 @@ static void renamed_replaced_and_removed_files_stay_readable(void **state)
     expect_all_bytes();
 }
 
-static void a_file_that_vanished_fails_its_sync(void **state)
+TEST(a_file_that_vanished_fails_its_sync)
 {
-    (void)state;
     scene_begin(true, false);
     assert_int_equal(storage_remove(scene.disk, "d/0"), ERROR_NONE);
     assert_int_equal(storage_sync(scene.files[0]), ERROR_STORAGE);
 }
 
-static void a_descriptor_stays_until_its_release(void **state)
+TEST(a_descriptor_stays_until_its_release)
 {
     uint8_t byte = 0;
-    (void)state;
     scene_begin(true, false);
     int descriptor = storage_descriptor(scene.files[1]);
     expect_all_bytes();
@@ -167,9 +162,8 @@ static void a_descriptor_stays_until_its_release(void **state)
     storage_descriptor_release(scene.files[1]);
 }
 
-static void a_thread_that_must_not_wait_writes_nothing_back(void **state)
+TEST(a_thread_that_must_not_wait_writes_nothing_back)
 {
-    (void)state;
     scene_begin(false, false);
     int syncs = scene.sync_count;
     assert_false(storage_is_cached(scene.files[0], 0, 1));
@@ -195,11 +189,10 @@ static void *files_use(void *first)
     return first;
 }
 
-static void more_threads_than_descriptors_wait(void **state)
+TEST(more_threads_than_descriptors_wait)
 {
     pthread_t threads[THREADS];
     int firsts[THREADS], failures = 0;
-    (void)state;
     scene_begin(true, false);
     for (int i = 0; i < THREADS; i++) {
         firsts[i] = i;
@@ -210,19 +203,4 @@ static void more_threads_than_descriptors_wait(void **state)
         failures += pthread_join(threads[i], &result) != 0 || result == NULL;
     }
     assert_int_equal(failures, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_file_is_synced_once_before_it_is_parked, scene_end),
-        cmocka_unit_test_teardown(the_next_sync_gets_the_error_of_a_parked_file, scene_end),
-        cmocka_unit_test_teardown(the_error_outlasts_the_close, scene_end),
-        cmocka_unit_test_teardown(renamed_replaced_and_removed_files_stay_readable, scene_end),
-        cmocka_unit_test_teardown(a_file_that_vanished_fails_its_sync, scene_end),
-        cmocka_unit_test_teardown(a_descriptor_stays_until_its_release, scene_end),
-        cmocka_unit_test_teardown(a_thread_that_must_not_wait_writes_nothing_back, scene_end),
-        cmocka_unit_test_teardown(more_threads_than_descriptors_wait, scene_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "name_server.h"
 
 #include "base/host_names.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { WAIT_MS = 20000 };
@@ -32,9 +32,8 @@ static struct host_answer ask(const char *host, bool is_answered, const char *ad
     return answer;
 }
 
-static void numbers_are_answered_at_once(void **state)
+TEST(numbers_are_answered_at_once)
 {
-    (void)state;
     struct host_question question = {0};
     struct host_answer answer;
     assert_int_equal(host_ask(&question, "127.0.0.1", HOST_USABLE), ERROR_NONE);
@@ -43,9 +42,8 @@ static void numbers_are_answered_at_once(void **state)
     (void)ask("::1", true, "[::1]");
 }
 
-static void the_last_addresses_outlast_a_failure(void **state)
+TEST(the_last_addresses_outlast_a_failure)
 {
-    (void)state;
     name_set("kept.test", "127.0.0.2");
     assert_true(ask("kept.test", true, "127.0.0.2").is_current);
     name_set("kept.test", NAME_FAILS);
@@ -62,9 +60,8 @@ static void the_last_addresses_outlast_a_failure(void **state)
     assert_true(answer.is_current && !answer.is_gone && answer.reason[0] == '\0');
 }
 
-static void questions_share_one_lookup(void **state)
+TEST(questions_share_one_lookup)
 {
-    (void)state;
     struct host_question last = {0};
     name_set("shared.test", NAME_HANGS);
     for (int i = 0; i < 50; i++)
@@ -84,9 +81,8 @@ static void questions_share_one_lookup(void **state)
     host_question_end(&last);
 }
 
-static void stuck_names_hold_up_no_other_and_are_not_forgotten(void **state)
+TEST(stuck_names_hold_up_no_other_and_are_not_forgotten)
 {
-    (void)state;
     enum { STUCK = 20 };
     static char hosts[STUCK + HOST_NAMES_MAX][24];
     for (int i = 0; i < STUCK + HOST_NAMES_MAX; i++) {
@@ -98,15 +94,4 @@ static void stuck_names_hold_up_no_other_and_are_not_forgotten(void **state)
         name_set(hosts[i], "127.0.0.3");
         (void)ask(hosts[i], true, "127.0.0.3");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_are_answered_at_once),
-        cmocka_unit_test(the_last_addresses_outlast_a_failure),
-        cmocka_unit_test(questions_share_one_lookup),
-        cmocka_unit_test(stuck_names_hold_up_no_other_and_are_not_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

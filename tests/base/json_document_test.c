@@ -3,8 +3,7 @@
 #include "base/json_document.h"
 
 #include "sim/sweep.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error parse(struct slice text, struct arena *arena, struct json_document *ret_document)
 {
@@ -24,9 +23,8 @@ static bool is_taken(struct slice text)
     return error == ERROR_NONE;
 }
 
-static void only_json_is_taken(void **state)
+TEST(only_json_is_taken)
 {
-    (void)state;
     static const char *const right[] = {
         "{}",
         "[]",
@@ -89,9 +87,8 @@ static void only_json_is_taken(void **state)
     assert_false(is_taken(slice_from("1\0", 2)));
 }
 
-static void depth_is_bounded(void **state)
+TEST(depth_is_bounded)
 {
-    (void)state;
     char text[2 * (JOSE_DEPTH_MAX + 1)];
     memset(text, '[', JOSE_DEPTH_MAX + 1);
     memset(text + JOSE_DEPTH_MAX + 1, ']', JOSE_DEPTH_MAX + 1);
@@ -99,15 +96,13 @@ static void depth_is_bounded(void **state)
     assert_true(is_taken(slice_from(text + 1, sizeof text - 2)));
 }
 
-static void brackets_in_strings_are_no_depth(void **state)
+TEST(brackets_in_strings_are_no_depth)
 {
-    (void)state;
     assert_true(is_taken(slice_of("\"\\\"[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[\"")));
 }
 
-static void memory_is_bounded(void **state)
+TEST(memory_is_bounded)
 {
-    (void)state;
     char text[1 + 3 * 1000] = "[";
     for (size_t at = 1; at < sizeof text; at += 3)
         memcpy(text + at, at + 3 < sizeof text ? "{}," : "{}]", 3);
@@ -116,9 +111,8 @@ static void memory_is_bounded(void **state)
     assert_true(is_taken(slice_from(text, 301)));
 }
 
-static void strings_are_whole_or_refused(void **state)
+TEST(strings_are_whole_or_refused)
 {
-    (void)state;
     char text[8];
     struct arena arena;
     struct json_document document;
@@ -159,21 +153,7 @@ static enum error parse_long_string(struct storage *storage, void *context)
     return error;
 }
 
-static void refused_memory_is_reported(void **state)
+TEST(refused_memory_is_reported)
 {
-    (void)state;
     assert_true(sweep_memory(&(struct sweep){.scenario = parse_long_string}) > 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_json_is_taken),
-        cmocka_unit_test(depth_is_bounded),
-        cmocka_unit_test(brackets_in_strings_are_no_depth),
-        cmocka_unit_test(memory_is_bounded),
-        cmocka_unit_test(strings_are_whole_or_refused),
-        cmocka_unit_test(refused_memory_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

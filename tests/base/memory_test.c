@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The heap: zeroing, overflow, and the refusals that the sweeps use. */
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
-static void what_it_grants_is_zeroed_and_never_null_for_nothing(void **state)
+TEST(what_it_grants_is_zeroed_and_never_null_for_nothing)
 {
-    (void)state;
     unsigned char *block = memory_allocate(1000);
     assert_non_null(block);
     for (int i = 0; i < 1000; i++)
@@ -23,17 +22,15 @@ static void what_it_grants_is_zeroed_and_never_null_for_nothing(void **state)
 }
 
 /* A product or a size beyond the address space is refused, not wrapped. */
-static void impossible_sizes_are_refused(void **state)
+TEST(impossible_sizes_are_refused)
 {
-    (void)state;
     assert_null(memory_allocate_array(SIZE_MAX / 2, 3));
     assert_null(memory_allocate_array(3, SIZE_MAX / 2));
     assert_null(memory_copy_text("", SIZE_MAX));
 }
 
-static void copied_text_is_terminated(void **state)
+TEST(copied_text_is_terminated)
 {
-    (void)state;
     char *copy = memory_copy_text("abcdef", 3);
     assert_string_equal(copy, "abc");
     copy = memory_resize(copy, 100);
@@ -42,9 +39,8 @@ static void copied_text_is_terminated(void **state)
 }
 
 /* Exactly the request after the countdown is refused, and it is told. */
-static void the_armed_request_is_refused_once(void **state)
+TEST(the_armed_request_is_refused_once)
 {
-    (void)state;
     memory_fault_arm(1);
     void *first = memory_allocate(1);
     assert_non_null(first);
@@ -60,9 +56,8 @@ static void the_armed_request_is_refused_once(void **state)
 }
 
 /* In a pause nothing is counted, and what was armed comes behind it. */
-static void a_pause_is_not_counted(void **state)
+TEST(a_pause_is_not_counted)
 {
-    (void)state;
     memory_fault_arm(0);
     long countdown = memory_fault_pause();
     void *first = memory_allocate(1);
@@ -74,16 +69,4 @@ static void a_pause_is_not_counted(void **state)
     assert_int_equal(memory_fault_fired(), 1);
     memory_fault_arm(-1);
     memory_free(first);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_it_grants_is_zeroed_and_never_null_for_nothing),
-        cmocka_unit_test(impossible_sizes_are_refused),
-        cmocka_unit_test(copied_text_is_terminated),
-        cmocka_unit_test(the_armed_request_is_refused_once),
-        cmocka_unit_test(a_pause_is_not_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@ foreach name : [
     'admission_test',
     'advice_test',
     'arena_test',
+    'array_test',
     'assertion_test',
     'backoff_test',
     'buffer_test',

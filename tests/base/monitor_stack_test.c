@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The threads of the pool have a stack of their own size, whatever `ulimit -s` says. */
 #include "base/monitor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <pthread.h>
 
 enum { MIB = 1024 * 1024 };
@@ -29,9 +29,8 @@ static void measured(struct work *work)
     (void)work;
 }
 
-static void a_work_has_eight_mib_where_the_default_is_two(void **state)
+TEST(a_work_has_eight_mib_where_the_default_is_two)
 {
-    (void)state;
     struct monitor *monitor;
     pthread_attr_t small;
     struct work work = {.run = stack_measure, .done = measured};
@@ -45,12 +44,4 @@ static void a_work_has_eight_mib_where_the_default_is_two(void **state)
     monitor_leave(monitor);
     monitor_free(monitor); /* Waits for the work. */
     assert_true(stack_bytes >= (size_t)8 * MIB);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_work_has_eight_mib_where_the_default_is_two),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

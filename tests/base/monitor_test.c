@@ -2,8 +2,8 @@
 /* The monitor with real threads; meant to be run under the thread sanitizer as well. */
 #include "base/memory.h"
 #include "base/monitor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -39,6 +39,8 @@ static int tear_down(void **state)
     monitor_free(monitor);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 /* Waits for a count that threads make, at most DEADLINE_MS. */
 static void wait_for(atomic_long *count, long wanted)
@@ -85,9 +87,8 @@ static void *post_many(void *argument)
 }
 
 /* Many threads in and out: one at a time inside, every task run before its poster has left. */
-static void threads_are_inside_one_at_a_time(void **state)
+TEST(threads_are_inside_one_at_a_time)
 {
-    (void)state;
     pthread_t threads[THREADS];
     shared_count = 0;
     for (int i = 0; i < THREADS; i++)
@@ -142,9 +143,8 @@ static struct lettered lettered(char letter, struct lettered *next)
 }
 
 /* In the order posted, those posted by tasks behind them, none inside post. */
-static void tasks_run_in_order_when_the_poster_leaves(void **state)
+TEST(tasks_run_in_order_when_the_poster_leaves)
 {
-    (void)state;
     trail[0] = '\0';
     struct lettered c = lettered('c', NULL);
     struct lettered a = lettered('a', &c);
@@ -160,9 +160,8 @@ static void tasks_run_in_order_when_the_poster_leaves(void **state)
 }
 
 /* By due time, then by start; a timer's tasks before the next timer; the stopped one never. */
-static void timers_fire_in_order_once_due(void **state)
+TEST(timers_fire_in_order_once_due)
 {
-    (void)state;
     trail[0] = '\0';
     struct lettered t = lettered('t', NULL);
     struct lettered a = lettered('a', &t);
@@ -199,9 +198,8 @@ static void restart_timer(struct timer *timer)
 }
 
 /* A timer that restarts itself with no delay does not keep its thread for ever. */
-static void a_timer_that_restarts_at_once_waits_for_the_next_run(void **state)
+TEST(a_timer_that_restarts_at_once_waits_for_the_next_run)
 {
-    (void)state;
     trail[0] = '\0';
     struct timer timer = {.fire = restart_timer};
     monitor_enter(monitor);
@@ -214,9 +212,8 @@ static void a_timer_that_restarts_at_once_waits_for_the_next_run(void **state)
 }
 
 /* Whoever serves the timers is told at once when to come next. */
-static void serving_fires_what_is_due_and_asks_for_the_next(void **state)
+TEST(serving_fires_what_is_due_and_asks_for_the_next)
 {
-    (void)state;
     struct lettered a = lettered('a', NULL);
     struct lettered b = lettered('b', NULL);
     monitor_enter(monitor);
@@ -236,9 +233,8 @@ static void serving_fires_what_is_due_and_asks_for_the_next(void **state)
 }
 
 /* The control loop is woken exactly when its timeout got shorter. */
-static void wake_comes_when_the_earliest_timer_moves_forward(void **state)
+TEST(wake_comes_when_the_earliest_timer_moves_forward)
 {
-    (void)state;
     struct lettered a = lettered('a', NULL);
     struct lettered b = lettered('b', NULL);
     monitor_enter(monitor);
@@ -294,9 +290,8 @@ static void *submit_many(void *argument)
 }
 
 /* Each work runs once outside and is done once inside. */
-static void works_run_outside_and_are_done_inside(void **state)
+TEST(works_run_outside_and_are_done_inside)
 {
-    (void)state;
     pthread_t threads[THREADS];
     shared_count = 0;
     atomic_store(&works_done, 0);
@@ -343,9 +338,8 @@ static void write_done(struct work *work)
 }
 
 /* No other thread is woken for a write: it is over when its thread has left. */
-static void a_write_runs_on_the_thread_that_leaves(void **state)
+TEST(a_write_runs_on_the_thread_that_leaves)
 {
-    (void)state;
     struct write writes[2] = {0};
     monitor_enter(monitor);
     for (int i = 0; i < 2; i++) {
@@ -361,9 +355,8 @@ static void a_write_runs_on_the_thread_that_leaves(void **state)
 }
 
 /* After a write that took long the pool writes, so that no thread hangs on a disk twice. */
-static void a_slow_disk_is_written_by_the_pool(void **state)
+TEST(a_slow_disk_is_written_by_the_pool)
 {
-    (void)state;
     struct write slow = {.work = {.run = write_run, .done = write_done}, .done = 2, .ran = 2};
     struct write next = slow;
     slow.takes_ms = 100;
@@ -388,9 +381,8 @@ static void write_timer(struct timer *timer)
 }
 
 /* The thread that serves the timers never writes. */
-static void a_timers_write_is_the_pools(void **state)
+TEST(a_timers_write_is_the_pools)
 {
-    (void)state;
     struct timer timer = {.fire = write_timer};
     atomic_store(&writes_done, 0);
     monitor_enter(monitor);
@@ -415,9 +407,8 @@ static void meet_done(struct work *work)
 }
 
 /* As many works at once as there are threads: three that wait for each other all end. */
-static void works_run_side_by_side(void **state)
+TEST(works_run_side_by_side)
 {
-    (void)state;
     struct work works[3];
     atomic_store(&meeting, 0);
     monitor_enter(monitor);
@@ -439,9 +430,8 @@ static void chain_done(struct work *work)
 }
 
 /* At the end nothing submitted is left undone, not even what a done submits. */
-static void free_waits_for_work_and_for_what_its_done_starts(void **state)
+TEST(free_waits_for_work_and_for_what_its_done_starts)
 {
-    (void)state;
     long count = 0;
     struct counted counted = {.work = {.run = work_run, .done = chain_done}, .count = &count};
     monitor_enter(monitor);
@@ -472,9 +462,8 @@ static int number_compare(const void *left, const void *right)
 }
 
 /* Threads draw without a lock and never the same number; the bits are even. */
-static void random_numbers_differ_between_threads(void **state)
+TEST(random_numbers_differ_between_threads)
 {
-    (void)state;
     pthread_t threads[THREADS];
     for (int i = 0; i < THREADS; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, draw_many, numbers[i]), 0);
@@ -496,9 +485,8 @@ static void random_numbers_differ_between_threads(void **state)
 }
 
 /* The clocks are the system's and go forward. */
-static void the_clocks_are_the_systems(void **state)
+TEST(the_clocks_are_the_systems)
 {
-    (void)state;
     int64_t before_ns = executor_monotonic_ns(executor);
     int64_t ms = executor_monotonic_ms(executor);
     assert_true(ms >= before_ns / 1000000);
@@ -509,9 +497,8 @@ static void the_clocks_are_the_systems(void **state)
     assert_in_range(executor_wall_clock_ms(executor), wall_ms - 1, wall_ms + 60000);
 }
 
-static void a_refused_allocation_is_reported(void **state)
+TEST(a_refused_allocation_is_reported)
 {
-    (void)state;
     struct monitor *other;
     memory_fault_arm(0);
     enum error error = monitor_new(1, NULL, NULL, &other);
@@ -529,37 +516,12 @@ static void deferred_run(struct task *task)
     deferred_runs++;
 }
 
-static void a_deferred_task_runs_outside(void **state)
+TEST(a_deferred_task_runs_outside)
 {
-    (void)state;
     struct task task = {.run = deferred_run};
     monitor_enter(monitor);
     monitor_defer(monitor, &task);
     assert_int_equal(deferred_runs, 0);
     monitor_leave(monitor);
     assert_int_equal(deferred_runs, 1);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(threads_are_inside_one_at_a_time),
-        CASE(tasks_run_in_order_when_the_poster_leaves),
-        CASE(timers_fire_in_order_once_due),
-        CASE(a_deferred_task_runs_outside),
-        CASE(a_timer_that_restarts_at_once_waits_for_the_next_run),
-        CASE(serving_fires_what_is_due_and_asks_for_the_next),
-        CASE(wake_comes_when_the_earliest_timer_moves_forward),
-        CASE(works_run_outside_and_are_done_inside),
-        CASE(a_write_runs_on_the_thread_that_leaves),
-        CASE(a_slow_disk_is_written_by_the_pool),
-        CASE(a_timers_write_is_the_pools),
-        CASE(works_run_side_by_side),
-        CASE(free_waits_for_work_and_for_what_its_done_starts),
-        CASE(random_numbers_differ_between_threads),
-        CASE(the_clocks_are_the_systems),
-        CASE(a_refused_allocation_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The monitor's clock, and the length of its stays. */
 #include "base/monitor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/syscall.h>
@@ -51,6 +51,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static void slow_timer(struct timer *timer)
 {
     (void)timer;
@@ -58,9 +60,8 @@ static void slow_timer(struct timer *timer)
 }
 
 /* A leader that wakes up must know that its lease has ended. */
-static void the_sleep_of_the_machine_counts(void **state)
+TEST(the_sleep_of_the_machine_counts)
 {
-    (void)state;
     struct timer timer = {.fire = slow_timer};
     int64_t before_ms = executor_monotonic_ms(executor);
     monitor_enter(monitor);
@@ -85,9 +86,8 @@ static int64_t longest_stay_s(void)
     return longest_ns / 1000000000;
 }
 
-static void the_longest_stay_is_kept_for_one_to_two_minutes(void **state)
+TEST(the_longest_stay_is_kept_for_one_to_two_minutes)
 {
-    (void)state;
     monitor_enter(monitor);
     atomic_store(&slept_s, 1000);
     monitor_leave(monitor);
@@ -99,9 +99,8 @@ static void the_longest_stay_is_kept_for_one_to_two_minutes(void **state)
 }
 
 /* A lease must see a pause at once, and other code soon. */
-static void time_passes_within_a_stay(void **state)
+TEST(time_passes_within_a_stay)
 {
-    (void)state;
     monitor_enter(monitor);
     int64_t begun_ms = executor_monotonic_ms(executor);
     atomic_store(&slept_s, 100);
@@ -116,9 +115,8 @@ static void time_passes_within_a_stay(void **state)
     atomic_store(&slept_s, 0);
 }
 
-static void due_timers_do_not_add_up_to_one_stay(void **state)
+TEST(due_timers_do_not_add_up_to_one_stay)
 {
-    (void)state;
     struct timer a = {.fire = slow_timer}, b = a;
     monitor_enter(monitor);
     executor_next_turn(executor, &a);
@@ -151,9 +149,8 @@ static void *count_many(void *argument)
     return argument;
 }
 
-static void threads_get_in_between_turns(void **state)
+TEST(threads_get_in_between_turns)
 {
-    (void)state;
     struct timer timer = {.fire = turn_until_counted};
     pthread_t threads[THREADS];
     monitor_enter(monitor);
@@ -167,17 +164,4 @@ static void threads_get_in_between_turns(void **state)
     for (int i = 0; i < THREADS; i++)
         assert_int_equal(pthread_join(threads[i], NULL), 0);
     assert_int_equal(shared_count, THREADS * ROUNDS);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(the_sleep_of_the_machine_counts),
-        CASE(the_longest_stay_is_kept_for_one_to_two_minutes),
-        CASE(time_passes_within_a_stay),
-        CASE(due_timers_do_not_add_up_to_one_stay),
-        CASE(threads_get_in_between_turns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "base/page_cache.h"
 
 #include "base/disk_wait.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
@@ -39,9 +39,10 @@ static int file_remove(void **state)
     return unlink(path);
 }
 
-static void a_range_is_cached_only_if_all_its_pages_are(void **state)
+FIXTURE(file_make, file_remove);
+
+TEST(a_range_is_cached_only_if_all_its_pages_are)
 {
-    (void)state;
     struct page_notes notes = {0};
     for (uint64_t at = 0; at + 100000 < SIZE; at += 100000)
         assert_int_equal(page_cache_has(&notes, file, at, 100000),
@@ -54,9 +55,8 @@ static void a_range_is_cached_only_if_all_its_pages_are(void **state)
     assert_false(page_cache_has(&notes, file, 0, SIZE));
 }
 
-static void a_load_brings_evicted_pages_back(void **state)
+TEST(a_load_brings_evicted_pages_back)
 {
-    (void)state;
     assert_int_equal(fdatasync(file), 0);
     assert_int_equal(posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED), 0);
     assert_int_equal(page_cache_load(file, LAST + 7, SIZE), PART - 7);
@@ -65,9 +65,8 @@ static void a_load_brings_evicted_pages_back(void **state)
     assert_int_equal(page_cache_load(-1, 0, PART), -1);
 }
 
-static void a_refusal_lasts_until_the_attempt_ends(void **state)
+TEST(a_refusal_lasts_until_the_attempt_ends)
 {
-    (void)state;
     struct page_notes notes = {0};
     disk_wait_forbid();
     assert_int_equal(page_cache_read(&notes, file, 3, bytes, 9000), 9000);
@@ -102,9 +101,8 @@ static void deny(unsigned call, unsigned number)
 }
 
 /* The filters stay, so this is the last test. */
-static void denied_calls_leave_only_recent_use_to_go_by(void **state)
+TEST(denied_calls_leave_only_recent_use_to_go_by)
 {
-    (void)state;
     struct page_notes notes = {0};
     deny(SYS_openat2, ENOSYS);
     deny(SYS_mincore, EPERM);
@@ -113,18 +111,4 @@ static void denied_calls_leave_only_recent_use_to_go_by(void **state)
     assert_int_equal(close(page_cache_open(&names, AT_FDCWD, path, O_RDWR, 0)), 0);
     assert_true(opens_at_once());
     assert_false(page_cache_has(&notes, file, 0, PART));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_range_is_cached_only_if_all_its_pages_are, file_make,
-                                        file_remove),
-        cmocka_unit_test_setup_teardown(a_load_brings_evicted_pages_back, file_make, file_remove),
-        cmocka_unit_test_setup_teardown(a_refusal_lasts_until_the_attempt_ends, file_make,
-                                        file_remove),
-        cmocka_unit_test_setup_teardown(denied_calls_leave_only_recent_use_to_go_by, file_make,
-                                        file_remove),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

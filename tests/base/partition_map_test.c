@@ -2,15 +2,13 @@
 /* The map beside an array of flags. */
 #include "base/memory.h"
 #include "base/partition_map.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { KEYS = 300, STEPS = 5000 };
 
 /* Every fifth step is refused memory. */
-static void it_finds_exactly_the_keys_that_were_added(void **state)
+TEST(it_finds_exactly_the_keys_that_were_added)
 {
-    (void)state;
     struct partition_key keys[KEYS];
     bool is_in[KEYS] = {false};
     struct partition_map map = {0};
@@ -37,10 +35,4 @@ static void it_finds_exactly_the_keys_that_were_added(void **state)
             partition_map_remove(&map, &keys[i]);
     }
     assert_null(map.slots);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(it_finds_exactly_the_keys_that_were_added)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,12 +3,11 @@
 #include "base/memory.h"
 #include "base/pattern.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 static void assert_match(const char *text, const char *subject, bool expected)
 {
@@ -22,9 +21,8 @@ static void assert_match(const char *text, const char *subject, bool expected)
     pattern_free(pattern);
 }
 
-static void patterns_match_whole_texts(void **state)
+TEST(patterns_match_whole_texts)
 {
-    (void)state;
     static const struct {
         const char *pattern, *matches, *differs;
     } cases[] = {
@@ -73,9 +71,8 @@ static void patterns_match_whole_texts(void **state)
     }
 }
 
-static void what_is_no_pattern_is_refused(void **state)
+TEST(what_is_no_pattern_is_refused)
 {
-    (void)state;
     static const char *const refused[] = {"(",
                                           ")",
                                           "a)",
@@ -111,9 +108,8 @@ static void what_is_no_pattern_is_refused(void **state)
 }
 
 /* Any bytes: refused, or a pattern that matches or does not. */
-static void random_patterns_do_no_harm(void **state)
+TEST(random_patterns_do_no_harm)
 {
-    (void)state;
     static const char alphabet[] = "ab()[]{}|*+?.^$\\-:,12QEdPi<>\xc3\xa9";
     unsigned random = 17;
     for (int round = 0; round < 50000; round++) {
@@ -134,9 +130,8 @@ static void random_patterns_do_no_harm(void **state)
 }
 
 /* With backtracking this would take longer than the universe has. */
-static void no_pattern_takes_long(void **state)
+TEST(no_pattern_takes_long)
 {
-    (void)state;
     assert_match("(a?){40}a{40}", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", true);
     assert_match("(a|a|a|a)*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", false);
     assert_match("(.*){9}(.*){9}b", "abaa", false);
@@ -145,9 +140,8 @@ static void no_pattern_takes_long(void **state)
     assert_match("(\\w+\\.?)+-dl[qx]", name, false);
 }
 
-static void the_longest_name_gets_a_verdict_or_a_refusal(void **state)
+TEST(the_longest_name_gets_a_verdict_or_a_refusal)
 {
-    (void)state;
     static char name[INT16_MAX + 1];
     struct pattern *pattern;
     bool matches;
@@ -175,21 +169,7 @@ static enum error match_by_both_means(struct storage *storage, void *context)
     return error;
 }
 
-static void refused_memory_is_reported(void **state)
+TEST(refused_memory_is_reported)
 {
-    (void)state;
     assert_true(sweep_memory(&(struct sweep){.scenario = match_by_both_means}) > 10);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(patterns_match_whole_texts),
-        cmocka_unit_test(what_is_no_pattern_is_refused),
-        cmocka_unit_test(random_patterns_do_no_harm),
-        cmocka_unit_test(no_pattern_takes_long),
-        cmocka_unit_test(the_longest_name_gets_a_verdict_or_a_refusal),
-        cmocka_unit_test(refused_memory_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "base/crc32c.h"
 #include "base/monitor.h"
 #include "base/polite.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <time.h>
@@ -47,9 +47,8 @@ static long work_a_second(long us)
     return checksum_a_second(4096, us);
 }
 
-static void a_busy_machine_leaves_it_half_of_its_time(void **state)
+TEST(a_busy_machine_leaves_it_half_of_its_time)
 {
-    (void)state;
     bytes[100000] = 1;
     uint32_t whole = crc32c(0, bytes, sizeof bytes);
     polite_set(true);
@@ -62,9 +61,8 @@ static void a_busy_machine_leaves_it_half_of_its_time(void **state)
     assert_int_equal(polite_step(sizeof bytes), sizeof bytes);
 }
 
-static void small_checksums_share_an_offer(void **state)
+TEST(small_checksums_share_an_offer)
 {
-    (void)state;
     polite_set(true);
     assert_int_equal(checksum_a_second(256, 0), 10000 / 16);
     polite_set(false);
@@ -84,9 +82,8 @@ static void work_done(struct work *work)
     offers_inside = work_a_second(0);
 }
 
-static void only_upkeep_is_polite_and_only_outside_the_monitor(void **state)
+TEST(only_upkeep_is_polite_and_only_outside_the_monitor)
 {
-    (void)state;
     for (int i = 0; i < WORK_CLASSES; i++) {
         struct monitor *monitor;
         struct work work = {.run = work_run, .done = work_done};
@@ -98,14 +95,4 @@ static void only_upkeep_is_polite_and_only_outside_the_monitor(void **state)
         assert_int_equal(offers_outside, i == WORK_UPKEEP ? 10000 : 0);
         assert_int_equal(offers_inside, 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_busy_machine_leaves_it_half_of_its_time),
-        cmocka_unit_test(small_checksums_share_an_offer),
-        cmocka_unit_test(only_upkeep_is_polite_and_only_outside_the_monitor),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

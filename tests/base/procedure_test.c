@@ -5,8 +5,8 @@
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <signal.h>
 
 /* A failed check jumps to the test's own stack, so procedures only note what they see. */
@@ -63,6 +63,8 @@ static int world_free(void **state)
     return has_events;
 }
 
+FIXTURE(world_make, world_free);
+
 static void start(procedure_function *run)
 {
     memset(world.trace, 0, sizeof world.trace);
@@ -85,9 +87,8 @@ static void steps_run(struct procedure *self)
     note_error(signal_await(self, 100));
 }
 
-static void a_signal_is_kept_and_does_not_end_a_pause(void **state)
+TEST(a_signal_is_kept_and_does_not_end_a_pause)
 {
-    (void)state;
     start(steps_run);
     procedure_set_deadline(&world.job, 10000);
     expect_after(10, "");
@@ -97,9 +98,8 @@ static void a_signal_is_kept_and_does_not_end_a_pause(void **state)
     expect_after(100, "+w+++D");
 }
 
-static void nothing_starts_after_a_cancel_or_the_deadline(void **state)
+TEST(nothing_starts_after_a_cancel_or_the_deadline)
 {
-    (void)state;
     procedure_cancel(&world.job);
     start(steps_run);
     procedure_cancel(&world.job);
@@ -121,9 +121,8 @@ static void operations_run(struct procedure *self)
     note_error(operation_await(self, note_cancel, NULL));
 }
 
-static void a_cancel_waits_for_the_operation(void **state)
+TEST(a_cancel_waits_for_the_operation)
 {
-    (void)state;
     start(operations_run);
     expect_after(10, "+");
     procedure_cancel(&world.job);
@@ -139,9 +138,8 @@ static void parent_run(struct procedure *self)
     note_error(pause_await(self, 100));
 }
 
-static void a_parent_ends_after_its_children(void **state)
+TEST(a_parent_ends_after_its_children)
 {
-    (void)state;
     start(parent_run);
     expect_after(1000, "++c");
     procedure_resume(&world.child);
@@ -156,9 +154,8 @@ static void shielded_run(struct procedure *self)
     note_error(children_await(self));
 }
 
-static void a_shield_delays_the_cancel(void **state)
+TEST(a_shield_delays_the_cancel)
 {
-    (void)state;
     start(shielded_run);
     expect_after(10, "+");
     procedure_cancel(&world.job);
@@ -192,9 +189,8 @@ static void expect_items(int64_t ms, enum error error, size_t items)
     assert_int_equal(world.active, 0);
 }
 
-static void items_run_side_by_side_until_the_first_error(void **state)
+TEST(items_run_side_by_side_until_the_first_error)
 {
-    (void)state;
     world.failing_item = SIZE_MAX;
     start(items_run);
     expect_items(100, ERROR_NONE, 100);
@@ -222,9 +218,8 @@ static int mappings_count(void)
     return count;
 }
 
-static void a_simulated_crash_frees_the_stacks(void **state)
+TEST(a_simulated_crash_frees_the_stacks)
 {
-    (void)state;
     int before = mappings_count();
     for (int i = 0; i < 200; i++) {
         start(parent_run);
@@ -252,9 +247,8 @@ static void travel_run(struct procedure *self)
     }
 }
 
-static void a_procedure_changes_threads_and_each_keeps_its_signal_mask(void **state)
+TEST(a_procedure_changes_threads_and_each_keeps_its_signal_mask)
 {
-    (void)state;
     static struct procedure travellers[10];
     struct monitor *monitor;
     assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_NONE);
@@ -264,21 +258,4 @@ static void a_procedure_changes_threads_and_each_keeps_its_signal_mask(void **st
     monitor_leave(monitor);
     monitor_free(monitor);
     assert_int_equal(world.items, 1000);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, world_make, world_free)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_signal_is_kept_and_does_not_end_a_pause),
-        TEST(nothing_starts_after_a_cancel_or_the_deadline),
-        TEST(a_cancel_waits_for_the_operation),
-        TEST(a_parent_ends_after_its_children),
-        TEST(a_shield_delays_the_cancel),
-        TEST(items_run_side_by_side_until_the_first_error),
-        TEST(a_simulated_crash_frees_the_stacks),
-        TEST(a_procedure_changes_threads_and_each_keeps_its_signal_mask),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bytes a second, taken in pieces of any size. */
 #include "base/rate_limit.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Taken by whoever asks as often as it may, over so many milliseconds: the bytes it got. */
 static int64_t taken_over(struct rate_limit *limit, int64_t rate, size_t piece, int64_t from_ms,
@@ -19,9 +18,8 @@ static int64_t taken_over(struct rate_limit *limit, int64_t rate, size_t piece, 
 }
 
 /* Pieces far smaller and larger than a second's worth come to the rate in the long run. */
-static void the_rate_is_kept_whatever_the_pieces(void **state)
+TEST(the_rate_is_kept_whatever_the_pieces)
 {
-    (void)state;
     const size_t pieces[] = {7, 100, 999, 50000};
     for (size_t i = 0; i < sizeof pieces / sizeof pieces[0]; i++) {
         struct rate_limit limit;
@@ -32,27 +30,24 @@ static void the_rate_is_kept_whatever_the_pieces(void **state)
 }
 
 /* A rate below a byte a millisecond does not get lost in rounding. */
-static void slow_rates_are_kept(void **state)
+TEST(slow_rates_are_kept)
 {
-    (void)state;
     struct rate_limit limit;
     rate_limit_init(&limit, 0);
     assert_in_range(taken_over(&limit, 3, 1, 0, 60000), 178, 181);
 }
 
 /* Who took nothing for an hour may take a second's worth at once, not an hour's. */
-static void a_pause_saves_up_a_second_at_most(void **state)
+TEST(a_pause_saves_up_a_second_at_most)
 {
-    (void)state;
     struct rate_limit limit;
     rate_limit_init(&limit, 0);
     assert_int_equal(taken_over(&limit, 1000, 1, 3600000, 3600001), 1000);
 }
 
 /* The wait told is long enough, and not much longer. */
-static void the_wait_is_as_long_as_it_takes(void **state)
+TEST(the_wait_is_as_long_as_it_takes)
 {
-    (void)state;
     struct rate_limit limit;
     rate_limit_init(&limit, 0);
     assert_true(rate_limit_left(&limit, 100000, 1000));
@@ -66,9 +61,8 @@ static void the_wait_is_as_long_as_it_takes(void **state)
 
 /* Kafka's default and nothing at all limit nobody; the largest rate that limits does not overflow.
  */
-static void large_rates_do_not_overflow(void **state)
+TEST(large_rates_do_not_overflow)
 {
-    (void)state;
     assert_true(rate_is_unlimited(0));
     assert_true(rate_is_unlimited(INT64_MAX));
     assert_false(rate_is_unlimited(1));
@@ -80,16 +74,4 @@ static void large_rates_do_not_overflow(void **state)
         assert_true(rate_limit_left(&limit, most, now_ms));
         rate_limit_spend(&limit, 1 << 20);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_rate_is_kept_whatever_the_pieces),
-        cmocka_unit_test(slow_rates_are_kept),
-        cmocka_unit_test(a_pause_saves_up_a_second_at_most),
-        cmocka_unit_test(the_wait_is_as_long_as_it_takes),
-        cmocka_unit_test(large_rates_do_not_overflow),
-    };
-    return cmocka_run_group_tests_name("rate_limit", tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "base/page_size.h"
 #include "base/reclaimer.h"
 #include "base/tree_removal.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdlib.h>
@@ -52,6 +52,8 @@ static int tear_down(void **state)
     return close(watcher) != 0 || close(root) != 0 || tree_remove(AT_FDCWD, path) != ERROR_NONE;
 }
 
+FIXTURE(set_up, tear_down);
+
 static off_t size_after_removing(const char *name)
 {
     struct statfs disk;
@@ -69,16 +71,14 @@ static off_t size_after_removing(const char *name)
     return status.st_size;
 }
 
-static void a_file_in_a_removed_directory_is_shortened(void **state)
+TEST(a_file_in_a_removed_directory_is_shortened)
 {
-    (void)state;
     assert_int_equal(size_after_removing("log"), 0);
     assert_int_equal(tree_remove_paced(root, "log", &reclaimer), ERROR_NOT_FOUND);
 }
 
-static void a_reader_keeps_all_bytes(void **state)
+TEST(a_reader_keeps_all_bytes)
 {
-    (void)state;
     int reader = openat(root, "log/a", O_RDONLY);
     assert_int_equal(size_after_removing("log/a"), SIZE);
     assert_int_equal(pread(reader, got, DATA, STEP - DATA / 2), DATA);
@@ -86,23 +86,20 @@ static void a_reader_keeps_all_bytes(void **state)
     assert_int_equal(close(reader), 0);
 }
 
-static void a_hard_link_keeps_all_bytes(void **state)
+TEST(a_hard_link_keeps_all_bytes)
 {
-    (void)state;
     assert_int_equal(linkat(root, "log/a", root, "copy", 0), 0);
     assert_int_equal(size_after_removing("log/a"), SIZE);
 }
 
-static void a_symbolic_link_is_not_followed(void **state)
+TEST(a_symbolic_link_is_not_followed)
 {
-    (void)state;
     assert_int_equal(symlinkat("log/a", root, "link"), 0);
     assert_int_equal(size_after_removing("link"), SIZE);
 }
 
-static void pages_in_a_socket_keep_their_bytes(void **state)
+TEST(pages_in_a_socket_keep_their_bytes)
 {
-    (void)state;
     int ends[2], reader = openat(root, "log/a", O_RDONLY);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
     off_t at = STEP - SAMPLE / 2;
@@ -114,32 +111,14 @@ static void pages_in_a_socket_keep_their_bytes(void **state)
     assert_int_equal(close(ends[0]) | close(ends[1]), 0);
 }
 
-static void a_full_disk_takes_no_steps(void **state)
+TEST(a_full_disk_takes_no_steps)
 {
-    (void)state;
     (void)storage_note_full(&storage, ERROR_DISK_QUOTA);
     assert_int_equal(size_after_removing("log/a"), SIZE);
 }
 
-static void a_quiet_disk_takes_no_steps(void **state)
+TEST(a_quiet_disk_takes_no_steps)
 {
-    (void)state;
     reclaimer.quiet_from_ms = 0;
     assert_int_equal(size_after_removing("log/a"), SIZE);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_file_in_a_removed_directory_is_shortened),
-        TEST(a_reader_keeps_all_bytes),
-        TEST(a_hard_link_keeps_all_bytes),
-        TEST(a_symbolic_link_is_not_followed),
-        TEST(pages_in_a_socket_keep_their_bytes),
-        TEST(a_full_disk_takes_no_steps),
-        TEST(a_quiet_disk_takes_no_steps),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

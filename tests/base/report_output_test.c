@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A standard error that takes nothing holds nobody up. */
 #include "base/report_output.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 #include <unistd.h>
 
-static void lines_wait_in_order_and_are_bounded(void **state)
+TEST(lines_wait_in_order_and_are_bounded)
 {
-    (void)state;
     char line[512], got[512];
     int ends[2];
     int count = 0;
@@ -27,10 +26,4 @@ static void lines_wait_in_order_and_are_bounded(void **state)
     assert_int_equal(same, count);
     assert_in_range(count * sizeof line, REPORT_OUTPUT_WAITING_BYTES,
                     3 * REPORT_OUTPUT_WAITING_BYTES);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(lines_wait_in_order_and_are_bounded)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "base/report.h"
 
 #include "base/report_threshold.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -62,9 +62,8 @@ static const char *catch_end(void)
     return caught;
 }
 
-static void advice_needs_no_mount(void **state)
+TEST(advice_needs_no_mount)
 {
-    (void)state;
     catch_begin();
     report(REPORT_NOTICE, "advised", "", "path=\".health\" do=\"echo 1 > a/b\"");
     assert_string_equal(
@@ -73,9 +72,8 @@ static void advice_needs_no_mount(void **state)
 }
 
 /* One line of key=value text, level and event first. */
-static void a_report_is_one_line(void **state)
+TEST(a_report_is_one_line)
 {
-    (void)state;
     catch_begin();
     report(REPORT_WARNING, "batch_damaged", "topic=orders partition=3", "offset=%d lost=nothing",
            4711);
@@ -86,9 +84,8 @@ static void a_report_is_one_line(void **state)
 }
 
 /* The rate limit is per event and subject; a wait brings the count of what was left out. */
-static void the_same_report_comes_once_a_second_and_counts(void **state)
+TEST(the_same_report_comes_once_a_second_and_counts)
 {
-    (void)state;
     catch_begin();
     for (int i = 0; i < 5; i++) {
         report(REPORT_NOTICE, "same", "topic=a", "try=%d", i);
@@ -115,9 +112,8 @@ static int wait_for_the_next_report(void)
 }
 
 /* Each time the count is of what was left out since the last line, not since ever. */
-static void the_next_report_says_how_many_were_left_out(void **state)
+TEST(the_next_report_says_how_many_were_left_out)
 {
-    (void)state;
     assert_int_equal(wait_for_the_next_report(), 0);
     for (int round = 0; round < 2; round++) {
         int left_out = wait_for_the_next_report();
@@ -130,9 +126,8 @@ static void the_next_report_says_how_many_were_left_out(void **state)
 }
 
 /* Hostile bytes neither start a line nor move the cursor; a long report is cut. */
-static void hostile_bytes_do_not_reach_the_terminal(void **state)
+TEST(hostile_bytes_do_not_reach_the_terminal)
 {
-    (void)state;
     char out[40];
     assert_string_equal(report_escape("a\"b\\c\n\x1b\xff z", 10, out, sizeof out),
                         "a\\x22b\\x5cc\\x0a\\x1b\\xff z");
@@ -170,9 +165,8 @@ static void see(void *context, int64_t wall_clock_ms, const char *line)
 }
 
 /* The last REPORT_KEPT warnings and errors, oldest first; notices are not kept. */
-static void the_last_warnings_are_kept_in_order(void **state)
+TEST(the_last_warnings_are_kept_in_order)
 {
-    (void)state;
     catch_begin();
     for (int i = 0; i < REPORT_KEPT + 10; i++) {
         char subject[32];
@@ -192,9 +186,8 @@ static void the_last_warnings_are_kept_in_order(void **state)
 }
 
 /* sd-daemon(3) prefixes exactly when stderr is what JOURNAL_STREAM names. */
-static void the_journal_gets_level_prefixes(void **state)
+TEST(the_journal_gets_level_prefixes)
 {
-    (void)state;
     catch_begin();
     struct stat status;
     assert_int_equal(fstat(STDERR_FILENO, &status), 0);
@@ -224,9 +217,8 @@ static void *report_many(void *argument)
 }
 
 /* Lines of many threads do not mix. */
-static void threads_report_whole_lines(void **state)
+TEST(threads_report_whole_lines)
 {
-    (void)state;
     pthread_t threads[4];
     int names[4] = {0, 1, 2, 3};
     catch_begin();
@@ -244,9 +236,8 @@ static void threads_report_whole_lines(void **state)
     assert_int_equal(lines, 2000);
 }
 
-static void the_threshold_leaves_reports_out(void **state)
+TEST(the_threshold_leaves_reports_out)
 {
-    (void)state;
     catch_begin();
     report_set_threshold(REPORT_WARNING);
     report(REPORT_INFO, "quiet", "", "a=1");
@@ -254,20 +245,4 @@ static void the_threshold_leaves_reports_out(void **state)
     report_set_threshold(REPORT_INFO);
     assert_null(strstr(catch_end(), "event=quiet"));
     assert_non_null(strstr(caught, "event=loud"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_is_one_line),
-        cmocka_unit_test(advice_needs_no_mount),
-        cmocka_unit_test(the_same_report_comes_once_a_second_and_counts),
-        cmocka_unit_test(the_next_report_says_how_many_were_left_out),
-        cmocka_unit_test(hostile_bytes_do_not_reach_the_terminal),
-        cmocka_unit_test(the_last_warnings_are_kept_in_order),
-        cmocka_unit_test(the_journal_gets_level_prefixes),
-        cmocka_unit_test(threads_report_whole_lines),
-        cmocka_unit_test(the_threshold_leaves_reports_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Samples in Prometheus' text format. */
 #include "base/series.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void numbers_are_written_whole(void **state)
+TEST(numbers_are_written_whole)
 {
-    (void)state;
     struct text text = {0};
     series_add(&text, "a", SLICE_EMPTY, 0);
     series_add(&text, "a", slice_of("{b=\"c\"}"), -1);
@@ -17,18 +15,16 @@ static void numbers_are_written_whole(void **state)
     text_done(&text);
 }
 
-static void a_family_has_its_head(void **state)
+TEST(a_family_has_its_head)
 {
-    (void)state;
     struct text text = {0};
     series_one(&text, "a", "gauge", "Some words.", 7);
     assert_string_equal(text.bytes, "# HELP a Some words.\n# TYPE a gauge\na 7\n");
     text_done(&text);
 }
 
-static void buckets_are_cumulative(void **state)
+TEST(buckets_are_cumulative)
 {
-    (void)state;
     struct text text = {0};
     struct latency latency = {0};
     latency_add(&latency, 1000);
@@ -40,14 +36,4 @@ static void buckets_are_cumulative(void **state)
     assert_non_null(strstr(text.bytes, "t_bucket{op=\"x\",le=\"+Inf\"} 3\n"));
     assert_non_null(strstr(text.bytes, "t_sum{op=\"x\"} 100.000021\nt_count{op=\"x\"} 3\n"));
     text_done(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_are_written_whole),
-        cmocka_unit_test(a_family_has_its_head),
-        cmocka_unit_test(buckets_are_cumulative),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a shortage begins and ends. A whole node is short in tests/node/shortage.sh. */
 #include "base/shortage.h"
+#include "tests/test.h"
 
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
-static void a_shortage_lasts_until_a_while_after_the_last_refusal(void **state)
+TEST(a_shortage_lasts_until_a_while_after_the_last_refusal)
 {
-    (void)state;
     struct shortage_watch shortages[SHORTAGE_KINDS] = {0};
     const struct shortage_watch *memory = &shortages[SHORTAGE_MEMORY];
     shortage_note(ENOENT);
@@ -27,12 +25,4 @@ static void a_shortage_lasts_until_a_while_after_the_last_refusal(void **state)
     assert_int_equal(memory->since_ms, 501);
     shortage_look(shortages, 2 + SHORTAGE_OVER_MS, 0);
     assert_false(memory->lasts);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_shortage_lasts_until_a_while_after_the_last_refusal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

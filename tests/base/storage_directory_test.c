@@ -2,8 +2,8 @@
 /* The real storage on a directory of its own: contract, errors, a full disk. */
 #include "base/memory.h"
 #include "base/storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -36,6 +36,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static struct storage_file *open_file(const char *path)
 {
     struct storage_file *file;
@@ -45,9 +47,8 @@ static struct storage_file *open_file(const char *path)
 }
 
 /* What is written at a position is read back there; a gap is zeros; the end is short. */
-static void what_is_written_is_read_back(void **state)
+TEST(what_is_written_is_read_back)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     assert_int_equal(storage_write(file, 3, "xyz", 3), ERROR_NONE);
     assert_int_equal(storage_sync(file), ERROR_NONE);
@@ -68,9 +69,8 @@ static void what_is_written_is_read_back(void **state)
 }
 
 /* The descriptor is the file's, closes on exec, and the file is nobody else's to read. */
-static void the_descriptor_closes_on_exec_and_the_file_is_private(void **state)
+TEST(the_descriptor_closes_on_exec_and_the_file_is_private)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     struct stat status;
     int descriptor = storage_descriptor(file);
@@ -82,9 +82,8 @@ static void the_descriptor_closes_on_exec_and_the_file_is_private(void **state)
 }
 
 /* The flags mean what open(2) says, and errors are the seam's. */
-static void opening_tells_what_is_wrong(void **state)
+TEST(opening_tells_what_is_wrong)
 {
-    (void)state;
     struct storage_file *file;
     assert_int_equal(storage_open(storage, "no", STORAGE_READ, &file), ERROR_NOT_FOUND);
     assert_int_equal(storage_open(storage, "no/a", STORAGE_WRITE | STORAGE_CREATE, &file),
@@ -110,9 +109,8 @@ static void opening_tells_what_is_wrong(void **state)
 }
 
 /* A FIFO somebody left in the data directory is refused, not waited for. */
-static void a_fifo_is_refused_at_once(void **state)
+TEST(a_fifo_is_refused_at_once)
 {
-    (void)state;
     char path[sizeof root + 8];
     (void)snprintf(path, sizeof path, "%s/fifo", root);
     assert_int_equal(mkfifo(path, 0600), 0);
@@ -128,9 +126,8 @@ static void names_add(void *context, const struct storage_entry *entry)
 }
 
 /* Directories: one level made, listed without the dots, moved over, removed with all below. */
-static void directories_are_made_listed_moved_and_removed(void **state)
+TEST(directories_are_made_listed_moved_and_removed)
 {
-    (void)state;
     assert_int_equal(storage_make_directory(storage, "d"), ERROR_NONE);
     assert_int_equal(storage_make_directory(storage, "d"), ERROR_EXISTS);
     assert_int_equal(storage_make_directory(storage, "x/y"), ERROR_NOT_FOUND);
@@ -159,9 +156,8 @@ static void directories_are_made_listed_moved_and_removed(void **state)
 }
 
 /* A removal does not follow a link out of the directory. */
-static void removing_a_link_leaves_what_it_points_to(void **state)
+TEST(removing_a_link_leaves_what_it_points_to)
 {
-    (void)state;
     char path[sizeof root + 8];
     assert_int_equal(storage_make_directory(storage, "d"), ERROR_NONE);
     assert_int_equal(storage_make_directory(storage, "e"), ERROR_NONE);
@@ -177,9 +173,8 @@ static void removing_a_link_leaves_what_it_points_to(void **state)
 }
 
 /* Thousands of names go too, though the directory shrinks while it is read. */
-static void a_large_directory_is_removed_whole(void **state)
+TEST(a_large_directory_is_removed_whole)
 {
-    (void)state;
     assert_int_equal(storage_make_directory(storage, "d"), ERROR_NONE);
     for (int i = 0; i < 3000; i++) {
         char path[32];
@@ -191,9 +186,8 @@ static void a_large_directory_is_removed_whole(void **state)
 }
 
 /* An open file outlives its name (unlink(2)): readers of a deleted segment finish. */
-static void an_open_file_is_readable_after_its_removal(void **state)
+TEST(an_open_file_is_readable_after_its_removal)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     assert_int_equal(storage_write(file, 0, "abc", 3), ERROR_NONE);
     assert_int_equal(storage_remove(storage, "a"), ERROR_NONE);
@@ -205,9 +199,8 @@ static void an_open_file_is_readable_after_its_removal(void **state)
 }
 
 /* Paths go through the held directory, wherever it has been moved. */
-static void the_root_is_held_through_a_rename(void **state)
+TEST(the_root_is_held_through_a_rename)
 {
-    (void)state;
     char moved[sizeof root + 8];
     (void)snprintf(moved, sizeof moved, "%s.moved", root);
     assert_int_equal(rename(root, moved), 0);
@@ -219,9 +212,8 @@ static void the_root_is_held_through_a_rename(void **state)
 }
 
 /* A root that is not there is made with its parents, for its owner only; a file is no root. */
-static void a_missing_root_is_made_private(void **state)
+TEST(a_missing_root_is_made_private)
 {
-    (void)state;
     char path[sizeof root + 32];
     (void)snprintf(path, sizeof path, "%s/p/q//r/", root);
     struct storage *deep;
@@ -241,9 +233,8 @@ static void a_missing_root_is_made_private(void **state)
 }
 
 /* Every refused allocation is said, and nothing is left open or half made. */
-static void a_refused_allocation_is_reported(void **state)
+TEST(a_refused_allocation_is_reported)
 {
-    (void)state;
     for (long countdown = 0; countdown < 2; countdown++) {
         struct storage *other;
         memory_fault_arm(countdown);
@@ -259,9 +250,8 @@ static void a_refused_allocation_is_reported(void **state)
     assert_int_equal(storage_remove(storage, "a"), ERROR_NOT_FOUND);
 }
 
-static void space_is_that_of_the_disk(void **state)
+TEST(space_is_that_of_the_disk)
 {
-    (void)state;
     struct storage_space space;
     assert_int_equal(storage_space(storage, &space), ERROR_NONE);
     assert_true(space.total_bytes > 0);
@@ -270,9 +260,8 @@ static void space_is_that_of_the_disk(void **state)
 
 /* Few files are not worth a sync of the whole disk; many are where its filesystem can be trusted
  * with it and others hold little back. */
-static void all_files_are_synced_at_once_when_it_pays(void **state)
+TEST(all_files_are_synced_at_once_when_it_pays)
 {
-    (void)state;
     assert_false(storage_can_sync_all(storage, 2));
     struct storage_file *files[3];
     for (int i = 0; i < 3; i++) {
@@ -291,9 +280,8 @@ static void all_files_are_synced_at_once_when_it_pays(void **state)
 }
 
 /* The second write is one that O_DIRECT refuses. */
-static void an_uncached_file_takes_aligned_and_unaligned_writes(void **state)
+TEST(an_uncached_file_takes_aligned_and_unaligned_writes)
 {
-    (void)state;
     static _Alignas(4096) char block[4096] = "aligned";
     char back[8];
     size_t size;
@@ -310,9 +298,8 @@ static void an_uncached_file_takes_aligned_and_unaligned_writes(void **state)
 }
 
 /* Only ext2, 3 and 4 are known to do what it says. Root only. */
-static void a_filesystem_that_cannot_be_trusted_is_not_synced_at_once(void **state)
+TEST(a_filesystem_that_cannot_be_trusted_is_not_synced_at_once)
 {
-    (void)state;
     if (mount("tmpfs", root, "tmpfs", 0, "size=64k") != 0) {
         assert_true(errno == EPERM || errno == EACCES);
         skip();
@@ -326,9 +313,8 @@ static void a_filesystem_that_cannot_be_trusted_is_not_synced_at_once(void **sta
 }
 
 /* A real full disk: the write says DISK_FULL, reads go on, removing makes room. Root only. */
-static void a_full_disk_says_so(void **state)
+TEST(a_full_disk_says_so)
 {
-    (void)state;
     if (mount("tmpfs", root, "tmpfs", 0, "size=64k") != 0) {
         assert_true(errno == EPERM || errno == EACCES);
         skip();
@@ -356,12 +342,11 @@ static void a_full_disk_says_so(void **state)
     assert_int_equal(umount(root), 0);
 }
 
-static void preallocated_blocks_keep_the_size_and_are_given_back(void **state)
+TEST(preallocated_blocks_keep_the_size_and_are_given_back)
 {
     enum { BYTES = 1 << 20 };
     struct storage_file *file = open_file("ahead");
     struct stat ahead, after;
-    (void)state;
     assert_int_equal(storage_write(file, 0, "abc", 3), ERROR_NONE);
     enum error error = storage_preallocate(file, BYTES);
     assert_true(error == ERROR_NONE || error == ERROR_NOT_PERMITTED);
@@ -372,30 +357,4 @@ static void preallocated_blocks_keep_the_size_and_are_given_back(void **state)
     assert_true(after.st_blocks < BYTES / 512);
     assert_true(ahead.st_size == 3 && after.st_size == 3);
     storage_close(file);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(preallocated_blocks_keep_the_size_and_are_given_back,
-                                        set_up, tear_down),
-        CASE(what_is_written_is_read_back),
-        CASE(the_descriptor_closes_on_exec_and_the_file_is_private),
-        CASE(opening_tells_what_is_wrong),
-        CASE(a_fifo_is_refused_at_once),
-        CASE(directories_are_made_listed_moved_and_removed),
-        CASE(removing_a_link_leaves_what_it_points_to),
-        CASE(a_large_directory_is_removed_whole),
-        CASE(an_open_file_is_readable_after_its_removal),
-        CASE(the_root_is_held_through_a_rename),
-        CASE(a_missing_root_is_made_private),
-        CASE(a_refused_allocation_is_reported),
-        CASE(space_is_that_of_the_disk),
-        CASE(all_files_are_synced_at_once_when_it_pays),
-        CASE(an_uncached_file_takes_aligned_and_unaligned_writes),
-        CASE(a_filesystem_that_cannot_be_trusted_is_not_synced_at_once),
-        CASE(a_full_disk_says_so),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* The real storage over a kernel that reports each error once, as Linux does. */
 #include "base/disk_signs.h"
 #include "base/storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -70,9 +70,8 @@ static void assert_failure(enum error error)
     write_again();
 }
 
-static void every_errno_fails_a_write_back_and_a_sync(void **state)
+TEST(every_errno_fails_a_write_back_and_a_sync)
 {
-    (void)state;
     for (int number = 1; number <= EHWPOISON; number++) {
         disk_errno = number;
         assert_failure(storage_write_back(file, true));
@@ -84,9 +83,8 @@ static void every_errno_fails_a_write_back_and_a_sync(void **state)
 }
 
 /* A write that cuts a torn end syncs the file beside the log's own sync. Both must fail. */
-static void every_sync_fails_until_the_file_is_changed(void **state)
+TEST(every_sync_fails_until_the_file_is_changed)
 {
-    (void)state;
     disk_errno = EIO;
     assert_int_equal(storage_sync(file), ERROR_STORAGE);
     assert_int_equal(storage_sync(file), ERROR_STORAGE);
@@ -101,9 +99,8 @@ static void every_sync_fails_until_the_file_is_changed(void **state)
     assert_int_equal(storage_sync(file), ERROR_NONE);
 }
 
-static void a_sandbox_without_the_call_gets_a_sync(void **state)
+TEST(a_sandbox_without_the_call_gets_a_sync)
 {
-    (void)state;
     sandbox_errno = ENOSYS;
     assert_int_equal(storage_write_back(file, true), ERROR_NONE);
     disk_errno = ENODATA;
@@ -114,10 +111,5 @@ static void a_sandbox_without_the_call_gets_a_sync(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_errno_fails_a_write_back_and_a_sync),
-        cmocka_unit_test(every_sync_fails_until_the_file_is_changed),
-        cmocka_unit_test(a_sandbox_without_the_call_gets_a_sync),
-    };
-    return cmocka_run_group_tests(tests, set_up, tear_down);
+    return tests_run(set_up, tear_down);
 }

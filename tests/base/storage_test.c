@@ -3,14 +3,13 @@
 #include "base/memory.h"
 #include "base/storage.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 /* The text comes back with a NUL behind it; an empty file is an empty text. */
-static void what_is_written_whole_is_read_whole(void **state)
+TEST(what_is_written_whole_is_read_whole)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     assert_int_equal(storage_make_directory(storage, "d"), ERROR_NONE);
@@ -31,9 +30,8 @@ static void what_is_written_whole_is_read_whole(void **state)
 }
 
 /* A file larger than the limit is refused before memory is taken for it. */
-static void a_file_beyond_the_limit_is_refused(void **state)
+TEST(a_file_beyond_the_limit_is_refused)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     char *text;
@@ -45,9 +43,8 @@ static void a_file_beyond_the_limit_is_refused(void **state)
 }
 
 /* On a full disk the old contents stay and what was begun is taken away. */
-static void on_a_full_disk_the_old_contents_stay(void **state)
+TEST(on_a_full_disk_the_old_contents_stay)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     assert_int_equal(storage_write_whole(storage, "f", "old", 3), ERROR_NONE);
@@ -81,9 +78,8 @@ static enum error read_it(struct storage *storage, void *context)
 }
 
 /* Open, size and read each fail once, and each allocation. */
-static void a_refused_read_is_reported(void **state)
+TEST(a_refused_read_is_reported)
 {
-    (void)state;
     struct sweep sweep = {.prepare = prepare_file, .scenario = read_it};
     assert_int_equal(sweep_faults(&sweep), 4);
     assert_int_equal(sweep_memory(&sweep), 3);
@@ -107,9 +103,8 @@ static void check_it(struct storage *storage, void *context, enum error got)
 
 /* Whatever fails and wherever the power goes, the file is the old or the new one, whole; and when
  * success was said, the new one. */
-static void a_replacement_is_all_or_nothing(void **state)
+TEST(a_replacement_is_all_or_nothing)
 {
-    (void)state;
     struct sweep sweep = {.prepare = prepare_file, .scenario = replace_it, .check = check_it};
     assert_int_equal(sweep_faults(&sweep), 6);
     assert_int_equal(sweep_memory(&sweep), 4);
@@ -125,9 +120,8 @@ static enum error replace_it_unsynced(struct storage *storage, void *context)
 }
 
 /* Without a sync, too, whoever looks finds the old or the new one, and no call is a sync. */
-static void a_replacement_without_a_sync_is_all_or_nothing_for_readers(void **state)
+TEST(a_replacement_without_a_sync_is_all_or_nothing_for_readers)
 {
-    (void)state;
     struct sweep sweep = {
         .prepare = prepare_file, .scenario = replace_it_unsynced, .check = check_it};
     assert_int_equal(sweep_faults(&sweep), 4);
@@ -156,18 +150,16 @@ static void check_grown(struct storage *storage, void *context, enum error got)
 }
 
 /* A file that is written over is the old or the new one, or after an error gone. */
-static void what_is_written_over_is_never_half(void **state)
+TEST(what_is_written_over_is_never_half)
 {
-    (void)state;
     struct sweep sweep = {.prepare = prepare_file, .scenario = grow_it, .check = check_grown};
     assert_int_equal(sweep_faults(&sweep), 3); /* Taking away the half, too. */
     assert_int_equal(sweep_memory(&sweep), 2);
 }
 
 /* What no sector holds is replaced. */
-static void large_files_are_written_over_too(void **state)
+TEST(large_files_are_written_over_too)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     char text[2000];
@@ -182,19 +174,4 @@ static void large_files_are_written_over_too(void **state)
         assert_memory_equal(found, text, sizes[i]);
     }
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_whole_is_read_whole),
-        cmocka_unit_test(a_file_beyond_the_limit_is_refused),
-        cmocka_unit_test(on_a_full_disk_the_old_contents_stay),
-        cmocka_unit_test(a_refused_read_is_reported),
-        cmocka_unit_test(a_replacement_is_all_or_nothing),
-        cmocka_unit_test(a_replacement_without_a_sync_is_all_or_nothing_for_readers),
-        cmocka_unit_test(what_is_written_over_is_never_half),
-        cmocka_unit_test(large_files_are_written_over_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

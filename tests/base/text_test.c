@@ -3,13 +3,12 @@
 #include "base/text.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
-static void pieces_follow_one_another(void **state)
+TEST(pieces_follow_one_another)
 {
-    (void)state;
     struct text text = {0};
     for (int i = 0; i < 1000; i++)
         text_add(&text, "%03d,", i);
@@ -23,9 +22,8 @@ static void pieces_follow_one_another(void **state)
 }
 
 /* Once memory was refused the text stays unusable, whatever is added behind. */
-static void a_refusal_is_sticky(void **state)
+TEST(a_refusal_is_sticky)
 {
-    (void)state;
     struct text text = {0};
     memory_fault_arm(0);
     text_add(&text, "lost");
@@ -37,21 +35,10 @@ static void a_refusal_is_sticky(void **state)
 }
 
 /* Seconds of UTC, as `.errors` and `.health` have them, of any year. */
-static void times_are_utc(void **state)
+TEST(times_are_utc)
 {
     char out[TIME_TEXT_BYTES];
-    (void)state;
     assert_string_equal(text_time(0, out), "1970-01-01T00:00:00Z");
     assert_string_equal(text_time(1787479200999, out), "2026-08-23T10:00:00Z");
     assert_string_equal(text_time(INT64_MAX, out), "292278994-08-17T07:12:55Z");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_follow_one_another),
-        cmocka_unit_test(a_refusal_is_sticky),
-        cmocka_unit_test(times_are_utc),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

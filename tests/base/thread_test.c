@@ -3,8 +3,8 @@
 #include "base/clock.h"
 #include "base/monitor.h"
 #include "base/thread.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -32,6 +32,8 @@ static int set_up(void **state)
     sessions = 0;
     return sem_init(&begun, 0, 0) | sem_init(&released, 0, 0) | sem_init(&delivered, 0, 0);
 }
+
+FIXTURE(set_up, NULL);
 
 static void await(sem_t *event, int count)
 {
@@ -74,9 +76,8 @@ static void session_free(struct thread_pool *pool, void *session)
 
 static const struct thread_pool_ops ops = {job_run, job_deliver, session_free};
 
-static void threads_start_on_demand_up_to_the_limit(void **state)
+TEST(threads_start_on_demand_up_to_the_limit)
 {
-    (void)state;
     struct thread_pool pool;
     struct list jobs[5];
     thread_pool_init(&pool, &ops, "test", 3);
@@ -101,9 +102,8 @@ static void threads_start_on_demand_up_to_the_limit(void **state)
     assert_int_equal(sessions, 0);
 }
 
-static void a_job_is_refused_only_without_any_thread(void **state)
+TEST(a_job_is_refused_only_without_any_thread)
 {
-    (void)state;
     struct thread_pool pool;
     struct list jobs[2];
     thread_pool_init(&pool, &ops, "test", 2);
@@ -118,9 +118,8 @@ static void a_job_is_refused_only_without_any_thread(void **state)
     thread_pool_close(&pool);
 }
 
-static void a_close_gives_up_on_a_thread_that_hangs(void **state)
+TEST(a_close_gives_up_on_a_thread_that_hangs)
 {
-    (void)state;
     static struct thread_pool pool;
     static struct list job;
     thread_pool_init(&pool, &ops, "test", 1);
@@ -161,9 +160,8 @@ static void submit(struct named_work *named, int class, int hops)
     monitor_leave(monitor);
 }
 
-static void a_sync_begins_while_all_other_classes_are_full(void **state)
+TEST(a_sync_begins_while_all_other_classes_are_full)
 {
-    (void)state;
     struct named_work works[WORK_CLASSES][3];
     assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_NONE);
     for (int class = WORK_CLASSES - 1; class >= WORK_SYNC; class -= 1) {
@@ -177,9 +175,8 @@ static void a_sync_begins_while_all_other_classes_are_full(void **state)
     monitor_free(monitor);
 }
 
-static void work_crosses_classes_until_the_end_also_without_new_threads(void **state)
+TEST(work_crosses_classes_until_the_end_also_without_new_threads)
 {
-    (void)state;
     for (int refuses = 0; refuses <= 1; refuses++) {
         struct named_work work;
         assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_NONE);
@@ -191,16 +188,4 @@ static void work_crosses_classes_until_the_end_also_without_new_threads(void **s
         assert_string_equal(work.thread, refuses ? "log" : "sync");
     }
     assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_OUT_OF_MEMORY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(threads_start_on_demand_up_to_the_limit, set_up),
-        cmocka_unit_test_setup(a_job_is_refused_only_without_any_thread, set_up),
-        cmocka_unit_test_setup(a_close_gives_up_on_a_thread_that_hangs, set_up),
-        cmocka_unit_test_setup(a_sync_begins_while_all_other_classes_are_full, set_up),
-        cmocka_unit_test_setup(work_crosses_classes_until_the_end_also_without_new_threads, set_up),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* The heap of running timers. */
 #include "base/timer_heap.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 static void fire_never(struct timer *timer)
@@ -13,9 +13,8 @@ static void fire_never(struct timer *timer)
 }
 
 /* Ten thousand timers started, moved and stopped at random fire in the order of a sorted list. */
-static void many_timers_fire_in_order(void **state)
+TEST(many_timers_fire_in_order)
 {
-    (void)state;
     enum { COUNT = 10000 };
     struct timer_heap heap = {.root = NULL};
     struct timer *timers = calloc(COUNT, sizeof *timers);
@@ -48,9 +47,8 @@ static void many_timers_fire_in_order(void **state)
 }
 
 /* Stopping in every position: with one of N timers stopped the others come in order. */
-static void any_timer_can_be_stopped(void **state)
+TEST(any_timer_can_be_stopped)
 {
-    (void)state;
     enum { COUNT = 20 };
     for (int stopped = 0; stopped < COUNT; stopped++) {
         for (int taken = 0; taken < COUNT; taken++) {
@@ -75,13 +73,4 @@ static void any_timer_can_be_stopped(void **state)
             assert_int_equal(left, COUNT - taken - (was_taken ? 0 : 1));
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(many_timers_fire_in_order),
-        cmocka_unit_test(any_timer_can_be_stopped),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "base/storage.h"
 #include "base/tree_move.h"
 #include "base/tree_removal.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -113,6 +113,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static void restart(void)
 {
     storage_directory_close(storage);
@@ -146,27 +148,24 @@ static void refuse_lower(void *context, const struct storage_entry *entry)
 
 /* ---- tests ---- */
 
-static void a_directory_arrives_whole(void **state)
+TEST(a_directory_arrives_whole)
 {
-    (void)state;
     assert_int_equal(storage_rename(storage, LOWER, "aside/moved"), ERROR_NONE);
     expect_whole("aside/moved");
     expect_absent(LOWER);
     expect_absent(TREE_MOVE_FOLDER);
 }
 
-static void a_deleted_directory_is_not_copied(void **state)
+TEST(a_deleted_directory_is_not_copied)
 {
-    (void)state;
     assert_int_equal(storage_rename(storage, LOWER, LOWER ".1-delete"), ERROR_NONE);
     assert_int_equal(link_count, 0);
     expect_absent(LOWER);
     assert_int_equal(storage_remove(storage, LOWER ".1-delete"), ERROR_NONE);
 }
 
-static void a_name_that_is_taken_is_refused(void **state)
+TEST(a_name_that_is_taken_is_refused)
 {
-    (void)state;
     assert_int_equal(storage_make_directory(storage, "aside/other"), ERROR_NONE);
     assert_int_equal(storage_rename(storage, LOWER, "aside"), ERROR_EXISTS);
     expect_whole(LOWER);
@@ -199,7 +198,7 @@ static bool move_with_fault(long calls, bool is_lasting, bool restarts)
     return was_met;
 }
 
-static void any_call_may_fail_or_be_the_last(void **state)
+TEST(any_call_may_fail_or_be_the_last)
 {
     for (int way = 0; way < 3; way++) {
         long calls = 0;
@@ -212,10 +211,9 @@ static void any_call_may_fail_or_be_the_last(void **state)
     }
 }
 
-static void a_bad_name_removes_nothing(void **state)
+TEST(a_bad_name_removes_nothing)
 {
     static const char *const names[] = {"", ".", LOWER "/inner"};
-    (void)state;
     assert_int_equal(storage_make_directory(storage, TREE_MOVE_FOLDER), ERROR_NONE);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         assert_int_equal(
@@ -224,16 +222,4 @@ static void a_bad_name_removes_nothing(void **state)
         assert_int_equal(tree_move_recover(root), ERROR_MALFORMED);
         expect_whole(LOWER);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_directory_arrives_whole),       TEST(a_deleted_directory_is_not_copied),
-        TEST(a_name_that_is_taken_is_refused), TEST(any_call_may_fail_or_be_the_last),
-        TEST(a_bad_name_removes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Text as editors save it: lines and their numbers, comments, encodings, escapes. */
 #include "base/typed_text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define BYTES(literal) slice_from(literal, sizeof(literal) - 1)
 #define MARK "\xef\xbb\xbf"
@@ -20,9 +19,8 @@ static void assert_lines(const char *text, enum typed_kind kind, const char *exp
     text_done(&got);
 }
 
-static void line_ends_and_marks_do_not_matter(void **state)
+TEST(line_ends_and_marks_do_not_matter)
 {
-    (void)state;
     static const char *const texts[] = {
         "a\nb\n",        "a\r\nb\r\n",           "a\nb", "a\r\nb\r", "a\nb\n\n\r\n",
         (MARK "a\r\nb"), (MARK "a\n" MARK "b\n")};
@@ -34,9 +32,8 @@ static void line_ends_and_marks_do_not_matter(void **state)
     assert_lines(MARK, TYPED_DATA, "");
 }
 
-static void blanks_and_comments_are_data_in_data(void **state)
+TEST(blanks_and_comments_are_data_in_data)
 {
-    (void)state;
     const char *text = "# a\n\n \t\n\tb # c \r\n  #d";
     assert_lines(text, TYPED_SETTINGS, "4:b # c|");
     assert_lines(text, TYPED_DATA, "1:# a|3: \t|4:\tb # c |5:  #d|");
@@ -53,9 +50,8 @@ static void assert_problem(struct slice text, enum typed_kind kind, uint32_t num
     assert_true(reader.problem != NULL && strstr(reader.problem, words) != NULL);
 }
 
-static void other_encodings_are_refused(void **state)
+TEST(other_encodings_are_refused)
 {
-    (void)state;
     assert_problem(BYTES("\xff\xfez\0\n\0"), TYPED_DATA, 1, "UTF-16");
     assert_problem(BYTES("\xfe\xff\0z\0\n"), TYPED_SETTINGS, 1, "UTF-16");
     assert_problem(BYTES("y\0z\0\n\0"), TYPED_DATA, 1, "UTF-16");
@@ -67,9 +63,8 @@ static void other_encodings_are_refused(void **state)
     assert_false(typed_is_utf16(BYTES("\xff\xfe\tvalue")));
 }
 
-static void words_and_comments(void **state)
+TEST(words_and_comments)
 {
-    (void)state;
     struct slice rest = slice_of(" uid\t 7  User:a b ");
     assert_true(slice_equals_text(typed_word(&rest), "uid"));
     assert_true(slice_equals_text(typed_word(&rest), "7"));
@@ -80,9 +75,8 @@ static void words_and_comments(void **state)
     assert_true(slice_equals_text(typed_without_comment(slice_of("a#b")), "a#b"));
 }
 
-static void a_principal_keeps_its_own_hash_sign(void **state)
+TEST(a_principal_keeps_its_own_hash_sign)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"User:ann  # since May", "User:ann"},
         {"User:ann\t#", "User:ann"},
@@ -102,9 +96,8 @@ static void a_principal_keeps_its_own_hash_sign(void **state)
     }
 }
 
-static void escapes_read_back(void **state)
+TEST(escapes_read_back)
 {
-    (void)state;
     uint8_t out[32];
     struct slice back;
     struct text text = {0};
@@ -117,17 +110,4 @@ static void escapes_read_back(void **state)
     assert_true(typed_unescape(slice_of("a\\,\\xg1\\x4A\\x4"), out, sizeof out, &back));
     assert_true(slice_equals_text(back, "a\\,\\xg1J\\x4"));
     text_done(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(line_ends_and_marks_do_not_matter),
-        cmocka_unit_test(blanks_and_comments_are_data_in_data),
-        cmocka_unit_test(other_encodings_are_refused),
-        cmocka_unit_test(words_and_comments),
-        cmocka_unit_test(a_principal_keeps_its_own_hash_sign),
-        cmocka_unit_test(escapes_read_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

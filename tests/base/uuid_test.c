@@ -2,13 +2,11 @@
 /* Ids and their text, against Kafka's Uuid. */
 #include "base/uuid.h"
 #include "sim/simulated_executor.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Known pairs: java.util.Base64.getUrlEncoder().withoutPadding() of the 16 bytes. */
-static void text_is_base64url_without_padding(void **state)
+TEST(text_is_base64url_without_padding)
 {
-    (void)state;
     char text[UUID_TEXT_BYTES];
     struct uuid uuid = UUID_ZERO;
     uuid_to_text(&uuid, text);
@@ -25,9 +23,8 @@ static void text_is_base64url_without_padding(void **state)
 }
 
 /* Every id survives the way to text and back. */
-static void text_reads_back(void **state)
+TEST(text_reads_back)
 {
-    (void)state;
     struct random random;
     random_seed(&random, 1);
     for (int i = 0; i < 10000; i++) {
@@ -43,9 +40,8 @@ static void text_reads_back(void **state)
 }
 
 /* Anything but 22 characters of the alphabet, with no bit too many, is refused. */
-static void other_text_is_refused(void **state)
+TEST(other_text_is_refused)
 {
-    (void)state;
     struct uuid uuid = {{7}};
     const char *refused[] = {"",
                              "AAAAAAAAAAAAAAAAAAAAA",
@@ -62,9 +58,8 @@ static void other_text_is_refused(void **state)
 }
 
 /* Version 4, the RFC's variant, no leading '-', no two alike. */
-static void random_ids_are_version_4_and_no_option(void **state)
+TEST(random_ids_are_version_4_and_no_option)
 {
-    (void)state;
     struct simulated_executor *simulated = simulated_executor_new(1, NULL);
     struct executor *executor = simulated_executor_seam(simulated);
     struct uuid last = UUID_ZERO;
@@ -80,15 +75,4 @@ static void random_ids_are_version_4_and_no_option(void **state)
         last = uuid;
     }
     simulated_executor_free(simulated);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_is_base64url_without_padding),
-        cmocka_unit_test(text_reads_back),
-        cmocka_unit_test(other_text_is_refused),
-        cmocka_unit_test(random_ids_are_version_4_and_no_option),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

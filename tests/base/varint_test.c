@@ -2,14 +2,13 @@
 /* Variable-length integers: known bytes, edges, hostile input. */
 #include "base/varint.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 /* org.apache.kafka.common.utils.ByteUtilsTest has the same pairs. */
-static void known_values_have_known_bytes(void **state)
+TEST(known_values_have_known_bytes)
 {
-    (void)state;
     uint8_t bytes[VARLONG_BYTES_MAX];
     assert_int_equal(varint_write(bytes, 0), 1);
     assert_memory_equal(bytes, "\x00", 1);
@@ -28,9 +27,8 @@ static void known_values_have_known_bytes(void **state)
 }
 
 /* Of every magnitude; the size told before is the size written. */
-static void written_values_read_back(void **state)
+TEST(written_values_read_back)
 {
-    (void)state;
     struct random random;
     random_seed(&random, 1);
     for (int i = 0; i < 200000; i++) {
@@ -54,9 +52,8 @@ static void written_values_read_back(void **state)
 }
 
 /* Too long, too large and cut short are refused, and the result is not touched. */
-static void hostile_bytes_are_refused(void **state)
+TEST(hostile_bytes_are_refused)
 {
-    (void)state;
     uint8_t ones[11];
     memset(ones, 0xff, sizeof ones);
     int32_t value = 7;
@@ -73,14 +70,4 @@ static void hostile_bytes_are_refused(void **state)
     assert_int_equal(value, 7);
     assert_int_equal(large, 7);
     assert_int_equal(plain, 7);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(known_values_have_known_bytes),
-        cmocka_unit_test(written_values_read_back),
-        cmocka_unit_test(hostile_bytes_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,10 +5,9 @@
 #include "catalog/roles.h"
 #include "catalog_fixture.h"
 #include "config/config_compare.h"
+#include "tests/test.h"
 
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static void note_set(struct catalog_fixture *f, struct catalog_note note, const char *text)
 {
@@ -88,9 +87,11 @@ static int used_cluster_setup(void **state)
     return result;
 }
 
+FIXTURE(used_cluster_setup, catalog_fixture_teardown);
+
 /* Each row: what all nodes had, what each gets in turn, and what a changed node holds meanwhile.
  * Where the last node holds something too, that follows. */
-static void a_rolling_change_ends_with_the_last_node(void **state)
+TEST(a_rolling_change_ends_with_the_last_node)
 {
 #define TLS "@tls=true\n@sasl=true\n@listeners=out\n"
     static const char *const rows[][4] = {
@@ -144,7 +145,7 @@ static void a_rolling_change_ends_with_the_last_node(void **state)
     }
 }
 
-static void an_absent_broker_counts_until_it_is_removed(void **state)
+TEST(an_absent_broker_counts_until_it_is_removed)
 {
     struct catalog_fixture *f = *state;
     start_all(f, "");
@@ -157,7 +158,8 @@ static void an_absent_broker_counts_until_it_is_removed(void **state)
     assert_holds(f, 1, "");
 }
 
-static void the_first_brokers_do_not_decide_for_the_later_ones(void **state)
+TEST_WITH(the_first_brokers_do_not_decide_for_the_later_ones, new_cluster_setup,
+          catalog_fixture_teardown)
 {
     struct catalog_fixture *f = *state;
     start_all(f, "log.retention.ms=5");
@@ -168,7 +170,7 @@ static void the_first_brokers_do_not_decide_for_the_later_ones(void **state)
     assert_holds(f, 4, "log.cleanup.policy=;");
 }
 
-static void older_brokers_keep_their_retention_and_hold_a_newcomer_back(void **state)
+TEST(older_brokers_keep_their_retention_and_hold_a_newcomer_back)
 {
     struct catalog_fixture *f = *state;
     start(f, 1, "log.retention.ms=5");
@@ -180,7 +182,7 @@ static void older_brokers_keep_their_retention_and_hold_a_newcomer_back(void **s
     assert_holds(f, 4, "");
 }
 
-static void a_separate_controller_counts_only_for_keys_that_it_uses(void **state)
+TEST(a_separate_controller_counts_only_for_keys_that_it_uses)
 {
     struct catalog_fixture *f = *state;
     char name[ROLES_NOTE_BYTES];
@@ -196,7 +198,7 @@ static void a_separate_controller_counts_only_for_keys_that_it_uses(void **state
     assert_holds(f, 9, "");
 }
 
-static void a_value_that_cannot_be_read_shortens_nothing(void **state)
+TEST(a_value_that_cannot_be_read_shortens_nothing)
 {
     struct catalog_fixture *f = *state;
     start_all(f, "log.retention.ms=9");
@@ -207,7 +209,7 @@ static void a_value_that_cannot_be_read_shortens_nothing(void **state)
     assert_holds(f, 1, "log.retention.ms=9;");
 }
 
-static void any_text_stays_one_value(void **state)
+TEST(any_text_stays_one_value)
 {
     struct catalog_fixture *f = *state;
     struct config_set *values, *read;
@@ -227,9 +229,8 @@ static void any_text_stays_one_value(void **state)
 }
 
 /* A held value is stored in the metadata and shown, and a node falls back on a default. */
-static void the_rows_that_are_held_can_be(void **state)
+TEST_WITH(the_rows_that_are_held_can_be, NULL, NULL)
 {
-    (void)state;
     for (uint32_t i = 0; i < config_row_count; i++) {
         const struct config_row *row = &config_rows[i];
         const struct config_row *primary = config_find(row->scope, config_node_primary(row->key));
@@ -241,23 +242,4 @@ static void the_rows_that_are_held_can_be(void **state)
         assert_false(row->reach >= CONFIG_REACH_GUARD && row->choices != NULL &&
                      strlen(row->choices) >= CONFIG_CHOICES_BYTES);
     }
-}
-
-#define USED(test)                                                                                 \
-    cmocka_unit_test_setup_teardown(test, used_cluster_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        USED(a_rolling_change_ends_with_the_last_node),
-        USED(an_absent_broker_counts_until_it_is_removed),
-        cmocka_unit_test_setup_teardown(the_first_brokers_do_not_decide_for_the_later_ones,
-                                        new_cluster_setup, catalog_fixture_teardown),
-        USED(older_brokers_keep_their_retention_and_hold_a_newcomer_back),
-        USED(a_separate_controller_counts_only_for_keys_that_it_uses),
-        USED(a_value_that_cannot_be_read_shortens_nothing),
-        USED(any_text_stays_one_value),
-        cmocka_unit_test(the_rows_that_are_held_can_be),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

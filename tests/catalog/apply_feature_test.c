@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the metadata level decides about groups, and when their move is over. */
 #include "catalog_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
 
 /* Groups move only where some may be stored already. */
-static void the_level_decides_where_groups_are(void **state)
+TEST(the_level_decides_where_groups_are)
 {
     struct catalog_fixture *f = *state;
     assert_int_equal(catalog_group_places(f->catalog), CATALOG_GROUPS_OLD);
@@ -15,7 +16,7 @@ static void the_level_decides_where_groups_are(void **state)
     assert_int_equal(catalog_group_places(f->catalog), CATALOG_GROUPS_AS_KAFKA);
 }
 
-static void stored_groups_have_to_move(void **state)
+TEST(stored_groups_have_to_move)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "__consumer_offsets", 9, 2);
@@ -39,7 +40,7 @@ static int16_t noted(const struct catalog_fixture *f, int32_t partition)
 }
 
 /* The last partition's note ends the move; a note that comes late, or twice, changes nothing. */
-static void the_last_note_ends_the_move(void **state)
+TEST(the_last_note_ends_the_move)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "__consumer_offsets", 9, 4);
@@ -57,16 +58,4 @@ static void the_last_note_ends_the_move(void **state)
     note(f, 0);
     for (int32_t i = 0; i < 4; i++)
         assert_int_equal(noted(f, i), 0);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(the_level_decides_where_groups_are),
-        WITH_CATALOG(stored_groups_have_to_move),
-        WITH_CATALOG(the_last_note_ends_the_move),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

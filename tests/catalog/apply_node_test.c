@@ -2,8 +2,8 @@
 /* Nodes that register, are fenced, stop, are emptied and go, and what becomes of their partitions
  * in the same apply. */
 #include "catalog_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 /* Partition 0 is on 1,2,3 and partition 3 on 1 alone (catalog_fixture.c). */
@@ -13,9 +13,11 @@ static void make_orders(struct catalog_fixture *f)
     f->told[0] = '\0';
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* A fenced node leaves the in-sync replicas, and the next in order leads; its partitions are told
  * once a topic. With enough in-sync replicas nobody else is eligible. */
-static void a_fenced_leader_is_followed(void **state)
+TEST(a_fenced_leader_is_followed)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -40,7 +42,7 @@ static void a_fenced_leader_is_followed(void **state)
 
 /* Below the minimum whoever was in sync is eligible, and the last one leads again when it is back:
  * the last replica standing of KIP-966 loses nothing. */
-static void who_was_in_sync_below_the_minimum_is_eligible(void **state)
+TEST(who_was_in_sync_below_the_minimum_is_eligible)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -60,7 +62,7 @@ static void who_was_in_sync_below_the_minimum_is_eligible(void **state)
 }
 
 /* Nobody that may miss records leads, unless the topic asks for it; then it says so. */
-static void an_unclean_election_is_explicit(void **state)
+TEST(an_unclean_election_is_explicit)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -76,7 +78,7 @@ static void an_unclean_election_is_explicit(void **state)
 }
 
 /* The epoch says which registration is meant. */
-static void an_older_registration_is_stale(void **state)
+TEST(an_older_registration_is_stale)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command fence = {.kind = CATALOG_NODE_FENCE, .node_id = 2, .fenced = true};
@@ -94,7 +96,7 @@ static void an_older_registration_is_stale(void **state)
 
 /* A node that stops hands over what it leads and leaves the in-sync replicas, but where nobody can
  * follow it stays until it is gone. */
-static void a_node_that_stops_hands_over(void **state)
+TEST(a_node_that_stops_hands_over)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -113,7 +115,7 @@ static void a_node_that_stops_hands_over(void **state)
 
 /* The last in-sync replica stops while another takes up again: the leader takes it in and is
  * followed by it. An eligible one follows at once. */
-static void the_last_in_sync_hands_over_when_it_can(void **state)
+TEST(the_last_in_sync_hands_over_when_it_can)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -134,7 +136,7 @@ static void the_last_in_sync_hands_over_when_it_can(void **state)
 }
 
 /* A node that is to be emptied leads only what nobody else can; it stays in sync. */
-static void a_draining_node_leads_last(void **state)
+TEST(a_draining_node_leads_last)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -156,7 +158,7 @@ static void a_draining_node_leads_last(void **state)
 
 /* A registration in a cluster is fenced: the old one's leaderships go at once, before anybody
  * noticed that it was away (KAFKA-1120). */
-static void a_registration_ends_the_leaderships_of_the_last(void **state)
+TEST(a_registration_ends_the_leaderships_of_the_last)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -167,7 +169,7 @@ static void a_registration_ends_the_leaderships_of_the_last(void **state)
 
 /* What it voted for was not synced and it did not stop cleanly: it may not lead, unless it is the
  * last, which then says so. Synced topics are not concerned. */
-static void an_unclean_stop_loses_unsynced_places(void **state)
+TEST(an_unclean_stop_loses_unsynced_places)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -191,7 +193,7 @@ static void an_unclean_stop_loses_unsynced_places(void **state)
 }
 
 /* Which durability counts: the topic's, the node's own, the cluster's, the node's file. */
-static void durability_is_the_nearest_value(void **state)
+TEST(durability_is_the_nearest_value)
 {
     struct catalog_fixture *f = *state;
     const struct catalog_pair replicated = pair_of("topicfs.durability", "replicated");
@@ -215,7 +217,7 @@ static void durability_is_the_nearest_value(void **state)
 
 /* A node with another directory has no records: it is out of every list in the same apply
  * (invariant 14), and what only it had is not led by anybody. */
-static void another_directory_loses_everything(void **state)
+TEST(another_directory_loses_everything)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -234,7 +236,7 @@ static void another_directory_loses_everything(void **state)
 
 /* An unregistered node serves nothing but stays named; when its id registers again nobody knows
  * whether that is the same directory, so it has lost everything. */
-static void an_unregistered_node_is_no_leader(void **state)
+TEST(an_unregistered_node_is_no_leader)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -247,7 +249,7 @@ static void an_unregistered_node_is_no_leader(void **state)
 }
 
 /* Ids are given once: after every id that was registered or taken. */
-static void node_ids_are_given_once(void **state)
+TEST(node_ids_are_given_once)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command take = {.kind = CATALOG_NODE_ID_TAKE, .id = id_of(9)};
@@ -274,7 +276,7 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
 }
 
 /* Watchers hear last that a command was applied, also of one that failed. */
-static void an_applied_command_is_told_last(void **state)
+TEST(an_applied_command_is_told_last)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -288,7 +290,7 @@ static void an_applied_command_is_told_last(void **state)
 
 /* Where clients reach a node is said by the node itself, listener by listener, under its
  * registration, and only once all nodes know the command. */
-static void listeners_are_those_of_the_registration(void **state)
+TEST(listeners_are_those_of_the_registration)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command tell = {
@@ -318,28 +320,4 @@ static void listeners_are_those_of_the_registration(void **state)
     register_node(f, 2, 60, true, true);
     assert_int_equal(catalog_node_find(f->catalog, 2)->listener_count, 0);
     apply_expecting(f, &tell, ERROR_STALE_BROKER_EPOCH);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_fenced_leader_is_followed),
-        WITH_CATALOG(who_was_in_sync_below_the_minimum_is_eligible),
-        WITH_CATALOG(an_unclean_election_is_explicit),
-        WITH_CATALOG(an_older_registration_is_stale),
-        WITH_CATALOG(a_node_that_stops_hands_over),
-        WITH_CATALOG(the_last_in_sync_hands_over_when_it_can),
-        WITH_CATALOG(a_draining_node_leads_last),
-        WITH_CATALOG(a_registration_ends_the_leaderships_of_the_last),
-        WITH_CATALOG(an_unclean_stop_loses_unsynced_places),
-        WITH_CATALOG(durability_is_the_nearest_value),
-        WITH_CATALOG(another_directory_loses_everything),
-        WITH_CATALOG(an_unregistered_node_is_no_leader),
-        WITH_CATALOG(node_ids_are_given_once),
-        WITH_CATALOG(listeners_are_those_of_the_registration),
-        WITH_CATALOG(an_applied_command_is_told_last),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* Changed in-sync replicas, elections and reassignments, and everything that is refused at the log
  * position whatever the proposer saw. */
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Partition 0 is on 1,2,3; node 4 holds nothing. */
 static void make_orders(struct catalog_fixture *f)
@@ -39,10 +38,12 @@ static void cancel(struct catalog_fixture *f, enum error expected)
     apply_expecting(f, &command, expected);
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* ---- in-sync replicas ---- */
 
 /* The leader takes replicas out and in; the same again changes nothing. */
-static void in_sync_replicas_shrink_and_grow(void **state)
+TEST(in_sync_replicas_shrink_and_grow)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -56,7 +57,7 @@ static void in_sync_replicas_shrink_and_grow(void **state)
 }
 
 /* KIP-966: below the minimum those that left stay eligible; with enough in sync they are not. */
-static void those_who_leave_below_the_minimum_are_eligible(void **state)
+TEST(those_who_leave_below_the_minimum_are_eligible)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -72,7 +73,7 @@ static void those_who_leave_below_the_minimum_are_eligible(void **state)
 }
 
 /* The cluster's default counts for topics without a value of their own. */
-static void a_changed_cluster_minimum_settles_every_topic(void **state)
+TEST(a_changed_cluster_minimum_settles_every_topic)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -90,7 +91,7 @@ static void a_changed_cluster_minimum_settles_every_topic(void **state)
 }
 
 /* Invariant 11, in Kafka's order of errors. */
-static void a_change_that_does_not_fit_is_refused(void **state)
+TEST(a_change_that_does_not_fit_is_refused)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -137,7 +138,7 @@ static void a_change_that_does_not_fit_is_refused(void **state)
 }
 
 /* A leader whose disk fails proposes the others: one of them leads, under a new epoch. */
-static void a_leader_gives_its_place_to_one_in_sync(void **state)
+TEST(a_leader_gives_its_place_to_one_in_sync)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -163,7 +164,7 @@ static struct catalog_command yield_command(struct catalog_fixture *f, int32_t n
 
 /* A disk fails, or records on it are damaged: who is eligible takes over from a leader that is in
  * sync alone. The damaged copy counts for nothing any more; the other has what it had. */
-static void a_replica_that_cannot_keep_its_place_gives_it_up(void **state)
+TEST(a_replica_that_cannot_keep_its_place_gives_it_up)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -182,7 +183,7 @@ static void a_replica_that_cannot_keep_its_place_gives_it_up(void **state)
 }
 
 /* Of the last copy that is up nothing is given up, however damaged it is. */
-static void nobody_gives_up_the_last_copy(void **state)
+TEST(nobody_gives_up_the_last_copy)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -206,7 +207,7 @@ static void nobody_gives_up_the_last_copy(void **state)
 }
 
 /* KIP-841: who is about to stop does not come back into the in-sync replicas. */
-static void a_node_that_stops_does_not_join(void **state)
+TEST(a_node_that_stops_does_not_join)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -216,7 +217,7 @@ static void a_node_that_stops_does_not_join(void **state)
 }
 
 /* KIP-704: after an unclean election the leader is alone until it says that it has recovered. */
-static void a_recovering_leader_is_alone(void **state)
+TEST(a_recovering_leader_is_alone)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -237,7 +238,7 @@ static void a_recovering_leader_is_alone(void **state)
 
 /* Preferred leaders take over where they are in sync, for all or for those named; what is named
  * twice or not there does no harm. */
-static void preferred_leaders_are_elected(void **state)
+TEST(preferred_leaders_are_elected)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -267,7 +268,7 @@ static void preferred_leaders_are_elected(void **state)
 
 /* New replicas first catch up; the old ones go, under a new epoch, once all of the target are in
  * sync (invariant 17). */
-static void a_reassignment_ends_when_its_target_is_in_sync(void **state)
+TEST(a_reassignment_ends_when_its_target_is_in_sync)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -284,7 +285,7 @@ static void a_reassignment_ends_when_its_target_is_in_sync(void **state)
 
 /* Node 3 is down and to be emptied: it can be replaced only after this, and 2 has no records to
  * keep for it. */
-static void a_node_that_is_gone_and_emptied_is_not_waited_for(void **state)
+TEST(a_node_that_is_gone_and_emptied_is_not_waited_for)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command down = {.kind = CATALOG_NODE_FENCE, .node_id = 3, .fenced = true};
@@ -301,7 +302,7 @@ static void a_node_that_is_gone_and_emptied_is_not_waited_for(void **state)
 }
 
 /* Fewer replicas, or another order, need no catching up; the leader stays while it may. */
-static void fewer_replicas_take_effect_at_once(void **state)
+TEST(fewer_replicas_take_effect_at_once)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -316,7 +317,7 @@ static void fewer_replicas_take_effect_at_once(void **state)
 }
 
 /* Cancelling brings the old replicas back; what was in sync of the new ones is not any more. */
-static void a_cancelled_reassignment_leaves_what_was(void **state)
+TEST(a_cancelled_reassignment_leaves_what_was)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -328,7 +329,7 @@ static void a_cancelled_reassignment_leaves_what_was(void **state)
 }
 
 /* Where only new replicas are in sync, going back would lose records: refused, unless asked for. */
-static void a_cancellation_that_would_lose_records_is_refused(void **state)
+TEST(a_cancellation_that_would_lose_records_is_refused)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -344,7 +345,7 @@ static void a_cancellation_that_would_lose_records_is_refused(void **state)
 }
 
 /* An eligible replica may follow a cancelled one, but only one that is there. */
-static void a_cancellation_may_fall_back_on_an_eligible_replica(void **state)
+TEST(a_cancellation_may_fall_back_on_an_eligible_replica)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -364,7 +365,7 @@ static void a_cancellation_may_fall_back_on_an_eligible_replica(void **state)
 
 /* Another target on the way: what the first was adding goes at once while it counts for nothing
  * (KIP-455), and with the others when it is in sync. */
-static void a_target_is_changed_on_the_way(void **state)
+TEST(a_target_is_changed_on_the_way)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -386,7 +387,7 @@ static void a_target_is_changed_on_the_way(void **state)
 }
 
 /* Targets that cannot be. */
-static void a_bad_target_is_refused(void **state)
+TEST(a_bad_target_is_refused)
 {
     struct catalog_fixture *f = *state;
     make_orders(f);
@@ -415,31 +416,4 @@ static void a_bad_target_is_refused(void **state)
         target.replicas[i] = i + 2;
     command = reassign_command(f, "orders", 0, &target);
     apply_expecting(f, &command, ERROR_INVALID_REPLICA_ASSIGNMENT);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(in_sync_replicas_shrink_and_grow),
-        WITH_CATALOG(those_who_leave_below_the_minimum_are_eligible),
-        WITH_CATALOG(a_changed_cluster_minimum_settles_every_topic),
-        WITH_CATALOG(a_change_that_does_not_fit_is_refused),
-        WITH_CATALOG(a_leader_gives_its_place_to_one_in_sync),
-        WITH_CATALOG(a_replica_that_cannot_keep_its_place_gives_it_up),
-        WITH_CATALOG(nobody_gives_up_the_last_copy),
-        WITH_CATALOG(a_node_that_stops_does_not_join),
-        WITH_CATALOG(a_recovering_leader_is_alone),
-        WITH_CATALOG(preferred_leaders_are_elected),
-        WITH_CATALOG(a_reassignment_ends_when_its_target_is_in_sync),
-        WITH_CATALOG(a_node_that_is_gone_and_emptied_is_not_waited_for),
-        WITH_CATALOG(fewer_replicas_take_effect_at_once),
-        WITH_CATALOG(a_cancelled_reassignment_leaves_what_was),
-        WITH_CATALOG(a_cancellation_that_would_lose_records_is_refused),
-        WITH_CATALOG(a_cancellation_may_fall_back_on_an_eligible_replica),
-        WITH_CATALOG(a_target_is_changed_on_the_way),
-        WITH_CATALOG(a_bad_target_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

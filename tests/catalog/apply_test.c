@@ -4,8 +4,7 @@
 #include "catalog_fixture.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void assert_error(struct catalog_fixture *f, const struct catalog_command *command,
                          enum error expected)
@@ -15,8 +14,10 @@ static void assert_error(struct catalog_fixture *f, const struct catalog_command
     assert_int_equal(catalog_hash(f->catalog), hash);
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* A cluster gets its id once. */
-static void a_cluster_is_founded_once(void **state)
+TEST(a_cluster_is_founded_once)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command found = {.kind = CATALOG_CLUSTER_INIT};
@@ -31,7 +32,7 @@ static void a_cluster_is_founded_once(void **state)
 }
 
 /* A registration's epoch is its log position, so it grows with every start of the node. */
-static void a_registration_gives_a_new_epoch(void **state)
+TEST(a_registration_gives_a_new_epoch)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = node_command(2);
@@ -61,7 +62,7 @@ static void append_id(void *context, const struct catalog_node *node)
 }
 
 /* Nodes are fenced, come back, and go; listed by id. */
-static void nodes_are_fenced_and_unregistered(void **state)
+TEST(nodes_are_fenced_and_unregistered)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command zero = node_command(0);
@@ -82,7 +83,7 @@ static void nodes_are_fenced_and_unregistered(void **state)
 }
 
 /* Values are set, changed and removed; the last one gone leaves no set behind. */
-static void configuration_is_set_and_removed(void **state)
+TEST(configuration_is_set_and_removed)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 1);
@@ -106,7 +107,7 @@ static void configuration_is_set_and_removed(void **state)
 }
 
 /* Node values live under the node's number, "" for all; group values under the group's name. */
-static void nodes_and_groups_have_configuration(void **state)
+TEST(nodes_and_groups_have_configuration)
 {
     struct catalog_fixture *f = *state;
     uint64_t plain = catalog_hash(f->catalog);
@@ -143,7 +144,7 @@ static void add_name(void *context, struct slice name, const struct config_set *
 }
 
 /* Of rules, users and quotas any key is kept: they are data. A snapshot carries them. */
-static void security_keeps_data(void **state)
+TEST(security_keeps_data)
 {
     struct catalog_fixture *f = *state;
     const struct catalog_pair rules[] = {pair_of("User:CN=a b,O=c|*|READ", "ALLOW"),
@@ -180,7 +181,7 @@ static void security_keeps_data(void **state)
 }
 
 /* Resources that are not there. */
-static void configuration_of_nothing_is_refused(void **state)
+TEST(configuration_of_nothing_is_refused)
 {
     struct catalog_fixture *f = *state;
     const struct catalog_pair set = pair_of("retention.ms", "5");
@@ -200,7 +201,7 @@ static void configuration_of_nothing_is_refused(void **state)
 }
 
 /* Invariant 19: blocks of producer ids never overlap. */
-static void producer_ids_come_in_blocks(void **state)
+TEST(producer_ids_come_in_blocks)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = {.kind = CATALOG_PRODUCER_IDS, .node_id = 1};
@@ -212,7 +213,7 @@ static void producer_ids_come_in_blocks(void **state)
 }
 
 /* Features have a level; 0 takes them away. */
-static void features_have_levels(void **state)
+TEST(features_have_levels)
 {
     struct catalog_fixture *f = *state;
     uint64_t plain = catalog_hash(f->catalog);
@@ -233,7 +234,7 @@ static void features_have_levels(void **state)
 }
 
 /* A proposal whose outcome was unknown is proposed again: same answer, no second effect. */
-static void a_command_with_the_same_id_counts_once(void **state)
+TEST(a_command_with_the_same_id_counts_once)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = {.kind = CATALOG_PRODUCER_IDS, .node_id = 1, .id = id_of(50)};
@@ -255,7 +256,7 @@ static void a_command_with_the_same_id_counts_once(void **state)
 }
 
 /* Only so many outcomes are kept. */
-static void an_old_outcome_is_forgotten(void **state)
+TEST(an_old_outcome_is_forgotten)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = {.kind = CATALOG_PRODUCER_IDS, .node_id = 1, .id = id_of(50)};
@@ -270,24 +271,4 @@ static void an_old_outcome_is_forgotten(void **state)
     other.id.bytes[7] = 1;
     (void)apply(f, &other);
     assert_int_not_equal(apply(f, &command).producer_id_first, first);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_cluster_is_founded_once),
-        WITH_CATALOG(a_registration_gives_a_new_epoch),
-        WITH_CATALOG(nodes_are_fenced_and_unregistered),
-        WITH_CATALOG(configuration_is_set_and_removed),
-        WITH_CATALOG(nodes_and_groups_have_configuration),
-        WITH_CATALOG(security_keeps_data),
-        WITH_CATALOG(configuration_of_nothing_is_refused),
-        WITH_CATALOG(producer_ids_come_in_blocks),
-        WITH_CATALOG(features_have_levels),
-        WITH_CATALOG(a_command_with_the_same_id_counts_once),
-        WITH_CATALOG(an_old_outcome_is_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

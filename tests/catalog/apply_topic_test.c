@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Commands about topics and partitions, checked against the image they meet. */
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void assert_error(struct catalog_fixture *f, const struct catalog_command *command,
                          enum error expected)
@@ -13,8 +12,10 @@ static void assert_error(struct catalog_fixture *f, const struct catalog_command
     assert_int_equal(catalog_applied_index(f->catalog), f->index);
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* A topic appears whole: name, id, partitions led by their first replica, and the watcher knows. */
-static void a_topic_is_made(void **state)
+TEST(a_topic_is_made)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 2);
@@ -38,7 +39,7 @@ static void a_topic_is_made(void **state)
 }
 
 /* Its configuration comes with it. */
-static void a_topic_is_made_with_configuration(void **state)
+TEST(a_topic_is_made_with_configuration)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = topic_command("orders", 1, 1);
@@ -54,7 +55,7 @@ static void a_topic_is_made_with_configuration(void **state)
 }
 
 /* Every way a topic cannot be made leaves the image as it was. */
-static void a_topic_that_cannot_be_is_refused(void **state)
+TEST(a_topic_that_cannot_be_is_refused)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "a.b", 1, 1);
@@ -91,7 +92,7 @@ static void a_topic_that_cannot_be_is_refused(void **state)
 }
 
 /* A fenced replica is assigned but neither in sync nor leader. */
-static void a_fenced_node_does_not_lead_a_new_partition(void **state)
+TEST(a_fenced_node_does_not_lead_a_new_partition)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command fence = {.kind = CATALOG_NODE_FENCE, .node_id = 1, .fenced = true};
@@ -108,7 +109,7 @@ static void a_fenced_node_does_not_lead_a_new_partition(void **state)
 }
 
 /* A deleted topic is gone by name and id; making it again gives another. */
-static void a_topic_is_deleted(void **state)
+TEST(a_topic_is_deleted)
 {
     struct catalog_fixture *f = *state;
     uint64_t empty = catalog_hash(f->catalog);
@@ -127,7 +128,7 @@ static void a_topic_is_deleted(void **state)
 }
 
 /* Partitions are added behind the others, and only to the count the proposer saw. */
-static void partitions_are_added(void **state)
+TEST(partitions_are_added)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 1);
@@ -148,7 +149,7 @@ static void partitions_are_added(void **state)
 }
 
 /* Apache Kafka's records are of epochs of its own: ours go on from there. */
-static void a_topic_may_begin_in_a_later_epoch(void **state)
+TEST(a_topic_may_begin_in_a_later_epoch)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command create = topic_command("kafka", 1, 2);
@@ -163,7 +164,7 @@ static void a_topic_may_begin_in_a_later_epoch(void **state)
 }
 
 /* What an operator placed is marked, once all nodes know the mark, and stays so. */
-static void what_an_operator_placed_is_marked(void **state)
+TEST(what_an_operator_placed_is_marked)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command create = topic_command("placed", 1, 2);
@@ -184,21 +185,4 @@ static void what_an_operator_placed_is_marked(void **state)
     reassign.placed = false;
     apply_expecting(f, &reassign, ERROR_NONE);
     assert_true(partition_of(f, "spread", 0).placed);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_topic_is_made),
-        WITH_CATALOG(a_topic_is_made_with_configuration),
-        WITH_CATALOG(a_topic_that_cannot_be_is_refused),
-        WITH_CATALOG(a_fenced_node_does_not_lead_a_new_partition),
-        WITH_CATALOG(a_topic_is_deleted),
-        WITH_CATALOG(partitions_are_added),
-        WITH_CATALOG(a_topic_may_begin_in_a_later_epoch),
-        WITH_CATALOG(what_an_operator_placed_is_marked),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* Deleted topics that can be brought back: invisible, and otherwise as they were. */
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* 2026-08-23T10:11:12Z, and a bit. */
 #define DELETED_MS INT64_C(1787479872345)
@@ -43,8 +42,10 @@ static bool count_one(void *context, const struct catalog_topic *topic)
     return true;
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* By name, by id, in lists and in counts the topic is gone. Its replicas are looked after. */
-static void a_deleted_topic_is_invisible_and_whole(void **state)
+TEST(a_deleted_topic_is_invisible_and_whole)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_TRASH);
@@ -92,7 +93,7 @@ static void a_deleted_topic_is_invisible_and_whole(void **state)
 }
 
 /* As if nothing had been: also the hash says so. */
-static void it_comes_back_as_it_was(void **state)
+TEST(it_comes_back_as_it_was)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_TRASH);
@@ -112,7 +113,7 @@ static void it_comes_back_as_it_was(void **state)
 }
 
 /* The name is free at once; files of the old topic and of the new one never meet. */
-static void its_name_can_be_used_again(void **state)
+TEST(its_name_can_be_used_again)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_TRASH);
@@ -144,7 +145,7 @@ static void its_name_can_be_used_again(void **state)
 }
 
 /* Both can be found, and each is deleted for good by itself. */
-static void two_of_one_second_have_different_names(void **state)
+TEST(two_of_one_second_have_different_names)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_TRASH);
@@ -163,7 +164,7 @@ static void two_of_one_second_have_different_names(void **state)
 }
 
 /* A name that leaves no room for the time is cut. */
-static void a_long_name_still_fits_a_file_name(void **state)
+TEST(a_long_name_still_fits_a_file_name)
 {
     struct catalog_fixture *f = *state;
     char name[TOPIC_NAME_BYTES_MAX + 1];
@@ -179,7 +180,7 @@ static void a_long_name_still_fits_a_file_name(void **state)
 }
 
 /* What may not be in the trash, or not yet, or not be done to what is there. */
-static void refusals_change_nothing(void **state)
+TEST(refusals_change_nothing)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 1);
@@ -214,7 +215,7 @@ static void renamed(struct catalog_watcher *watcher, const struct catalog_topic 
 }
 
 /* A node that was away hears what has become of each topic, and of a name that changed hands. */
-static void a_snapshot_holds_the_trash(void **state)
+TEST(a_snapshot_holds_the_trash)
 {
     struct catalog_fixture *f = *state;
     struct catalog *copy;
@@ -248,7 +249,7 @@ static void a_snapshot_holds_the_trash(void **state)
 }
 
 /* Each allocation refused in turn: whole, or as before. */
-static void without_memory_nothing_changes(void **state)
+TEST(without_memory_nothing_changes)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_TRASH);
@@ -276,21 +277,4 @@ static void without_memory_nothing_changes(void **state)
         memory_free(bytes);
     }
     assert_ptr_equal(catalog_topic_find(f->catalog, slice_of("other")), held(f, 1));
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_deleted_topic_is_invisible_and_whole),
-        TEST(it_comes_back_as_it_was),
-        TEST(its_name_can_be_used_again),
-        TEST(two_of_one_second_have_different_names),
-        TEST(a_long_name_still_fits_a_file_name),
-        TEST(refusals_change_nothing),
-        TEST(a_snapshot_holds_the_trash),
-        TEST(without_memory_nothing_changes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "catalog/bytes.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void write_one_of_each(struct bytes_writer *writer)
 {
@@ -39,9 +38,8 @@ static bool read_one_of_each(const uint8_t *bytes, size_t size)
 
 /* Null and empty strings stay apart; every prefix of the bytes is told as cut, from memory of its
  * own so that a sanitizer sees a read beyond. */
-static void what_is_written_is_read_and_every_cut_is_told(void **state)
+TEST(what_is_written_is_read_and_every_cut_is_told)
 {
-    (void)state;
     struct bytes_writer writer = {.data = NULL};
     write_one_of_each(&writer);
     assert_false(writer.failed);
@@ -58,9 +56,8 @@ static void what_is_written_is_read_and_every_cut_is_told(void **state)
 }
 
 /* A count larger than what could follow is a failure, not a request for memory. */
-static void a_count_beyond_the_bytes_is_refused(void **state)
+TEST(a_count_beyond_the_bytes_is_refused)
 {
-    (void)state;
     struct bytes_writer writer = {.data = NULL};
     put_u32(&writer, 3);
     put_u64(&writer, 0);
@@ -75,9 +72,8 @@ static void a_count_beyond_the_bytes_is_refused(void **state)
 }
 
 /* 0xffff is null's length, so a string may not have it; the failure sticks. */
-static void a_string_that_is_too_long_fails_the_writer(void **state)
+TEST(a_string_that_is_too_long_fails_the_writer)
 {
-    (void)state;
     char *text = memory_allocate(BYTES_STRING_MAX + 1);
     struct bytes_writer writer = {.data = NULL};
     put_string(&writer, slice_from(text, BYTES_STRING_MAX));
@@ -92,9 +88,8 @@ static void a_string_that_is_too_long_fails_the_writer(void **state)
 }
 
 /* Each refused allocation is told apart from what is too long. */
-static void a_refused_allocation_fails_the_writer(void **state)
+TEST(a_refused_allocation_fails_the_writer)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         struct bytes_writer writer = {.data = NULL};
         memory_fault_arm(countdown);
@@ -109,15 +104,4 @@ static void a_refused_allocation_fails_the_writer(void **state)
             break;
         assert_true(countdown < 100);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read_and_every_cut_is_told),
-        cmocka_unit_test(a_count_beyond_the_bytes_is_refused),
-        cmocka_unit_test(a_string_that_is_too_long_fails_the_writer),
-        cmocka_unit_test(a_refused_allocation_fails_the_writer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ struct catalog_fixture {
     char told[4000]; /* "topic orders;nodes;" */
 };
 
-/* For cmocka_unit_test_setup_teardown; *state is the fixture. Nodes 1, 2 and 3 are registered. */
+/* For FIXTURE; *state is the fixture. Nodes 1, 2 and 3 are registered. */
 int catalog_fixture_setup(void **state);
 int catalog_fixture_teardown(void **state);
 

@@ -2,8 +2,8 @@
 /* Listing, names, memory per topic, and the way of a proposal. */
 #include "base/memory.h"
 #include "catalog_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <malloc.h>
 #include <stdio.h>
 
@@ -35,8 +35,10 @@ static bool append_name(void *context, const struct catalog_topic *topic)
     return strcmp(topic->name, "c") != 0;
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* In byte order, from anywhere, whatever order they were made in. */
-static void topics_are_listed_in_name_order(void **state)
+TEST(topics_are_listed_in_name_order)
 {
     struct catalog_fixture *f = *state;
     static const char *const names[] = {"d", "b", "a-1", "c", "a.1", "B"};
@@ -57,7 +59,7 @@ static void topics_are_listed_in_name_order(void **state)
 }
 
 /* A name that would be the same file name in Kafka's metrics is found. */
-static void a_colliding_topic_is_found(void **state)
+TEST(a_colliding_topic_is_found)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "a.b_c", 1, 1);
@@ -78,7 +80,7 @@ static struct slice numbered_name(uint32_t number, char name[8])
     return slice_of(name);
 }
 
-static void the_search_for_a_collision_skips_none(void **state)
+TEST(the_search_for_a_collision_skips_none)
 {
     enum { NAMES = 781 };
     struct catalog_fixture *f = *state;
@@ -95,9 +97,8 @@ static void the_search_for_a_collision_skips_none(void **state)
 }
 
 /* Topic.validate. */
-static void topic_names_follow_kafkas_rules(void **state)
+TEST_WITH(topic_names_follow_kafkas_rules, NULL, NULL)
 {
-    (void)state;
     char longest[TOPIC_NAME_BYTES_MAX + 2];
     memset(longest, 'x', sizeof longest);
     assert_true(topic_name_valid(slice_from(longest, TOPIC_NAME_BYTES_MAX)));
@@ -117,7 +118,7 @@ static void topic_names_follow_kafkas_rules(void **state)
 }
 
 /* 10,000 topics of one partition must not take more than a few megabytes. */
-static void ten_thousand_partitions_take_little_memory(void **state)
+TEST(ten_thousand_partitions_take_little_memory)
 {
     struct catalog_fixture *f = *state;
     size_t before = mallinfo2().uordblks + mallinfo2().hblkhd;
@@ -139,7 +140,7 @@ static void ten_thousand_partitions_take_little_memory(void **state)
 }
 
 /* `done` comes as a task, after submit, with what the proposer said. */
-static void a_proposal_is_done_once_and_later(void **state)
+TEST(a_proposal_is_done_once_and_later)
 {
     struct catalog_fixture *f = *state;
     struct held_proposer proposer = {.base.submit = held_submit};
@@ -164,7 +165,7 @@ static void a_proposal_is_done_once_and_later(void **state)
 }
 
 /* Two proposals that set no id are two commands. */
-static void a_proposal_gets_an_id_of_its_own(void **state)
+TEST(a_proposal_gets_an_id_of_its_own)
 {
     struct catalog_fixture *f = *state;
     struct held_proposer proposer = {.base.submit = held_submit};
@@ -184,7 +185,7 @@ static void a_proposal_gets_an_id_of_its_own(void **state)
 }
 
 /* Without a proposer, without memory, or with too much to say: an answer all the same. */
-static void a_proposal_that_cannot_go_is_answered(void **state)
+TEST(a_proposal_that_cannot_go_is_answered)
 {
     struct catalog_fixture *f = *state;
     struct held_proposer proposer = {.base.submit = held_submit};
@@ -206,21 +207,4 @@ static void a_proposal_that_cannot_go_is_answered(void **state)
     simulated_executor_run_until_idle(f->executor);
     assert_int_equal(awaited.proposal.outcome.error, ERROR_TOO_LARGE);
     assert_int_equal(awaited.done, 3);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(topics_are_listed_in_name_order),
-        WITH_CATALOG(a_colliding_topic_is_found),
-        WITH_CATALOG(the_search_for_a_collision_skips_none),
-        cmocka_unit_test(topic_names_follow_kafkas_rules),
-        WITH_CATALOG(ten_thousand_partitions_take_little_memory),
-        WITH_CATALOG(a_proposal_is_done_once_and_later),
-        WITH_CATALOG(a_proposal_gets_an_id_of_its_own),
-        WITH_CATALOG(a_proposal_that_cannot_go_is_answered),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "catalog/clones.h"
 
 #include "catalog_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { NOW_MS = 1000 };
@@ -50,6 +50,8 @@ static int setup(void **state)
     return result;
 }
 
+FIXTURE(setup, catalog_fixture_teardown);
+
 static void make_single(struct catalog_fixture *f)
 {
     static const struct catalog_assignment only = {{2}, 1};
@@ -58,14 +60,14 @@ static void make_single(struct catalog_fixture *f)
     apply_expecting(f, &command, ERROR_NONE);
 }
 
-static void a_node_that_stays_is_never_named(void **state)
+TEST(a_node_that_stays_is_never_named)
 {
     make_single(*state);
     assert_false(start_at(*state, "a", true));
     assert_false(consider(*state, (struct clone_signs){.twin_host = "b"}));
 }
 
-static void a_moved_node_is_named_only_when_its_original_starts(void **state)
+TEST(a_moved_node_is_named_only_when_its_original_starts)
 {
     make_single(*state);
     assert_true(start_at(*state, "b", false));
@@ -77,7 +79,7 @@ static void a_moved_node_is_named_only_when_its_original_starts(void **state)
     assert_true(note.has_met);
 }
 
-static void a_disk_that_is_behind_is_named_if_it_has_an_only_replica(void **state)
+TEST(a_disk_that_is_behind_is_named_if_it_has_an_only_replica)
 {
     assert_true(start_at(*state, "b", true));
     assert_false(clone_is_open(&note, NULL));
@@ -87,7 +89,7 @@ static void a_disk_that_is_behind_is_named_if_it_has_an_only_replica(void **stat
     assert_string_equal(note.host, "b");
 }
 
-static void a_clone_stays_named_until_its_original_is_back(void **state)
+TEST(a_clone_stays_named_until_its_original_is_back)
 {
     make_single(*state);
     assert_true(start_at(*state, "b", true));
@@ -97,7 +99,7 @@ static void a_clone_stays_named_until_its_original_is_back(void **state)
     assert_false(start_at(*state, "a", true));
 }
 
-static void a_new_disk_ends_it(void **state)
+TEST(a_new_disk_ends_it)
 {
     struct catalog_fixture *f = *state;
     make_single(f);
@@ -106,18 +108,4 @@ static void a_new_disk_ends_it(void **state)
     command.node.directory_id = id_of(99);
     apply_expecting(f, &command, ERROR_NONE);
     assert_false(clone_note_find(f->catalog, catalog_node_find(f->catalog, 2), &note));
-}
-
-#define WITH_CATALOG(test) cmocka_unit_test_setup_teardown(test, setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_node_that_stays_is_never_named),
-        WITH_CATALOG(a_moved_node_is_named_only_when_its_original_starts),
-        WITH_CATALOG(a_disk_that_is_behind_is_named_if_it_has_an_only_replica),
-        WITH_CATALOG(a_clone_stays_named_until_its_original_is_back),
-        WITH_CATALOG(a_new_disk_ends_it),
-    };
-    return cmocka_run_group_tests_name("clones", tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "base/arena.h"
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { ARENA_BYTES = 64 << 20, KIND_COUNT = CATALOG_ISR_CHANGES, KIND_GONE = 8 };
 
@@ -76,9 +75,8 @@ static struct catalog_command sample(enum catalog_command_kind kind)
 }
 
 /* Encoding what was decoded gives the same bytes, so nothing was lost. */
-static void every_kind_survives_the_way_there_and_back(void **state)
+TEST(every_kind_survives_the_way_there_and_back)
 {
-    (void)state;
     for (int kind = 1; kind <= KIND_COUNT; kind++) {
         if (kind == KIND_GONE)
             continue;
@@ -103,9 +101,8 @@ static void every_kind_survives_the_way_there_and_back(void **state)
 }
 
 /* The fields themselves, of the richest kind: null values stay null, text ends in a NUL. */
-static void a_topic_command_keeps_its_fields(void **state)
+TEST(a_topic_command_keeps_its_fields)
 {
-    (void)state;
     struct catalog_command command = sample(CATALOG_TOPIC_CREATE);
     struct catalog_command decoded;
     uint8_t *bytes = NULL;
@@ -130,7 +127,7 @@ static void a_topic_command_keeps_its_fields(void **state)
 }
 
 /* Every prefix and every changed byte decodes or fails; nothing else (run under the sanitizers). */
-static void damage_anywhere_fails_cleanly(void **state)
+TEST_WITH(damage_anywhere_fails_cleanly, catalog_fixture_setup, catalog_fixture_teardown)
 {
     struct catalog_fixture *f = *state;
     for (int kind = 1; kind <= KIND_COUNT; kind++) {
@@ -161,9 +158,8 @@ static void damage_anywhere_fails_cleanly(void **state)
 }
 
 /* A count that promises more than the bytes hold asks for no memory. */
-static void a_hostile_count_is_refused(void **state)
+TEST(a_hostile_count_is_refused)
 {
-    (void)state;
     struct catalog_command command = sample(CATALOG_CONFIG_SET);
     struct catalog_command decoded;
     uint8_t *bytes = NULL;
@@ -181,7 +177,7 @@ static void a_hostile_count_is_refused(void **state)
 }
 
 /* What a newer release wrote is told apart from damage. */
-static void a_newer_version_is_not_damage(void **state)
+TEST_WITH(a_newer_version_is_not_damage, catalog_fixture_setup, catalog_fixture_teardown)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command command = sample(CATALOG_TOPIC_DELETE);
@@ -203,9 +199,8 @@ static void a_newer_version_is_not_damage(void **state)
 
 /* Commands in the log of the single-node release: a registration loses nothing, a fence means any.
  */
-static void commands_of_the_first_version_are_read(void **state)
+TEST(commands_of_the_first_version_are_read)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, ARENA_BYTES);
     static const struct {
@@ -239,9 +234,8 @@ static void commands_of_the_first_version_are_read(void **state)
 }
 
 /* Encoded commands say whether they want space for records. */
-static void commands_that_make_partitions_are_known(void **state)
+TEST(commands_that_make_partitions_are_known)
 {
-    (void)state;
     for (int kind = CATALOG_CLUSTER_INIT; kind <= CATALOG_PARTITIONS_ADD; kind++) {
         uint8_t *bytes;
         size_t size;
@@ -255,9 +249,8 @@ static void commands_that_make_partitions_are_known(void **state)
 }
 
 /* Limits are kept on the way in too. */
-static void a_command_that_is_too_large_is_not_encoded(void **state)
+TEST(a_command_that_is_too_large_is_not_encoded)
 {
-    (void)state;
     uint8_t *bytes = NULL;
     size_t size = 0;
     struct catalog_command command = sample(CATALOG_TOPIC_CREATE);
@@ -273,9 +266,8 @@ static void a_command_that_is_too_large_is_not_encoded(void **state)
 }
 
 /* A refused heap is told apart from a command that is too large. */
-static void a_refused_heap_is_reported(void **state)
+TEST(a_refused_heap_is_reported)
 {
-    (void)state;
     struct catalog_command command = sample(CATALOG_TOPIC_CREATE);
     struct catalog_command decoded;
     uint8_t *bytes = NULL;
@@ -291,22 +283,4 @@ static void a_refused_heap_is_reported(void **state)
     memory_fault_arm(-1);
     memory_free(bytes);
     arena_done(&arena);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_kind_survives_the_way_there_and_back),
-        cmocka_unit_test(a_topic_command_keeps_its_fields),
-        WITH_CATALOG(damage_anywhere_fails_cleanly),
-        cmocka_unit_test(a_hostile_count_is_refused),
-        WITH_CATALOG(a_newer_version_is_not_damage),
-        cmocka_unit_test(commands_of_the_first_version_are_read),
-        cmocka_unit_test(commands_that_make_partitions_are_known),
-        cmocka_unit_test(a_command_that_is_too_large_is_not_encoded),
-        cmocka_unit_test(a_refused_heap_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

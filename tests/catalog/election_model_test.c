@@ -6,8 +6,8 @@
 #include "base/memory.h"
 #include "election_checks.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -346,9 +346,8 @@ static uint64_t number_from(const char *name, uint64_t otherwise)
 }
 
 /* Whatever happens in whatever order, the rules hold; and enough of everything did happen. */
-static void the_invariants_hold(void **state)
+TEST(the_invariants_hold)
 {
-    (void)state;
     struct run *run = memory_allocate(sizeof *run);
     assert_non_null(run);
     uint64_t only = number_from("ELECTION_MODEL_SEED", 0);
@@ -385,10 +384,4 @@ static void the_invariants_hold(void **state)
         assert_true(events.committed > 3 * seeds);
     }
     memory_free(run);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_invariants_hold)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

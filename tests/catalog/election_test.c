@@ -3,13 +3,11 @@
 #include "catalog/election.h"
 
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* The topic's own value, else the cluster's, else one; never more than there are replicas. */
-static void min_insync_is_the_nearest_value(void **state)
+TEST(min_insync_is_the_nearest_value)
 {
-    (void)state;
     struct config_set *topic, *cluster;
     assert_int_equal(config_set_new(&topic), ERROR_NONE);
     assert_int_equal(config_set_new(&cluster), ERROR_NONE);
@@ -24,10 +22,4 @@ static void min_insync_is_the_nearest_value(void **state)
     assert_int_equal(election_min_insync(topic, cluster, 2), 2);
     config_set_free(topic);
     config_set_free(cluster);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(min_insync_is_the_nearest_value)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

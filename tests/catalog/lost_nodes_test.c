@@ -3,8 +3,7 @@
 #include "catalog/lost_nodes.h"
 
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void make_single(struct catalog_fixture *f)
 {
@@ -27,7 +26,9 @@ static bool has_lost_last_copy(const struct catalog_fixture *f)
     return lost_node_had_last_copy(f->catalog, &partition);
 }
 
-static void only_a_replaced_or_removed_node_is_gone(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(only_a_replaced_or_removed_node_is_gone)
 {
     struct catalog_fixture *f = *state;
     make_single(f);
@@ -44,7 +45,7 @@ static void only_a_replaced_or_removed_node_is_gone(void **state)
     assert_true(lost_node_is_gone(f->catalog, 9));
 }
 
-static void giving_up_needs_a_drained_node_that_is_down_and_unclean_elections(void **state)
+TEST(giving_up_needs_a_drained_node_that_is_down_and_unclean_elections)
 {
     struct catalog_fixture *f = *state;
     make_single(f);
@@ -58,16 +59,4 @@ static void giving_up_needs_a_drained_node_that_is_down_and_unclean_elections(vo
     configure(f, "t", "unclean.leader.election.enable", "true");
     drain_node(f, 2, false);
     assert_false(is_given_up(f));
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_a_replaced_or_removed_node_is_gone),
-        TEST(giving_up_needs_a_drained_node_that_is_down_and_unclean_elections),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,8 +7,8 @@
 #include "catalog/deletions.h"
 #include "catalog_fixture.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -152,9 +152,8 @@ static void assert_reads(const struct note_format *format, const char *text, con
     assert_same(format->fields, (const char *)&value, expected);
 }
 
-static void the_texts_are_those_of_the_releases(void **state)
+TEST(the_texts_are_those_of_the_releases)
 {
-    (void)state;
     char text[TEXT_BYTES];
     for (const struct sample *each = samples; each->name != NULL; each++) {
         assert_string_equal(note_encode(each->format, each->value, text, sizeof text), each->text);
@@ -175,9 +174,8 @@ static void the_texts_are_those_of_the_releases(void **state)
         assert_non_null(note_kind_of(catalog_cluster_note(each->name)));
 }
 
-static void fields_of_a_later_release_are_skipped(void **state)
+TEST(fields_of_a_later_release_are_skipped)
 {
-    (void)state;
     char text[TEXT_BYTES];
     for (const struct sample *each = samples; each->name != NULL; each++) {
         const struct note_field *last = each->format->fields;
@@ -264,9 +262,8 @@ static void damage_check(const struct note_format *format, char *text)
         assert_reads(format, note_encode(format, &value, again, sizeof again), &value);
 }
 
-static void every_kind_goes_there_and_back(void **state)
+TEST(every_kind_goes_there_and_back)
 {
-    (void)state;
     char text[TEXT_BYTES];
     union note_value value;
     for (const struct note_kind *kind = note_kinds; kind->name != NULL; kind++) {
@@ -280,9 +277,8 @@ static void every_kind_goes_there_and_back(void **state)
     }
 }
 
-static void absent_differs_from_malformed(void **state)
+TEST(absent_differs_from_malformed)
 {
-    (void)state;
     union note_value value;
     for (const struct note_kind *kind = note_kinds; kind->name != NULL; kind++) {
         assert_int_equal(note_decode(kind->format, NULL, &value, NULL), NOTE_ABSENT);
@@ -306,11 +302,5 @@ int main(void)
 {
     const char *seed = getenv("TEST_SEED");
     random_seed(&chance, seed == NULL ? 1 : strtoull(seed, NULL, 10));
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_texts_are_those_of_the_releases),
-        cmocka_unit_test(fields_of_a_later_release_are_skipped),
-        cmocka_unit_test(every_kind_goes_there_and_back),
-        cmocka_unit_test(absent_differs_from_malformed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

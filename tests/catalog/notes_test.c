@@ -5,8 +5,7 @@
 
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void set(struct catalog_fixture *f, struct catalog_note note, int32_t leader_epoch,
                 const char *expected, const char *value, enum error outcome)
@@ -15,7 +14,9 @@ static void set(struct catalog_fixture *f, struct catalog_note note, int32_t lea
     apply_expecting(f, &command, outcome);
 }
 
-static void a_note_changes_from_the_expected_value(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(a_note_changes_from_the_expected_value)
 {
     struct catalog_fixture *f = *state;
     struct catalog_note note = catalog_cluster_note("kind"), other = catalog_cluster_note("other");
@@ -38,7 +39,7 @@ static void a_note_changes_from_the_expected_value(void **state)
     apply_expecting(f, &forged, ERROR_INVALID_REQUEST);
 }
 
-static void a_partitions_note_is_fenced_and_goes_with_its_topic(void **state)
+TEST(a_partitions_note_is_fenced_and_goes_with_its_topic)
 {
     struct catalog_fixture *f = *state;
     struct catalog_note note = {.kind = "kind", .topic_id = id_of(7), .partition = 2};
@@ -74,7 +75,7 @@ static void read_name(void *context, struct slice name, const struct config_set 
     assert_true(catalog_note_of_name(name, context));
 }
 
-static void a_watcher_can_tell_whose_note_changed(void **state)
+TEST(a_watcher_can_tell_whose_note_changed)
 {
     struct catalog_fixture *f = *state;
     struct catalog_note note = {.kind = "kind", .topic_id = id_of(7), .partition = 3}, told = {0};
@@ -85,17 +86,4 @@ static void a_watcher_can_tell_whose_note_changed(void **state)
     assert_true(uuid_equals(&told.topic_id, &note.topic_id));
     assert_int_equal(told.partition, 3);
     assert_false(catalog_note_of_name(slice_of("orders"), &told));
-}
-
-#define WITH_CATALOG(test)                                                                         \
-    cmocka_unit_test_setup_teardown(test, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_note_changes_from_the_expected_value),
-        WITH_CATALOG(a_partitions_note_is_fenced_and_goes_with_its_topic),
-        WITH_CATALOG(a_watcher_can_tell_whose_note_changed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

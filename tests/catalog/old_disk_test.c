@@ -3,8 +3,7 @@
 #include "base/memory.h"
 #include "catalog/survivors.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static int64_t epoch_of(const struct catalog_fixture *f, int32_t id)
 {
@@ -66,7 +65,9 @@ static struct catalog_command claim(const struct catalog_fixture *f, int32_t id,
         .clean = sound};
 }
 
-static void a_clean_stop_counts_only_for_its_registration(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(a_clean_stop_counts_only_for_its_registration)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -85,7 +86,7 @@ static void a_clean_stop_counts_only_for_its_registration(void **state)
     expect(f, 1, 0, true);
 }
 
-static void a_disk_without_a_registration_is_old(void **state)
+TEST(a_disk_without_a_registration_is_old)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -96,7 +97,7 @@ static void a_disk_without_a_registration_is_old(void **state)
     expect(f, -1, 1, false);
 }
 
-static void an_old_disk_with_the_only_replica_waits_for_the_operator(void **state)
+TEST(an_old_disk_with_the_only_replica_waits_for_the_operator)
 {
     static const struct catalog_assignment alone = {.replicas = {3}, .replica_count = 1};
     struct catalog_fixture *f = *state;
@@ -114,7 +115,7 @@ static void an_old_disk_with_the_only_replica_waits_for_the_operator(void **stat
     expect(f, 3, 0, false);
 }
 
-static void the_leaders_first_isr_change_ends_the_comparison(void **state)
+TEST(the_leaders_first_isr_change_ends_the_comparison)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -131,7 +132,7 @@ static void the_leaders_first_isr_change_ends_the_comparison(void **state)
     apply_expecting(f, &command, ERROR_INVALID_REQUEST);
 }
 
-static void a_claim_moves_the_leadership_once(void **state)
+TEST(a_claim_moves_the_leadership_once)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -152,7 +153,7 @@ static void a_claim_moves_the_leadership_once(void **state)
     assert_int_equal(partition_of(f, "t", 0).elr[0], 3);
 }
 
-static void no_replica_is_dropped_while_the_leader_compares(void **state)
+TEST(no_replica_is_dropped_while_the_leader_compares)
 {
     static const struct catalog_assignment alone = {.replicas = {3}, .replica_count = 1};
     struct catalog_fixture *f = *state;
@@ -169,7 +170,7 @@ static void no_replica_is_dropped_while_the_leader_compares(void **state)
     assert_int_equal(partition_of(f, "t", 0).replica_count, 1);
 }
 
-static void a_snapshot_keeps_all_of_it(void **state)
+TEST(a_snapshot_keeps_all_of_it)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -186,7 +187,7 @@ static void a_snapshot_keeps_all_of_it(void **state)
     assert_int_equal(catalog_node_find(f->catalog, 3)->stored_epoch, epoch_of(f, 3));
 }
 
-static void nothing_changes_while_older_nodes_are_in_the_cluster(void **state)
+TEST(nothing_changes_while_older_nodes_are_in_the_cluster)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_TRASH);
@@ -197,7 +198,7 @@ static void nothing_changes_while_older_nodes_are_in_the_cluster(void **state)
 }
 
 /* Also when no stored registration is known, and after a clean stop. */
-static void a_node_that_set_its_logs_aside_loses_its_places(void **state)
+TEST(a_node_that_set_its_logs_aside_loses_its_places)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -206,7 +207,7 @@ static void a_node_that_set_its_logs_aside_loses_its_places(void **state)
     expect(f, -1, 1, false);
 }
 
-static void a_fenced_replica_raises_the_leader_epoch_and_never_lowers_it(void **state)
+TEST(a_fenced_replica_raises_the_leader_epoch_and_never_lowers_it)
 {
     struct catalog_fixture *f = *state;
     all_go_down(f, CATALOG_LEVEL_RECOVERY);
@@ -224,10 +225,7 @@ static void a_fenced_replica_raises_the_leader_epoch_and_never_lowers_it(void **
     apply_expecting(f, &command, ERROR_INVALID_REQUEST);
 }
 
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-
-static void a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids(void **state)
+TEST(a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids)
 {
     static const struct catalog_assignment one = {.replicas = {1}, .replica_count = 1};
     struct catalog_fixture *f = *state;
@@ -247,22 +245,4 @@ static void a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids(void 
         assert_int_equal(partition_of(f, "__transaction_state", 0).setback_epoch, has_crashed);
         assert_int_equal(survivors_first_producer_id(f->catalog) > 0, has_crashed);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_clean_stop_counts_only_for_its_registration),
-        TEST(a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids),
-        TEST(a_disk_without_a_registration_is_old),
-        TEST(an_old_disk_with_the_only_replica_waits_for_the_operator),
-        TEST(the_leaders_first_isr_change_ends_the_comparison),
-        TEST(a_claim_moves_the_leadership_once),
-        TEST(no_replica_is_dropped_while_the_leader_compares),
-        TEST(a_snapshot_keeps_all_of_it),
-        TEST(a_node_that_set_its_logs_aside_loses_its_places),
-        TEST(a_fenced_replica_raises_the_leader_epoch_and_never_lowers_it),
-        TEST(nothing_changes_while_older_nodes_are_in_the_cluster),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

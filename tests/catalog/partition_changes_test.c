@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Fails every allocation in turn; the image stays as it was, and then the command succeeds. */
 static void sweep(struct catalog_fixture *f, const struct catalog_command *command)
@@ -34,7 +33,9 @@ static void sweep(struct catalog_fixture *f, const struct catalog_command *comma
     memory_free(bytes);
 }
 
-static void every_command_is_whole_or_nothing(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(every_command_is_whole_or_nothing)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "a", 1, 8);
@@ -70,7 +71,7 @@ static void every_command_is_whole_or_nothing(void **state)
 }
 
 /* What was gathered and is not wanted after all leaves nothing behind (seen by the sanitizers). */
-static void gathered_changes_are_forgotten(void **state)
+TEST(gathered_changes_are_forgotten)
 {
     struct catalog_fixture *f = *state;
     struct partition_changes changes = {.items = NULL};
@@ -106,7 +107,7 @@ static void note_partitions(struct catalog_watcher *watcher, const struct catalo
 }
 
 /* Whoever asks for partitions hears of those that changed, not of the thousands beside them. */
-static void changed_partitions_are_told_by_number(void **state)
+TEST(changed_partitions_are_told_by_number)
 {
     struct catalog_fixture *f = *state;
     struct changed_watcher changed = {.watcher.partitions_changed = note_partitions};
@@ -159,7 +160,7 @@ static struct catalog *copy_of(struct catalog_fixture *f)
     return copy;
 }
 
-static void a_fence_in_turns_gives_the_same_image(void **state)
+TEST(a_fence_in_turns_gives_the_same_image)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "a", 1, 8);
@@ -182,7 +183,7 @@ static void a_fence_in_turns_gives_the_same_image(void **state)
     catalog_free(whole);
 }
 
-static void a_batch_of_isr_changes_equals_its_single_commands(void **state)
+TEST(a_batch_of_isr_changes_equals_its_single_commands)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "a", 1, 8);
@@ -229,7 +230,7 @@ static void victim_remove(struct catalog_watcher *watcher, int64_t index)
     catalog_unwatch(remover->catalog, &remover->victim->watcher);
 }
 
-static void a_callback_may_remove_the_next_watcher(void **state)
+TEST(a_callback_may_remove_the_next_watcher)
 {
     struct catalog_fixture *f = *state;
     struct remover all[3];
@@ -243,19 +244,4 @@ static void a_callback_may_remove_the_next_watcher(void **state)
     catalog_unwatch(f->catalog, &all[0].watcher);
     assert_int_equal(all[1].calls, 0);
     assert_int_equal(all[2].calls, 1);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(every_command_is_whole_or_nothing),
-        WITH_CATALOG(gathered_changes_are_forgotten),
-        WITH_CATALOG(a_callback_may_remove_the_next_watcher),
-        WITH_CATALOG(changed_partitions_are_told_by_number),
-        WITH_CATALOG(a_fence_in_turns_gives_the_same_image),
-        WITH_CATALOG(a_batch_of_isr_changes_equals_its_single_commands),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "catalog_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { IDS_MAX = 32 };
@@ -57,8 +57,10 @@ static void assert_even(const uint32_t *counts, int32_t nodes, uint32_t spread)
     assert_true(most - least <= spread);
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* Without racks, from any start: leaders take turns, replicas are nearly even. */
-static void loads_are_even(void **state)
+TEST(loads_are_even)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[101];
@@ -77,7 +79,7 @@ static void loads_are_even(void **state)
 }
 
 /* A topic that grows by one partition at a time lies as one that was made at once. */
-static void a_topic_grows_in_turn(void **state)
+TEST(a_topic_grows_in_turn)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment at_once[12];
@@ -101,7 +103,7 @@ static void a_topic_grows_in_turn(void **state)
 }
 
 /* The followers of one leader are spread, so that its failure is shared by the others. */
-static void followers_of_a_leader_differ(void **state)
+TEST(followers_of_a_leader_differ)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[60];
@@ -117,7 +119,7 @@ static void followers_of_a_leader_differ(void **state)
 }
 
 /* As many racks as possible, with even loads where the racks are. */
-static void racks_are_apart(void **state)
+TEST(racks_are_apart)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[90];
@@ -156,7 +158,7 @@ static void racks_are_apart(void **state)
 
 /* A fenced node leads nothing and is taken only when the others do not suffice; a draining one is
  * not taken at all. */
-static void nodes_that_may_not_serve_are_passed_over(void **state)
+TEST(nodes_that_may_not_serve_are_passed_over)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[20];
@@ -174,7 +176,7 @@ static void nodes_that_may_not_serve_are_passed_over(void **state)
 }
 
 /* What cannot be placed is refused: too many replicas, none, or nobody to lead. */
-static void a_factor_that_cannot_be_is_refused(void **state)
+TEST(a_factor_that_cannot_be_is_refused)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[2];
@@ -195,7 +197,7 @@ static void a_factor_that_cannot_be_is_refused(void **state)
 }
 
 /* Without memory nothing is placed. */
-static void a_refused_heap_is_reported(void **state)
+TEST(a_refused_heap_is_reported)
 {
     struct catalog_fixture *f = *state;
     struct catalog_assignment assignments[1];
@@ -216,7 +218,7 @@ static void assert_replaced(const struct catalog_fixture *f,
 }
 
 /* A changed count keeps what is there: in its order, and the leader before others. */
-static void a_replaced_partition_keeps_what_it_has(void **state)
+TEST(a_replaced_partition_keeps_what_it_has)
 {
     struct catalog_fixture *f = *state;
     struct catalog_partition present = {
@@ -232,7 +234,7 @@ static void a_replaced_partition_keeps_what_it_has(void **state)
                      ERROR_INVALID_REPLICATION_FACTOR);
 }
 
-static void a_lower_factor_keeps_the_racks_apart(void **state)
+TEST(a_lower_factor_keeps_the_racks_apart)
 {
     struct catalog_fixture *f = *state;
     static const char *const racks[] = {"", "a", "a", "b", "c"};
@@ -244,22 +246,4 @@ static void a_lower_factor_keeps_the_racks_apart(void **state)
                                         .isr = {1, 2, 3, 4},
                                         .isr_count = 4};
     assert_replaced(f, &present, 3, (const int32_t[]){2, 3, 4});
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(loads_are_even),
-        WITH_CATALOG(a_topic_grows_in_turn),
-        WITH_CATALOG(followers_of_a_leader_differ),
-        WITH_CATALOG(racks_are_apart),
-        WITH_CATALOG(a_lower_factor_keeps_the_racks_apart),
-        WITH_CATALOG(nodes_that_may_not_serve_are_passed_over),
-        WITH_CATALOG(a_factor_that_cannot_be_is_refused),
-        WITH_CATALOG(a_refused_heap_is_reported),
-        WITH_CATALOG(a_replaced_partition_keeps_what_it_has),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "catalog/racks.h"
 
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* A letter for each node from 1 on; '-': no rack. */
 static void read_layout(struct catalog_fixture *f, const char *layout, struct racks *ret_racks)
@@ -18,7 +17,9 @@ static void read_layout(struct catalog_fixture *f, const char *layout, struct ra
     racks_read(f->catalog, ret_racks);
 }
 
-static void layouts_are_judged(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(layouts_are_judged)
 {
     static const struct {
         const char *layout; /* None is shorter than the one before: nodes register again. */
@@ -41,7 +42,7 @@ static void layouts_are_judged(void **state)
     }
 }
 
-static void a_draining_node_has_a_rack_and_no_room(void **state)
+TEST(a_draining_node_has_a_rack_and_no_room)
 {
     struct catalog_fixture *f = *state;
     struct racks racks;
@@ -53,16 +54,4 @@ static void a_draining_node_has_a_rack_and_no_room(void **state)
     assert_int_equal(racks_index_of(&racks, f->catalog, 5), -1);
     assert_int_equal(racks_index_of(&racks, f->catalog, 6), -1);
     assert_int_equal(racks_least_share(&racks, 3), 2);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(layouts_are_judged),
-        TEST(a_draining_node_has_a_rack_and_no_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

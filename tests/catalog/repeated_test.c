@@ -3,8 +3,7 @@
  * itself. */
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error repeated(struct catalog_fixture *f, const struct catalog_command *command,
                            enum error error)
@@ -17,8 +16,10 @@ static enum error repeated(struct catalog_fixture *f, const struct catalog_comma
     return outcome;
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* Each is applied twice, with so much between that the first outcome is forgotten. */
-static void it_comes_to_what_it_did(void **state)
+TEST(it_comes_to_what_it_did)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command create = topic_command("orders", 1, 2);
@@ -46,7 +47,7 @@ static void it_comes_to_what_it_did(void **state)
 }
 
 /* A topic of that name that somebody else made, or other refusals, stay what they are. */
-static void refusals_by_others_stay(void **state)
+TEST(refusals_by_others_stay)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 2);
@@ -61,15 +62,4 @@ static void refusals_by_others_stay(void **state)
     struct catalog_command fence = {.kind = CATALOG_NODE_FENCE, .node_id = 8};
     assert_int_equal(repeated(f, &fence, ERROR_BROKER_ID_NOT_REGISTERED),
                      ERROR_BROKER_ID_NOT_REGISTERED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_comes_to_what_it_did, catalog_fixture_setup,
-                                        catalog_fixture_teardown),
-        cmocka_unit_test_setup_teardown(refusals_by_others_stay, catalog_fixture_setup,
-                                        catalog_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void job_begin(struct catalog_fixture *f)
 {
@@ -35,7 +34,9 @@ static void apply_with_each_allocation_refused(struct catalog_fixture *f,
     memory_free(bytes);
 }
 
-static void partitions_begin_with_their_notes(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(partitions_begin_with_their_notes)
 {
     struct catalog_fixture *f = *state;
     struct catalog_topic like = {.directory = "t", .deleted_ms = 5, .deleted_by = "ann"};
@@ -60,7 +61,7 @@ static void partitions_begin_with_their_notes(void **state)
     }
 }
 
-static void a_topic_needs_its_job_and_a_free_directory(void **state)
+TEST(a_topic_needs_its_job_and_a_free_directory)
 {
     struct catalog_fixture *f = *state;
     struct catalog_topic like = {.directory = "../outside", .deleted_by = ""};
@@ -76,7 +77,7 @@ static void a_topic_needs_its_job_and_a_free_directory(void **state)
     apply_expecting(f, &command, ERROR_TOPIC_ALREADY_EXISTS);
 }
 
-static void producer_ids_are_only_raised(void **state)
+TEST(producer_ids_are_only_raised)
 {
     struct catalog_fixture *f = *state;
     struct catalog_command higher = catalog_producer_ids_command(1, 5000);
@@ -87,17 +88,4 @@ static void producer_ids_are_only_raised(void **state)
     assert_int_equal(apply(f, &higher).producer_id_first, 0);
     apply_expecting(f, &lower, ERROR_NONE);
     assert_int_equal(apply(f, &block).producer_id_first, 5000);
-}
-
-#define WITH_CATALOG(test)                                                                         \
-    cmocka_unit_test_setup_teardown(test, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(partitions_begin_with_their_notes),
-        WITH_CATALOG(a_topic_needs_its_job_and_a_free_directory),
-        WITH_CATALOG(producer_ids_are_only_raised),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "catalog/placement.h"
 #include "catalog/racks.h"
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void add_node(struct catalog_fixture *f, int32_t id, int16_t roles, char rack)
 {
@@ -20,7 +19,9 @@ static void add_node(struct catalog_fixture *f, int32_t id, int16_t roles, char 
     assert_int_equal(apply(f, &node).error, ERROR_NONE);
 }
 
-static void controllers_and_brokers_are_counted_apart(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(controllers_and_brokers_are_counted_apart)
 {
     struct catalog_fixture *f = *state;
     struct racks racks;
@@ -40,13 +41,4 @@ static void controllers_and_brokers_are_counted_apart(void **state)
     assert_false(racks_fit_voters(&racks, 3));
     racks_read(f->catalog, &racks);
     assert_int_equal(racks.each[0].nodes, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(controllers_and_brokers_are_counted_apart,
-                                        catalog_fixture_setup, catalog_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

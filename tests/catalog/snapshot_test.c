@@ -7,8 +7,8 @@
 #include "catalog/image.h"
 #include "catalog_fixture.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { HISTORY = 600, NAMES = 12 };
@@ -173,9 +173,11 @@ static struct catalog *copy_of(const struct catalog *catalog, struct catalog_fix
     return copy;
 }
 
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
 /* Restoring a snapshot taken anywhere and applying the rest gives the same image and outcomes as
  * applying everything: also idempotence survives the snapshot. */
-static void a_replay_from_any_snapshot_gives_the_same_image(void **state)
+TEST(a_replay_from_any_snapshot_gives_the_same_image)
 {
     struct catalog_fixture *f = *state;
     for (uint64_t seed = 1; seed <= 5; seed++) {
@@ -203,7 +205,7 @@ static void a_replay_from_any_snapshot_gives_the_same_image(void **state)
 }
 
 /* The hash that is kept up to date at every change is the one a fresh image of the same has. */
-static void the_hash_does_not_depend_on_history(void **state)
+TEST(the_hash_does_not_depend_on_history)
 {
     struct catalog_fixture *f = *state;
     struct history history;
@@ -218,7 +220,7 @@ static void the_hash_does_not_depend_on_history(void **state)
 }
 
 /* What is restored over an image is told to its watchers as a difference. */
-static void a_restore_tells_the_difference(void **state)
+TEST(a_restore_tells_the_difference)
 {
     struct catalog_fixture *f = *state;
     const struct catalog_pair pair = pair_of("log.retention.ms", "5");
@@ -248,7 +250,7 @@ static size_t cut(uint8_t *bytes, size_t size, size_t at, size_t count)
 
 /* What the single-node release wrote: no next node id (it follows the nodes), two flags less in a
  * node, one less in a partition. */
-static void a_snapshot_of_the_first_version_is_read(void **state)
+TEST(a_snapshot_of_the_first_version_is_read)
 {
     struct catalog_fixture *f = *state;
     enum { NODE_ID_NEXT_AT = 41, NODE_BYTES = 67 };
@@ -275,7 +277,7 @@ static void a_snapshot_of_the_first_version_is_read(void **state)
 }
 
 /* Nodes of the release before read version 2, until all of them are gone. */
-static void the_version_follows_the_level(void **state)
+TEST(the_version_follows_the_level)
 {
     struct catalog_fixture *f = *state;
     uint8_t *bytes = NULL;
@@ -298,7 +300,7 @@ static void the_version_follows_the_level(void **state)
 }
 
 /* Any byte changed, any length: refused, and the image stays. */
-static void a_damaged_snapshot_is_refused(void **state)
+TEST(a_damaged_snapshot_is_refused)
 {
     struct catalog_fixture *f = *state;
     make_topic(f, "orders", 1, 3);
@@ -320,7 +322,7 @@ static void a_damaged_snapshot_is_refused(void **state)
 }
 
 /* With every allocation refused in turn, a restore changes nothing. */
-static void a_refused_heap_leaves_the_image(void **state)
+TEST(a_refused_heap_leaves_the_image)
 {
     struct catalog_fixture *f = *state;
     const struct catalog_pair pair = pair_of("retention.ms", "5");
@@ -353,7 +355,7 @@ static void a_refused_heap_leaves_the_image(void **state)
 }
 
 /* The same for applying: refused memory is no outcome, and the same command then succeeds. */
-static void an_apply_without_memory_changes_nothing(void **state)
+TEST(an_apply_without_memory_changes_nothing)
 {
     struct catalog_fixture *f = *state;
     struct history history;
@@ -379,21 +381,4 @@ static void an_apply_without_memory_changes_nothing(void **state)
     assert_same_image(twin, f->catalog);
     catalog_free(twin);
     history_done(&history);
-}
-
-int main(void)
-{
-#define WITH_CATALOG(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_replay_from_any_snapshot_gives_the_same_image),
-        WITH_CATALOG(the_hash_does_not_depend_on_history),
-        WITH_CATALOG(a_restore_tells_the_difference),
-        WITH_CATALOG(a_snapshot_of_the_first_version_is_read),
-        WITH_CATALOG(the_version_follows_the_level),
-        WITH_CATALOG(a_damaged_snapshot_is_refused),
-        WITH_CATALOG(a_refused_heap_leaves_the_image),
-        WITH_CATALOG(an_apply_without_memory_changes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 #include "catalog/solitude.h"
 
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void remove_node(struct catalog_fixture *f, int32_t id)
 {
@@ -13,7 +12,9 @@ static void remove_node(struct catalog_fixture *f, int32_t id)
     apply_expecting(f, &command, ERROR_NONE);
 }
 
-static void a_node_is_alone_until_another_has_registered(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(a_node_is_alone_until_another_has_registered)
 {
     struct catalog_fixture *f = *state;
     for (int32_t id = 0; id < 3; id++) {
@@ -30,7 +31,7 @@ static void a_node_is_alone_until_another_has_registered(void **state)
     }
 }
 
-static void a_cluster_that_has_shrunk_is_no_lone_node(void **state)
+TEST(a_cluster_that_has_shrunk_is_no_lone_node)
 {
     struct catalog_fixture *f = *state;
     remove_node(f, 2);
@@ -38,7 +39,7 @@ static void a_cluster_that_has_shrunk_is_no_lone_node(void **state)
     assert_true(solitude_has_ended(f->catalog, 1));
 }
 
-static void a_topic_counts_also_in_the_trash(void **state)
+TEST(a_topic_counts_also_in_the_trash)
 {
     struct catalog_fixture *f = *state;
     raise_level(f, CATALOG_LEVEL_NEWEST);
@@ -59,7 +60,7 @@ static void a_topic_counts_also_in_the_trash(void **state)
     assert_false(solitude_is_unused(f->catalog));
 }
 
-static void settings_users_rules_quotas_and_mirrors_count(void **state)
+TEST(settings_users_rules_quotas_and_mirrors_count)
 {
     static const enum catalog_resource resources[] = {CATALOG_RESOURCE_NODE, CATALOG_RESOURCE_GROUP,
                                                       CATALOG_RESOURCE_ACL, CATALOG_RESOURCE_USER,
@@ -79,18 +80,4 @@ static void settings_users_rules_quotas_and_mirrors_count(void **state)
         catalog_note_command(catalog_cluster_note("mirror.east"), -1, NULL, "client=a");
     apply_expecting(f, &command, ERROR_NONE);
     assert_false(solitude_is_unused(f->catalog));
-}
-
-#define WITH_CATALOG(test)                                                                         \
-    cmocka_unit_test_setup_teardown(test, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(a_node_is_alone_until_another_has_registered),
-        WITH_CATALOG(a_cluster_that_has_shrunk_is_no_lone_node),
-        WITH_CATALOG(a_topic_counts_also_in_the_trash),
-        WITH_CATALOG(settings_users_rules_quotas_and_mirrors_count),
-    };
-    return cmocka_run_group_tests_name("solitude", tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "catalog/survivors.h"
 
 #include "catalog_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const int32_t only_one[] = {1};
 
@@ -28,7 +27,9 @@ static uint32_t owed(const struct catalog_fixture *f, const char *name)
     return survivors_replicas_owed(f->catalog, catalog_topic_find(f->catalog, slice_of(name)));
 }
 
-static void every_partition_waits_for_a_survivor(void **state)
+FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
+
+TEST(every_partition_waits_for_a_survivor)
 {
     struct catalog_fixture *f = *state;
     topic_on(f, "whole", 1, (struct catalog_assignment){{2, 1, 3}, 3});
@@ -55,7 +56,7 @@ static void every_partition_waits_for_a_survivor(void **state)
     assert_true(slice_is_null(survivors_spent_note(f->catalog)));
 }
 
-static void counters_jump_each_time(void **state)
+TEST(counters_jump_each_time)
 {
     struct catalog_fixture *f = *state;
     topic_on(f, "orders", 1, (struct catalog_assignment){{1, 2, 3}, 3});
@@ -75,7 +76,7 @@ static void counters_jump_each_time(void **state)
     }
 }
 
-static void a_node_that_only_reads_leads_nothing(void **state)
+TEST(a_node_that_only_reads_leads_nothing)
 {
     struct catalog_fixture *f = *state;
     topic_on(f, "own", 1, (struct catalog_assignment){{1, 2}, 2});
@@ -86,17 +87,4 @@ static void a_node_that_only_reads_leads_nothing(void **state)
     assert_int_equal(partition_of(f, "own", 0).leader, -1);
     assert_int_equal(partition_of(f, "own", 0).leader_epoch, 0);
     assert_int_equal(partition_of(f, "other", 0).leader, 2);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_partition_waits_for_a_survivor),
-        TEST(counters_jump_each_time),
-        TEST(a_node_that_only_reads_leads_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,11 @@
 /* Partitions dealt out as Kafka's RangeAssignor does. */
 #include "client/assignor.h"
 
+#include "tests/test.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,9 +59,8 @@ static const char *text_of(struct slice bytes, struct arena *arena)
     return text;
 }
 
-static void partitions_are_dealt_out(void **state)
+TEST(partitions_are_dealt_out)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     struct assignor_member members[] = {
@@ -80,9 +79,8 @@ static void partitions_are_dealt_out(void **state)
     arena_done(&arena);
 }
 
-static void memory_that_runs_out_is_told(void **state)
+TEST(memory_that_runs_out_is_told)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     struct slice wants = assignor_subscription((struct slice[]){slice_of("seven")}, 1, &arena);
@@ -95,13 +93,4 @@ static void memory_that_runs_out_is_told(void **state)
         arena_done(&small);
     }
     arena_done(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(partitions_are_dealt_out),
-        cmocka_unit_test(memory_that_runs_out_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,12 +4,11 @@
 
 #include "handle/fetch_fixture.h"
 #include "handle/security/audit_request.h"
+#include "tests/test.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_records.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_heartbeat.h"
-
-#include <cmocka.h>
 
 static int audited_setup(void **state)
 {
@@ -35,7 +34,7 @@ static int audited_teardown(void **state)
     return broker_fixture_teardown(state);
 }
 
-#define AUDITED(name_) cmocka_unit_test_setup_teardown(name_, audited_setup, audited_teardown)
+FIXTURE(audited_setup, audited_teardown);
 
 static void *ask(struct broker_fixture *f, struct exchange *exchange, const char *user)
 {
@@ -78,7 +77,7 @@ static bool records_tell(struct broker_fixture *f, const char *text)
     return found;
 }
 
-static void a_change_is_a_record_that_says_who_made_it(void **state)
+TEST(a_change_is_a_record_that_says_who_made_it)
 {
     struct broker_fixture *f = *state;
     assert_int_equal(create(f, "orders"), 0);
@@ -92,7 +91,7 @@ static void a_change_is_a_record_that_says_who_made_it(void **state)
     assert_string_equal(config_set_get(topic->config, "retention.ms"), "7776000000");
 }
 
-static void deleted_records_are_told(void **state)
+TEST(deleted_records_are_told)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -121,7 +120,7 @@ static void refuse(struct broker_fixture *f, const char *group)
     exchange_done(&exchange);
 }
 
-static void equal_refusals_are_one_record_with_their_count(void **state)
+TEST(equal_refusals_are_one_record_with_their_count)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "authorizer.class.name",
@@ -136,7 +135,7 @@ static void equal_refusals_are_one_record_with_their_count(void **state)
 }
 
 /* Without a quorum there is no topic: what is too much is counted. */
-static void events_wait_for_a_leader_and_are_counted_beyond_the_room(void **state)
+TEST(events_wait_for_a_leader_and_are_counted_beyond_the_room)
 {
     struct broker_fixture *f = *state;
     struct audit_event event = {.operation = "test", .outcome = ERROR_POLICY_VIOLATION};
@@ -155,7 +154,7 @@ static void events_wait_for_a_leader_and_are_counted_beyond_the_room(void **stat
     assert_true(records_tell(f, "\"outcome\":\"DROPPED\",\"count\":476}"));
 }
 
-static void nobody_writes_or_deletes_its_records(void **state)
+TEST(nobody_writes_or_deletes_its_records)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -186,7 +185,7 @@ static void event_count(void *context, struct slice event)
     (*(int *)context)++;
 }
 
-static void a_stop_gives_back_the_events_that_are_not_stored(void **state)
+TEST(a_stop_gives_back_the_events_that_are_not_stored)
 {
     struct broker_fixture *f = *state;
     struct audit_event event = {.operation = "before"};
@@ -203,7 +202,7 @@ static void a_stop_gives_back_the_events_that_are_not_stored(void **state)
 }
 
 /* Node 1 of the fixture is reached by its name. */
-static void a_node_that_nobody_else_reaches_keeps_none(void **state)
+TEST(a_node_that_nobody_else_reaches_keeps_none)
 {
     struct broker_fixture *f = *state;
     struct catalog_command command = {.kind = CATALOG_NODE_REGISTER,
@@ -219,18 +218,4 @@ static void a_node_that_nobody_else_reaches_keeps_none(void **state)
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
     assert_int_equal(create(f, "payments"), 0);
     assert_true(records_tell(f, "payments"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        AUDITED(a_change_is_a_record_that_says_who_made_it),
-        AUDITED(deleted_records_are_told),
-        AUDITED(equal_refusals_are_one_record_with_their_count),
-        AUDITED(events_wait_for_a_leader_and_are_counted_beyond_the_room),
-        AUDITED(a_stop_gives_back_the_events_that_are_not_stored),
-        AUDITED(nobody_writes_or_deletes_its_records),
-        AUDITED(a_node_that_nobody_else_reaches_keeps_none),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 
 #include "client/peer_fixture.h"
 #include "handle/cluster/cluster_cause.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct {
     struct peers peers;
@@ -100,7 +99,9 @@ static void answer_as(int32_t node_id)
     peers_end(&rig.peers, ERROR_NONE);
 }
 
-static void only_the_failed_items_are_sent_again(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(only_the_failed_items_are_sent_again)
 {
     struct job job;
     rig_begin(*state, 0);
@@ -118,7 +119,7 @@ static void only_the_failed_items_are_sent_again(void **state)
     assert_int_equal(job.done, 1);
 }
 
-static void a_new_leader_or_the_deadline_ends_the_back_off(void **state)
+TEST(a_new_leader_or_the_deadline_ends_the_back_off)
 {
     struct job job;
     rig_begin(*state, 0);
@@ -146,7 +147,7 @@ static bool fill_for_leader(struct client_request *request, struct batcher_item 
     return target_of(items[0], &request->target) == ERROR_NONE;
 }
 
-static void a_node_that_guesses_the_leader_backs_off(void **state)
+TEST(a_node_that_guesses_the_leader_backs_off)
 {
     struct broker_fixture *f = *state;
     struct job job;
@@ -162,7 +163,7 @@ static void a_node_that_guesses_the_leader_backs_off(void **state)
     assert_int_equal(job.done, 1);
 }
 
-static void a_cancel_leaves_a_shared_request_to_the_others(void **state)
+TEST(a_cancel_leaves_a_shared_request_to_the_others)
 {
     struct job jobs[4];
     rig_begin(*state, 1);
@@ -183,7 +184,7 @@ static void a_cancel_leaves_a_shared_request_to_the_others(void **state)
         assert_int_equal(jobs[i].done, 1);
 }
 
-static void an_item_may_cancel_its_batcher(void **state)
+TEST(an_item_may_cancel_its_batcher)
 {
     struct job job;
     rig_begin(*state, 0);
@@ -194,7 +195,7 @@ static void an_item_may_cancel_its_batcher(void **state)
     assert_int_equal(job.done, 1);
 }
 
-static void the_stop_ends_shared_requests(void **state)
+TEST(the_stop_ends_shared_requests)
 {
     struct broker_fixture *f = *state;
     struct job job;
@@ -208,17 +209,4 @@ static void the_stop_ends_shared_requests(void **state)
     assert_int_equal(job.each[0].error, ERROR_INTERRUPTED);
     assert_int_equal(job.each[2].error, ERROR_CLOSING);
     assert_int_equal(job.done, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(only_the_failed_items_are_sent_again),
-        WITH_BROKER(a_new_leader_or_the_deadline_ends_the_back_off),
-        WITH_BROKER(a_node_that_guesses_the_leader_backs_off),
-        WITH_BROKER(a_cancel_leaves_a_shared_request_to_the_others),
-        WITH_BROKER(an_item_may_cancel_its_batcher),
-        WITH_BROKER(the_stop_ends_shared_requests),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "client/gather.h"
 
 #include "client/peer_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct counted {
     struct client_gather gather;
@@ -37,7 +36,9 @@ static void begin(struct counted *counted, struct broker_fixture *f, int32_t req
     assert_int_equal(counted->done, 0);
 }
 
-static void it_ends_with_its_last_request(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(it_ends_with_its_last_request)
 {
     struct broker_fixture *f = *state;
     struct peers peers;
@@ -56,7 +57,7 @@ static void it_ends_with_its_last_request(void **state)
     f->broker.caller = NULL;
 }
 
-static void an_empty_one_ends_too(void **state)
+TEST(an_empty_one_ends_too)
 {
     struct broker_fixture *f = *state;
     struct counted counted;
@@ -64,13 +65,4 @@ static void an_empty_one_ends_too(void **state)
     simulated_executor_run_until_idle(f->executor);
     assert_int_equal(counted.done, 1);
     client_gather_done(&counted.gather);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(it_ends_with_its_last_request),
-        WITH_BROKER(an_empty_one_ends_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,10 +5,11 @@
 #include "base/memory.h"
 #include "client/peer_fixture.h"
 #include "page/commit_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-static void groups_come_with_their_offsets(void **state)
+TEST(groups_come_with_their_offsets)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 1);
@@ -36,7 +37,7 @@ static void groups_come_with_their_offsets(void **state)
     }
 }
 
-static void a_node_that_does_not_answer_is_named(void **state)
+TEST(a_node_that_does_not_answer_is_named)
 {
     struct broker_fixture *f = *state;
     int done = 0;
@@ -54,13 +55,4 @@ static void a_node_that_does_not_answer_is_named(void **state)
     assert_int_equal(request->target.node_id, 3);
     assert_int_equal(request->error, ERROR_LEADER_NOT_AVAILABLE);
     client_group_list_done(&list);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(groups_come_with_their_offsets),
-        WITH_BROKER(a_node_that_does_not_answer_is_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,10 +7,10 @@
 #include "client/peer_fixture.h"
 #include "group/group.h"
 #include "log/epoch_cache.h"
+#include "tests/test.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { PRODUCER_ID = 7, WAITS = -2 };
@@ -104,6 +104,8 @@ static int teardown(void **state)
     epoch_cache_done(&rig.epochs);
     return broker_fixture_teardown(state);
 }
+
+FIXTURE(setup, teardown);
 
 /* The leader's log reaches `end`, where its own records begin. It is still comparing. */
 static void elect(int32_t leader, int64_t end)
@@ -220,9 +222,8 @@ static void coordinator_loads(void)
     run(100);
 }
 
-static void an_offset_waits_for_the_leader_and_moves_once(void **state)
+TEST(an_offset_waits_for_the_leader_and_moves_once)
 {
-    (void)state;
     commit(100, -1);
     elect(3, 40);
     assert_int_equal(settled_offset(), WAITS);
@@ -242,9 +243,8 @@ static void an_offset_waits_for_the_leader_and_moves_once(void **state)
     assert_int_equal(rig.reports, 1);
 }
 
-static void a_clean_election_asks_nothing(void **state)
+TEST(a_clean_election_asks_nothing)
 {
-    (void)state;
     commit(5000, -1);
     elect(2, 100);
     leader_opens();
@@ -252,9 +252,8 @@ static void a_clean_election_asks_nothing(void **state)
     assert_int_equal(rig.peers.started, 0);
 }
 
-static void a_wrong_epoch_of_the_client_moves_nothing(void **state)
+TEST(a_wrong_epoch_of_the_client_moves_nothing)
 {
-    (void)state;
     commit(100, 0);
     set_back(100);
     assert_int_equal(settled_offset(), 100);
@@ -267,9 +266,8 @@ static void a_wrong_epoch_of_the_client_moves_nothing(void **state)
     assert_int_equal(settled_offset(), 250);
 }
 
-static void two_setbacks_pass_without_a_coordinator(void **state)
+TEST(two_setbacks_pass_without_a_coordinator)
 {
-    (void)state;
     commit(100, -1);
     coordinator_leaves();
     set_back(40);
@@ -278,9 +276,8 @@ static void two_setbacks_pass_without_a_coordinator(void **state)
     assert_int_equal(settled_offset(), 40);
 }
 
-static void the_first_log_comes_back(void **state)
+TEST(the_first_log_comes_back)
 {
-    (void)state;
     commit(30, -1);
     set_back(40);
     assert_int_equal(settled_offset(), 30);
@@ -291,9 +288,8 @@ static void the_first_log_comes_back(void **state)
     assert_int_equal(settled_offset(), 40);
 }
 
-static void an_unknown_fork_is_reported(void **state)
+TEST(an_unknown_fork_is_reported)
 {
-    (void)state;
     elect(2, 40);
     leader_opens();
     commit(80, orders().leader_epoch);
@@ -303,9 +299,8 @@ static void an_unknown_fork_is_reported(void **state)
     assert_non_null(strstr(rig.report, "group_offset_doubtful orders/0 group=\"g\" offset=80 "));
 }
 
-static void a_late_commit_is_moved_again(void **state)
+TEST(a_late_commit_is_moved_again)
 {
-    (void)state;
     commit(100, 0);
     set_back(40);
     assert_int_equal(settled_offset(), 40);
@@ -315,9 +310,8 @@ static void a_late_commit_is_moved_again(void **state)
     assert_int_equal(settled_offset(), 105);
 }
 
-static void a_pending_offset_is_moved_after_its_marker(void **state)
+TEST(a_pending_offset_is_moved_after_its_marker)
 {
-    (void)state;
     commit(20, -1);
     commit_as(100, -1, true);
     set_back(40);
@@ -328,9 +322,8 @@ static void a_pending_offset_is_moved_after_its_marker(void **state)
     assert_int_equal(settled_offset(), 40);
 }
 
-static void an_offset_of_an_earlier_release_is_moved(void **state)
+TEST(an_offset_of_an_earlier_release_is_moved)
 {
-    (void)state;
     logs_end();
     commit(100, -1);
     assert_int_equal(group_logs_new(&rig.f->broker, &rig.reporter, &rig.logs), ERROR_NONE);
@@ -338,9 +331,8 @@ static void an_offset_of_an_earlier_release_is_moved(void **state)
     assert_int_equal(settled_offset(), 40);
 }
 
-static void a_topic_is_made_anew_without_a_coordinator(void **state)
+TEST(a_topic_is_made_anew_without_a_coordinator)
 {
-    (void)state;
     commit(100, 0);
     coordinator_leaves();
     propose(&(struct catalog_command){.kind = CATALOG_TOPIC_DELETE, .topic_id = orders_id()});
@@ -352,11 +344,10 @@ static void a_topic_is_made_anew_without_a_coordinator(void **state)
     }
 }
 
-static void a_snapshot_keeps_the_setback(void **state)
+TEST(a_snapshot_keeps_the_setback)
 {
     uint8_t *bytes;
     size_t size;
-    (void)state;
     set_back(0);
     assert_int_equal(catalog_snapshot(rig.f->broker.catalog, &bytes, &size), ERROR_NONE);
     assert_int_equal(catalog_restore(rig.f->broker.catalog, bytes, size), ERROR_NONE);
@@ -364,12 +355,10 @@ static void a_snapshot_keeps_the_setback(void **state)
     assert_int_equal(orders().setback_epoch, 2);
 }
 
-static void a_move_survives_each_refused_allocation(void **unused)
+TEST_WITH(a_move_survives_each_refused_allocation, NULL, NULL)
 {
-    (void)unused;
     for (long granted = 0, was_refused = 1; was_refused; granted++) {
-        void *state;
-        (void)setup(&state);
+        (void)setup(state);
         commit(100, -1);
         coordinator_leaves();
         set_back(40);
@@ -382,27 +371,6 @@ static void a_move_survives_each_refused_allocation(void **unused)
         memory_fault_arm(-1);
         assert_true(was_refused || granted > 5);
         assert_int_equal(settled_offset(), 40);
-        (void)teardown(&state);
+        (void)teardown(state);
     }
-}
-
-#define WITH_RIG(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_RIG(an_offset_waits_for_the_leader_and_moves_once),
-        WITH_RIG(a_clean_election_asks_nothing),
-        WITH_RIG(a_wrong_epoch_of_the_client_moves_nothing),
-        WITH_RIG(two_setbacks_pass_without_a_coordinator),
-        WITH_RIG(the_first_log_comes_back),
-        WITH_RIG(an_unknown_fork_is_reported),
-        WITH_RIG(a_late_commit_is_moved_again),
-        WITH_RIG(a_pending_offset_is_moved_after_its_marker),
-        WITH_RIG(an_offset_of_an_earlier_release_is_moved),
-        WITH_RIG(a_topic_is_made_anew_without_a_coordinator),
-        WITH_RIG(a_snapshot_keeps_the_setback),
-        cmocka_unit_test(a_move_survives_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

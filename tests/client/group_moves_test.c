@@ -5,10 +5,9 @@
 
 #include "handle/broker_fixture.h"
 #include "handle/groups/group_moves.h"
+#include "tests/test.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_fetch.h"
-
-#include <cmocka.h>
 
 static const char *const groups[] = {"billing", "my-group", "hello"};
 
@@ -55,7 +54,9 @@ static void commit_all(struct broker_fixture *f)
     }
 }
 
-static void offsets_are_found_after_the_change(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(offsets_are_found_after_the_change)
 {
     struct broker_fixture *f = *state;
     struct group_moves *moves;
@@ -81,12 +82,4 @@ static void offsets_are_found_after_the_change(void **state)
     simulated_executor_run_for(f->executor, 100);
     assert_true(group_moves_idle(moves));
     group_moves_free(moves);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(offsets_are_found_after_the_change),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,12 +6,11 @@
 #include "client/peer_fixture.h"
 #include "group/group.h"
 #include "page/commit_fixture.h"
+#include "tests/test.h"
 #include "wire/api_consumer_group_heartbeat.h"
 #include "wire/api_streams_group_describe.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
-
-#include <cmocka.h>
 
 static struct consumer_protocol_assignment assignment_of(struct arena *arena,
                                                          const group_description *group)
@@ -57,7 +56,7 @@ static enum error describe(struct broker_fixture *f, struct client_request *requ
 }
 
 /* No back-off lies between the requests for the types. */
-static void one_request_finds_a_group_of_any_type(void **state)
+TEST_WITH(one_request_finds_a_group_of_any_type, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -84,9 +83,8 @@ static void one_request_finds_a_group_of_any_type(void **state)
     client_request_done(&request);
 }
 
-static void a_streams_member_has_the_inputs_of_its_active_tasks(void **state)
+TEST(a_streams_member_has_the_inputs_of_its_active_tasks)
 {
-    (void)state;
     struct slice source = slice_of("orders");
     struct streams_group_describe_response_topic_info repartition = {.name = slice_of("by-user")};
     struct streams_group_describe_response_subtopology parts[] = {
@@ -129,13 +127,4 @@ static void a_streams_member_has_the_inputs_of_its_active_tasks(void **state)
     assert_int_equal(client_described_at(&request, 1, &group), ERROR_NETWORK);
     arena_done(&arena);
     arena_done(&request.arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(one_request_finds_a_group_of_any_type),
-        cmocka_unit_test(a_streams_member_has_the_inputs_of_its_active_tasks),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

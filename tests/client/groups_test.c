@@ -4,8 +4,7 @@
 
 #include "client/peer_fixture.h"
 #include "page/commit_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error run(struct broker_fixture *f, struct client_request *request)
 {
@@ -19,7 +18,9 @@ static enum error run(struct broker_fixture *f, struct client_request *request)
     return request->error;
 }
 
-static void a_group_is_described_or_not_found(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_group_is_described_or_not_found)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -36,7 +37,7 @@ static void a_group_is_described_or_not_found(void **state)
     client_request_done(&request);
 }
 
-static void offsets_come_for_one_partition_or_all(void **state)
+TEST(offsets_come_for_one_partition_or_all)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -52,13 +53,4 @@ static void offsets_come_for_one_partition_or_all(void **state)
     assert_int_equal(run(f, &request), ERROR_NONE);
     assert_int_equal(client_group_offsets(&request)->topics[0].partitions[0].committed_offset, -1);
     client_request_done(&request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_group_is_described_or_not_found),
-        WITH_BROKER(offsets_come_for_one_partition_or_all),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

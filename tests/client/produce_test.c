@@ -4,10 +4,11 @@
 
 #include "client/peer_fixture.h"
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-static void a_local_leader_stores_the_batch(void **state)
+TEST(a_local_leader_stores_the_batch)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -30,7 +31,7 @@ static void a_local_leader_stores_the_batch(void **state)
     buffer_unref(batch);
 }
 
-static void a_response_of_the_wrong_shape_is_no_answer(void **state)
+TEST(a_response_of_the_wrong_shape_is_no_answer)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -51,13 +52,4 @@ static void a_response_of_the_wrong_shape_is_no_answer(void **state)
     assert_null(client_produce_answer(&request));
     client_request_done(&request);
     f->broker.caller = NULL;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_local_leader_stores_the_batch),
-        WITH_BROKER(a_response_of_the_wrong_shape_is_no_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,9 +6,8 @@
 #include "client/produce.h"
 #include "client/producer.h"
 #include "record/build.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
-
-#include <cmocka.h>
 
 /* A Produce for partition 1 of a topic: node 2 leads it, and node 3 is next. */
 struct scene {
@@ -51,7 +50,9 @@ static void scene_end(struct scene *scene, enum error error, bool maybe_applied)
     scene->f->broker.caller = NULL;
 }
 
-static void the_call_carries_user_channel_and_limit(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(the_call_carries_user_channel_and_limit)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -68,7 +69,7 @@ static void the_call_carries_user_channel_and_limit(void **state)
     scene_end(&s, ERROR_NONE, false);
 }
 
-static void the_backoff_grows_until_the_deadline(void **state)
+TEST(the_backoff_grows_until_the_deadline)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -85,7 +86,7 @@ static void the_backoff_grows_until_the_deadline(void **state)
     scene_end(&s, ERROR_NOT_ENOUGH_REPLICAS, false);
 }
 
-static void a_lost_answer_is_remembered(void **state)
+TEST(a_lost_answer_is_remembered)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -100,7 +101,7 @@ static void a_lost_answer_is_remembered(void **state)
     scene_end(&s, ERROR_MESSAGE_TOO_LARGE, true);
 }
 
-static void a_node_that_leads_no_more_is_left(void **state)
+TEST(a_node_that_leads_no_more_is_left)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -112,7 +113,7 @@ static void a_node_that_leads_no_more_is_left(void **state)
     scene_end(&s, ERROR_NONE, true);
 }
 
-static void a_new_leader_ends_the_backoff(void **state)
+TEST(a_new_leader_ends_the_backoff)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -132,7 +133,7 @@ static void batch_done(struct client_batch *batch)
 }
 
 /* The producer has a back-off of its own. The leader changes while a call waits for a dial. */
-static void a_batch_follows_a_new_leader_at_once(void **state)
+TEST(a_batch_follows_a_new_leader_at_once)
 {
     struct scene s;
     struct batch_options options = batch_options_default();
@@ -165,7 +166,7 @@ static void a_batch_follows_a_new_leader_at_once(void **state)
     s.f->broker.caller = NULL;
 }
 
-static void an_unknown_topic_is_retried_until_it_is_deleted_here(void **state)
+TEST(an_unknown_topic_is_retried_until_it_is_deleted_here)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -178,7 +179,7 @@ static void an_unknown_topic_is_retried_until_it_is_deleted_here(void **state)
     scene_end(&s, ERROR_UNKNOWN_TOPIC_OR_PARTITION, false);
 }
 
-static void done_never_comes_from_inside(void **state)
+TEST(done_never_comes_from_inside)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -190,7 +191,7 @@ static void done_never_comes_from_inside(void **state)
     scene_end(&s, ERROR_UNKNOWN_TOPIC_OR_PARTITION, false);
 }
 
-static void a_cancelled_call_may_have_been_applied(void **state)
+TEST(a_cancelled_call_may_have_been_applied)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -200,7 +201,7 @@ static void a_cancelled_call_may_have_been_applied(void **state)
     scene_end(&s, ERROR_INTERRUPTED, true);
 }
 
-static void a_cancelled_backoff_was_not_applied(void **state)
+TEST(a_cancelled_backoff_was_not_applied)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -212,7 +213,7 @@ static void a_cancelled_backoff_was_not_applied(void **state)
     scene_end(&s, ERROR_INTERRUPTED, false);
 }
 
-static void the_caller_may_refuse_retries_and_start_again(void **state)
+TEST(the_caller_may_refuse_retries_and_start_again)
 {
     struct scene s;
     scene_begin(&s, state);
@@ -226,7 +227,7 @@ static void the_caller_may_refuse_retries_and_start_again(void **state)
     scene_end(&s, ERROR_NONE, false);
 }
 
-static void a_local_handler_is_held_to_the_limit(void **state)
+TEST(a_local_handler_is_held_to_the_limit)
 {
     struct broker_fixture *f = *state;
     struct client_request request;
@@ -256,23 +257,4 @@ static void a_local_handler_is_held_to_the_limit(void **state)
     simulated_executor_run_for(f->executor, 10);
     assert_int_equal(done, 1);
     client_request_done(&request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_call_carries_user_channel_and_limit),
-        WITH_BROKER(the_backoff_grows_until_the_deadline),
-        WITH_BROKER(a_lost_answer_is_remembered),
-        WITH_BROKER(a_node_that_leads_no_more_is_left),
-        WITH_BROKER(a_new_leader_ends_the_backoff),
-        WITH_BROKER(a_batch_follows_a_new_leader_at_once),
-        WITH_BROKER(an_unknown_topic_is_retried_until_it_is_deleted_here),
-        WITH_BROKER(done_never_comes_from_inside),
-        WITH_BROKER(a_cancelled_call_may_have_been_applied),
-        WITH_BROKER(a_cancelled_backoff_was_not_applied),
-        WITH_BROKER(the_caller_may_refuse_retries_and_start_again),
-        WITH_BROKER(a_local_handler_is_held_to_the_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

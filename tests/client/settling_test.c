@@ -9,12 +9,11 @@
 #include "handle/broker_fixture.h"
 #include "record/build.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 #include "transaction/transaction.h"
 #include "wire/api_add_partitions_to_txn.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_init_producer_id.h"
-
-#include <cmocka.h>
 
 static struct rig {
     struct broker_fixture *f;
@@ -88,6 +87,8 @@ static int teardown(void **state)
     settling_free(rig.settling);
     return broker_fixture_teardown(state);
 }
+
+FIXTURE(setup, teardown);
 
 static struct partition *orders(void)
 {
@@ -182,9 +183,8 @@ static int aborted_count(void)
     return offsets.last_stable_offset < offsets.log_end_offset ? -1 : (int)count;
 }
 
-static void the_next_commit_does_not_revive_an_aborted_transaction(void **state)
+TEST(the_next_commit_does_not_revive_an_aborted_transaction)
 {
-    (void)state;
     begin();
     assert_int_equal(end(false), 0);
     assert_int_equal(append(rig.producer_id), ERROR_NONE);
@@ -197,9 +197,8 @@ static void the_next_commit_does_not_revive_an_aborted_transaction(void **state)
     assert_int_equal(aborted_count(), 1);
 }
 
-static void an_ongoing_transaction_goes_on(void **state)
+TEST(an_ongoing_transaction_goes_on)
 {
-    (void)state;
     begin();
     assert_int_equal(append(rig.producer_id), ERROR_NONE);
     set_back();
@@ -209,9 +208,8 @@ static void an_ongoing_transaction_goes_on(void **state)
     assert_int_equal(aborted_count(), 0);
 }
 
-static void a_transaction_that_may_hold_aborted_records_cannot_commit(void **state)
+TEST(a_transaction_that_may_hold_aborted_records_cannot_commit)
 {
-    (void)state;
     begin();
     assert_int_equal(end(false), 0);
     assert_int_equal(append(rig.producer_id), ERROR_NONE);
@@ -221,33 +219,17 @@ static void a_transaction_that_may_hold_aborted_records_cannot_commit(void **sta
     assert_kafka_error(end(true), ERROR_PRODUCER_FENCED);
 }
 
-static void a_producer_of_another_cluster_is_aborted(void **state)
+TEST(a_producer_of_another_cluster_is_aborted)
 {
-    (void)state;
     assert_int_equal(append(rig.producer_id + 77), ERROR_NONE);
     set_back();
     assert_int_equal(aborted_count(), 1);
 }
 
 /* A setback of __transaction_state raises the producer ids. */
-static void a_transaction_that_its_coordinator_has_lost_is_aborted(void **state)
+TEST(a_transaction_that_its_coordinator_has_lost_is_aborted)
 {
-    (void)state;
     assert_int_equal(append(rig.producer_id), ERROR_NONE);
     propose(catalog_producer_ids_command(1, INT64_C(1) << SURVIVORS_PRODUCER_ID_BITS));
     assert_int_equal(aborted_count(), 1);
-}
-
-#define WITH_RIG(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_RIG(the_next_commit_does_not_revive_an_aborted_transaction),
-        WITH_RIG(an_ongoing_transaction_goes_on),
-        WITH_RIG(a_transaction_that_may_hold_aborted_records_cannot_commit),
-        WITH_RIG(a_producer_of_another_cluster_is_aborted),
-        WITH_RIG(a_transaction_that_its_coordinator_has_lost_is_aborted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "client/share_member_state.h"
 #include "group/group.h"
 #include "share/member_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { HELD_MAX = 16, SOON_MS = 700, LOCK_MS = 30000 };
@@ -123,7 +123,7 @@ static struct member other_member(struct share_rig *rig, int32_t max_records)
     return other;
 }
 
-static void it_acquires_what_is_wanted_and_stores_each_outcome(void **state)
+TEST(it_acquires_what_is_wanted_and_stores_each_outcome)
 {
     struct owner owner;
     struct member other = other_member(*state, 1);
@@ -140,7 +140,7 @@ static void it_acquires_what_is_wanted_and_stores_each_outcome(void **state)
     expect_state(*state, "1 1-1x2=0 2-2x1=4 4-4x1=0");
 }
 
-static void a_fetch_that_nobody_waits_for_acquires_nothing(void **state)
+TEST(a_fetch_that_nobody_waits_for_acquires_nothing)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -155,7 +155,7 @@ static void a_fetch_that_nobody_waits_for_acquires_nothing(void **state)
     owner_end(&owner, true, "");
 }
 
-static void locks_are_renewed_and_a_long_one_is_named(void **state)
+TEST(locks_are_renewed_and_a_long_one_is_named)
 {
     struct owner owner;
     struct member other = other_member(*state, 1);
@@ -169,7 +169,7 @@ static void locks_are_renewed_and_a_long_one_is_named(void **state)
     owner_end(&owner, true, "0=NONE");
 }
 
-static void without_renewals_a_record_that_timed_out_is_fetched_back(void **state)
+TEST(without_renewals_a_record_that_timed_out_is_fetched_back)
 {
     struct owner owner;
     rig_set(*state, "share.renew.acknowledge.enable", "false");
@@ -181,7 +181,7 @@ static void without_renewals_a_record_that_timed_out_is_fetched_back(void **stat
     owner_end(&owner, true, "0=NONE 1=NONE");
 }
 
-static void after_a_new_leader_only_the_record_that_another_took_is_lost(void **state)
+TEST(after_a_new_leader_only_the_record_that_another_took_is_lost)
 {
     struct owner owner;
     struct member other = other_member(*state, 1);
@@ -198,7 +198,7 @@ static void after_a_new_leader_only_the_record_that_another_took_is_lost(void **
     owner_end(&owner, true, "1=NONE 3=NONE");
 }
 
-static void a_finished_record_that_comes_back_is_not_given_again(void **state)
+TEST(a_finished_record_that_comes_back_is_not_given_again)
 {
     struct owner owner;
     struct member other = other_member(*state, 10);
@@ -214,7 +214,7 @@ static void a_finished_record_that_comes_back_is_not_given_again(void **state)
     owner_end(&owner, true, "1=NONE 2=NONE 3=NONE");
 }
 
-static void a_search_waits_until_the_leader_has_stored_its_releases(void **state)
+TEST(a_search_waits_until_the_leader_has_stored_its_releases)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -229,7 +229,7 @@ static void a_search_waits_until_the_leader_has_stored_its_releases(void **state
     owner_end(&owner, true, "1=NONE 2=NONE");
 }
 
-static void a_slow_write_costs_no_lock_and_leaves_no_doubt(void **state)
+TEST(a_slow_write_costs_no_lock_and_leaves_no_doubt)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -243,7 +243,7 @@ static void a_slow_write_costs_no_lock_and_leaves_no_doubt(void **state)
     expect_state(rig, "1 1-2x1=0");
 }
 
-static void a_search_goes_past_lower_offsets(void **state)
+TEST(a_search_goes_past_lower_offsets)
 {
     struct owner owner;
     begin(&owner, *state);
@@ -256,7 +256,7 @@ static void a_search_goes_past_lower_offsets(void **state)
     owner_end(&owner, true, "");
 }
 
-static void the_next_program_goes_on_with_the_records(void **state)
+TEST(the_next_program_goes_on_with_the_records)
 {
     struct owner owner;
     begin(&owner, *state);
@@ -277,7 +277,7 @@ static void the_next_program_goes_on_with_the_records(void **state)
 }
 
 /* The search for offset 0 acquires offset 1, which the member releases after a second. */
-static void a_fetch_does_not_overtake_the_release_of_a_spare_record(void **state)
+TEST(a_fetch_does_not_overtake_the_release_of_a_spare_record)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -299,7 +299,7 @@ static void a_fetch_does_not_overtake_the_release_of_a_spare_record(void **state
     owner_end(&owner, true, "1=NONE");
 }
 
-static void a_named_delay_holds_although_the_lock_was_lost(void **state)
+TEST(a_named_delay_holds_although_the_lock_was_lost)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -319,7 +319,7 @@ static void a_named_delay_holds_although_the_lock_was_lost(void **state)
 }
 
 /* The leader is replaced after each step of the release in turn. */
-static void a_named_delay_holds_whenever_the_leader_changes(void **state)
+TEST(a_named_delay_holds_whenever_the_leader_changes)
 {
     struct share_rig *rig = *state;
     bool was_answered = false;
@@ -351,7 +351,7 @@ static void a_named_delay_holds_whenever_the_leader_changes(void **state)
     }
 }
 
-static void with_a_delay_an_unread_record_keeps_its_delivery(void **state)
+TEST(with_a_delay_an_unread_record_keeps_its_delivery)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -363,7 +363,7 @@ static void with_a_delay_an_unread_record_keeps_its_delivery(void **state)
     assert_string_equal(member_fetch(&other), "0:2-2x1");
 }
 
-static void a_full_group_still_gives_records(void **state)
+TEST(a_full_group_still_gives_records)
 {
     struct share_rig *rig = *state;
     struct owner first, second;
@@ -376,7 +376,7 @@ static void a_full_group_still_gives_records(void **state)
     owner_end(&first, true, "0=NONE 1=NONE 2=NONE");
 }
 
-static void the_deletion_of_the_topic_ends_it(void **state)
+TEST(the_deletion_of_the_topic_ends_it)
 {
     struct share_rig *rig = *state;
     struct owner owner;
@@ -388,7 +388,7 @@ static void the_deletion_of_the_topic_ends_it(void **state)
 }
 
 /* The fetch may acquire the record again, and the release would end that lock. */
-static void an_unsure_release_never_runs_beside_a_fetch(void **state)
+TEST(an_unsure_release_never_runs_beside_a_fetch)
 {
     struct owner owner;
     struct share_rig *rig = *state;
@@ -410,7 +410,7 @@ static void an_unsure_release_never_runs_beside_a_fetch(void **state)
     owner_end(&owner, true, "2=NONE 0=NONE 3=NONE");
 }
 
-static void records_of_a_session_that_fails_during_their_decoding_are_not_sure(void **state)
+TEST(records_of_a_session_that_fails_during_their_decoding_are_not_sure)
 {
     struct owner owner;
     struct share_rig *rig = *state;
@@ -428,7 +428,7 @@ static void records_of_a_session_that_fails_during_their_decoding_are_not_sure(v
 }
 
 /* A record whose answer was lost comes again when its lock has timed out. */
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct share_rig *rig = *state;
     for (long countdown = 0, fired = 1; fired; countdown++) {
@@ -467,30 +467,4 @@ static int queue_setup(void **state)
     return 0;
 }
 
-#define WITH_QUEUE(name) cmocka_unit_test_setup_teardown(name, queue_setup, share_rig_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_QUEUE(it_acquires_what_is_wanted_and_stores_each_outcome),
-        WITH_QUEUE(a_fetch_that_nobody_waits_for_acquires_nothing),
-        WITH_QUEUE(locks_are_renewed_and_a_long_one_is_named),
-        WITH_QUEUE(without_renewals_a_record_that_timed_out_is_fetched_back),
-        WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
-        WITH_QUEUE(a_finished_record_that_comes_back_is_not_given_again),
-        WITH_QUEUE(a_search_waits_until_the_leader_has_stored_its_releases),
-        WITH_QUEUE(a_slow_write_costs_no_lock_and_leaves_no_doubt),
-        WITH_QUEUE(a_search_goes_past_lower_offsets),
-        WITH_QUEUE(the_next_program_goes_on_with_the_records),
-        WITH_QUEUE(a_fetch_does_not_overtake_the_release_of_a_spare_record),
-        WITH_QUEUE(a_named_delay_holds_although_the_lock_was_lost),
-        WITH_QUEUE(a_named_delay_holds_whenever_the_leader_changes),
-        WITH_QUEUE(with_a_delay_an_unread_record_keeps_its_delivery),
-        WITH_QUEUE(a_full_group_still_gives_records),
-        WITH_QUEUE(the_deletion_of_the_topic_ends_it),
-        WITH_QUEUE(every_allocation_may_fail),
-        WITH_QUEUE(an_unsure_release_never_runs_beside_a_fetch),
-        WITH_QUEUE(records_of_a_session_that_fails_during_their_decoding_are_not_sure),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+FIXTURE(queue_setup, share_rig_teardown);

@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "client/peer_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Partitions 0, 1 and 2 of a topic, led by nodes 1, 2 and 3. Node 3 is next for partition 1. */
 struct scene {
@@ -63,7 +62,9 @@ static void answer_unsettled_until_done(struct scene *scene)
     }
 }
 
-static void a_partition_that_moves_is_requested_of_its_next_leader(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_partition_that_moves_is_requested_of_its_next_leader)
 {
     struct scene s;
     scene_begin(&s, state, 0, 4);
@@ -80,7 +81,7 @@ static void a_partition_that_moves_is_requested_of_its_next_leader(void **state)
     scene_end(&s);
 }
 
-static void an_unsettled_end_is_waited_for(void **state)
+TEST(an_unsettled_end_is_waited_for)
 {
     struct scene s;
     scene_begin(&s, state, 1, 1);
@@ -92,7 +93,7 @@ static void an_unsettled_end_is_waited_for(void **state)
     scene_end(&s);
 }
 
-static void an_end_that_stays_unsettled_is_shown(void **state)
+TEST(an_end_that_stays_unsettled_is_shown)
 {
     struct scene s;
     scene_begin(&s, state, 1, 1);
@@ -102,7 +103,7 @@ static void an_end_that_stays_unsettled_is_shown(void **state)
     scene_end(&s);
 }
 
-static void an_end_that_stays_unsettled_is_not_acted_on(void **state)
+TEST(an_end_that_stays_unsettled_is_not_acted_on)
 {
     struct scene s;
     scene_begin(&s, state, 1, 1);
@@ -115,7 +116,7 @@ static void an_end_that_stays_unsettled_is_not_acted_on(void **state)
 }
 
 /* Node 1 has a record that it did not commit as a follower; node 2 may have. */
-static void a_new_leader_says_that_it_is_unsettled(void **state)
+TEST(a_new_leader_says_that_it_is_unsettled)
 {
     struct scene s;
     scene_begin(&s, state, 0, 1);
@@ -141,7 +142,7 @@ static void a_new_leader_says_that_it_is_unsettled(void **state)
     scene_end(&s);
 }
 
-static void without_memory_each_partition_has_an_answer_or_says_so(void **state)
+TEST(without_memory_each_partition_has_an_answer_or_says_so)
 {
     struct broker_fixture *f = *state;
     struct uuid topic_id = fixture_topic(f, "orders", 2)->id;
@@ -168,7 +169,7 @@ static void without_memory_each_partition_has_an_answer_or_says_so(void **state)
     }
 }
 
-static void requests_are_sent_in_turns_until_the_cancel(void **state)
+TEST(requests_are_sent_in_turns_until_the_cancel)
 {
     struct scene s;
     scene_begin(&s, state, 1, 2);
@@ -179,18 +180,4 @@ static void requests_are_sent_in_turns_until_the_cancel(void **state)
     simulated_executor_run_for(s.f->executor, 10);
     assert_int_equal(s.stats.each[1].error, ERROR_INTERRUPTED);
     scene_end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_partition_that_moves_is_requested_of_its_next_leader),
-        WITH_BROKER(an_unsettled_end_is_waited_for),
-        WITH_BROKER(an_end_that_stays_unsettled_is_shown),
-        WITH_BROKER(an_end_that_stays_unsettled_is_not_acted_on),
-        WITH_BROKER(a_new_leader_says_that_it_is_unsettled),
-        WITH_BROKER(without_memory_each_partition_has_an_answer_or_says_so),
-        WITH_BROKER(requests_are_sent_in_turns_until_the_cancel),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,10 +3,11 @@
 #include "handle/ask/target.h"
 
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-static void coordinators_are_found_once_their_topics_exist(void **state)
+TEST(coordinators_are_found_once_their_topics_exist)
 {
     struct broker_fixture *f = *state;
     struct client_route route;
@@ -28,7 +29,7 @@ static void coordinators_are_found_once_their_topics_exist(void **state)
     assert_true(client_groups_exist(&f->broker));
 }
 
-static void a_leader_comes_with_its_epoch(void **state)
+TEST(a_leader_comes_with_its_epoch)
 {
     struct broker_fixture *f = *state;
     struct client_route route;
@@ -40,13 +41,4 @@ static void a_leader_comes_with_its_epoch(void **state)
     target.partition = 3;
     assert_int_equal(client_target_find(&f->broker, &target, &route),
                      ERROR_UNKNOWN_TOPIC_OR_PARTITION);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(coordinators_are_found_once_their_topics_exist),
-        WITH_BROKER(a_leader_comes_with_its_epoch),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Files as people save them give their own values, or a refusal with the line and the remedy. */
 #include "base/memory.h"
 #include "commands/load/ledger.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -69,7 +69,7 @@ static void examples_check(const struct example *examples, size_t count)
 
 #define CHECK_ALL(examples) examples_check(examples, sizeof(examples) / sizeof(examples)[0])
 
-static void values_of_csv_keep_their_text(void **state)
+TEST(values_of_csv_keep_their_text)
 {
     static const struct example examples[] = {
         ROW("a,b,c,d,e,f,g\n007,0x1F,1e5,1.10,9007199254740993,NULL, {} \n",
@@ -95,13 +95,12 @@ static void values_of_csv_keep_their_text(void **state)
         ROW("a,b\n\"x\"\"\",1\n", "x'={'a':'x\\'','b':'1'}", .options.key = "a"),
         ROW("[a],b\n1,2\n", "{'[a]':'1','b':'2'}", .name = "f.csv"),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
 #define START "a,b\n1,\"two\r\nlines\"\r\r\n"
 
-static void a_mistake_in_csv_is_named_with_its_line(void **state)
+TEST(a_mistake_in_csv_is_named_with_its_line)
 {
     static const struct example examples[] = {
         ROW(START "1\n3,4\n", "!line 5: expected 2 fields, found 1"),
@@ -120,11 +119,10 @@ static void a_mistake_in_csv_is_named_with_its_line(void **state)
         ROW(START, "!the key c is none of the columns: a, b", .options.key = "c"),
         ROW(START, "!no row behind the skipped lines", SKIP(9)),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
-static void a_doubt_names_the_option_that_decides(void **state)
+TEST(a_doubt_names_the_option_that_decides)
 {
     static const struct example examples[] = {
         ROW("a;b, EUR\nx;1,50\n", "!two separators fit"),
@@ -151,7 +149,6 @@ static void a_doubt_names_the_option_that_decides(void **state)
         ROW("a,2021,2022,2023\nx,1,2,3\n", "{'a':'x','2021':'1','2022':'2','2023':'3'}"),
         ROW(",a\nx,y\n", "{'column0':'x','a':'y'}"),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
@@ -159,7 +156,7 @@ static void a_doubt_names_the_option_that_decides(void **state)
 #define TWENTY(row) FIVE(row row row row)
 #define DOUBT "!line 1: this seems to be data"
 
-static void a_first_row_with_numbers_is_taken_only_with_proof(void **state)
+TEST(a_first_row_with_numbers_is_taken_only_with_proof)
 {
     static const struct example examples[] = {
         ROW("1.5,7,2\n-2.25,1,3\n", "{'column0':'1.5','column1':'7','column2':'2'}"
@@ -187,13 +184,12 @@ static void a_first_row_with_numbers_is_taken_only_with_proof(void **state)
         ROW("x,2018\n" TWENTY("x,1.5\n"), DOUBT),
         ROW("Orwell,1984\n" TWENTY("Austen,Emma\n"), DOUBT),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
 #define GZIP_START "\x1f\x8b\x08\0\0\0\0\0\0\x03\x4b\xe4\x32\xe4\x02\0"
 
-static void encodings_are_read_and_other_formats_are_named(void **state)
+TEST(encodings_are_read_and_other_formats_are_named)
 {
     static const struct example examples[] = {
         ROW("\xff\xfe"
@@ -216,11 +212,10 @@ static void encodings_are_read_and_other_formats_are_named(void **state)
         ROW("\n<!DOCTYPE html>\n<p>", "!this is HTML"),
         ROW(" \n", "!it is empty"),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
-static void rows_of_json_keep_their_spelling(void **state)
+TEST(rows_of_json_keep_their_spelling)
 {
     static const struct example examples[] = {
         ROW("[{\"a.b\":12345678901234567890123,\"c\":[1.10,1e5,-0,null],\"\":\"]\\\"\\\\\"}]",
@@ -260,7 +255,6 @@ static void rows_of_json_keep_their_spelling(void **state)
         ROW("[{\"a\":null}]", "!the key a is empty or missing", .options.key = "a"),
         ROW("[{\"a\":[]}]", "!neither text nor a number", .options.key = "a"),
     };
-    (void)state;
     CHECK_ALL(examples);
 }
 
@@ -276,10 +270,9 @@ static void long_check(const char *start, int byte, size_t size, const char *end
     memory_free(bytes);
 }
 
-static void a_row_has_a_limit(void **state)
+TEST(a_row_has_a_limit)
 {
     const size_t size = LOAD_ROW_BYTES_MAX + 4 * LOAD_READ_BYTES;
-    (void)state;
     long_check("a,b\n1,\"", 'x', size, "\n",
                "!line 2: a quote is not closed, or the row is longer");
     long_check("a,b\n1,", 'x', size, "\n", "!line 2: the row is longer than 8 MiB");
@@ -293,14 +286,13 @@ static void a_row_has_a_limit(void **state)
 #define ZEROS " crc=0/0 run=0/0 offsets=0/0 key=0 text=0 stem=0/0"
 
 /* Clusters hold these names and texts, so a change would load finished files again. */
-static void the_ledger_stays_as_released(void **state)
+TEST(the_ledger_stays_as_released)
 {
     const struct example example = ROW("a,b\nx,1\n", "", .options.key = "a");
     struct load_source source;
     struct ledger_groups groups;
     struct ledger_entry back;
     char text[LEDGER_TEXT_BYTES];
-    (void)state;
     assert_true(source_make(&source, &example, LOAD_READ_BYTES) && load_source_next(&source));
     const struct ledger_entry entry = {
         source.digest, {{5, 0xabc}, 1, 2, 3, 4}, {6, {7, 16}}, UINT64_MAX};
@@ -320,11 +312,10 @@ static void the_ledger_stays_as_released(void **state)
     load_source_close(&source);
 }
 
-static void a_lack_of_memory_is_a_refusal(void **state)
+TEST(a_lack_of_memory_is_a_refusal)
 {
     static const struct example examples[] = {ROW("a,a,\n\"x\"\"\",1,2\n", "", .options.key = "a"),
                                               ROW("[{\"a\":\"x\"}]", "", .options.key = "a")};
-    (void)state;
     for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++) {
         bool has_fired = true;
         for (long granted = 0; has_fired; granted++) {
@@ -339,20 +330,4 @@ static void a_lack_of_memory_is_a_refusal(void **state)
             load_source_close(&source);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_of_csv_keep_their_text),
-        cmocka_unit_test(a_mistake_in_csv_is_named_with_its_line),
-        cmocka_unit_test(a_doubt_names_the_option_that_decides),
-        cmocka_unit_test(a_first_row_with_numbers_is_taken_only_with_proof),
-        cmocka_unit_test(encodings_are_read_and_other_formats_are_named),
-        cmocka_unit_test(rows_of_json_keep_their_spelling),
-        cmocka_unit_test(a_row_has_a_limit),
-        cmocka_unit_test(the_ledger_stays_as_released),
-        cmocka_unit_test(a_lack_of_memory_is_a_refusal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

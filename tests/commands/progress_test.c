@@ -2,15 +2,13 @@
 /* The line that says how far a command is. */
 #include "commands/backup/progress.h"
 #include "commands/pipe/progress.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void the_time_left_follows_from_what_was_seen(void **state)
+TEST(the_time_left_follows_from_what_was_seen)
 {
     const int64_t mib = 1 << 20;
     struct progress progress = {0};
     char line[PROGRESS_BYTES];
-    (void)state;
     /* It joins a restore that is under way: the first bytes say nothing about the rate. */
     progress_text(&progress, 5000, "a", 512 * mib, 2048 * mib, line);
     assert_string_equal(line, "a, 512.0 MiB of 2.0 GiB (25%)");
@@ -26,12 +24,11 @@ static void the_time_left_follows_from_what_was_seen(void **state)
     assert_string_equal(line, "preparing");
 }
 
-static void a_pipe_shows_the_rate_of_the_last_seconds(void **state)
+TEST(a_pipe_shows_the_rate_of_the_last_seconds)
 {
     struct pipe_progress progress = {0};
     struct pipe_counts counts = {.lag = -1};
     char line[PROGRESS_BYTES];
-    (void)state;
     pipe_progress_text(&progress, 1000, &counts, line);
     assert_string_equal(line, "0 in, 0 out, 0 dead, waiting for partitions");
     counts = (struct pipe_counts){.read = 1, .lag = -1, .partitions = 1};
@@ -43,11 +40,4 @@ static void a_pipe_shows_the_rate_of_the_last_seconds(void **state)
     for (int64_t i = 1; i < PIPE_PROGRESS_SAMPLES; i++)
         pipe_progress_text(&progress, 6000 + i * PIPE_PROGRESS_MS, &counts, line);
     assert_string_equal(line, "1500 in, 20 out, 1 dead, 0 records/s, lag 80, 6 partitions");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_time_left_follows_from_what_was_seen),
-                                       cmocka_unit_test(a_pipe_shows_the_rate_of_the_last_seconds)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules over several keys. */
 #include "config/config.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void refuses_together(enum config_scope scope, const char *key, const char *value,
                              const char *other_key, const char *other_value)
@@ -23,18 +22,16 @@ static void refuses_together(enum config_scope scope, const char *key, const cha
 }
 
 /* The defaults agree with each other. */
-static void the_defaults_pass(void **state)
+TEST(the_defaults_pass)
 {
-    (void)state;
     char reason[CONFIG_REASON_BYTES];
     assert_int_equal(config_topic_check(NULL, NULL, reason), ERROR_NONE);
     assert_int_equal(config_node_check(NULL, reason), ERROR_NONE);
 }
 
 /* Values that are fine alone and make no sense together. */
-static void contradictions_are_refused(void **state)
+TEST(contradictions_are_refused)
 {
-    (void)state;
     refuses_together(CONFIG_TOPIC, "min.compaction.lag.ms", "10", "max.compaction.lag.ms", "9");
     refuses_together(CONFIG_NODE, "group.min.session.timeout.ms", "1800001", NULL, NULL);
     refuses_together(CONFIG_NODE, "replica.fetch.wait.max.ms", "30001", NULL, NULL);
@@ -44,17 +41,6 @@ static void contradictions_are_refused(void **state)
 }
 
 /* A Kafka quorum of several nodes must not quietly become a cluster of one. */
-static void several_controllers_are_refused(void **state)
+TEST(several_controllers_are_refused)
 {
-    (void)state;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_defaults_pass),
-        cmocka_unit_test(contradictions_are_refused),
-        cmocka_unit_test(several_controllers_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* Keys of Apache Kafka that have no use here: passed over, or refused where they protect something.
  */
 #include "config/config.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void is(const char *key, const char *value, enum config_foreign expected)
 {
@@ -12,9 +11,8 @@ static void is(const char *key, const char *value, enum config_foreign expected)
     assert_int_equal(why != NULL, expected >= CONFIG_FOREIGN_REFUSED);
 }
 
-static void what_protects_nothing_is_passed_over(void **state)
+TEST(what_protects_nothing_is_passed_over)
 {
-    (void)state;
     is("ssl.provider", "SunJSSE", CONFIG_FOREIGN_UNUSED);
     is("listener.name.external.sasl.enabled.mechanisms", "PLAIN", CONFIG_FOREIGN_UNUSED);
     is("zookeeper.connect", "localhost:2181", CONFIG_FOREIGN_UNUSED);
@@ -22,9 +20,8 @@ static void what_protects_nothing_is_passed_over(void **state)
     is("port", "9092", CONFIG_FOREIGN_UNUSED);
 }
 
-static void what_protects_is_refused(void **state)
+TEST(what_protects_is_refused)
 {
-    (void)state;
     is("create.topic.policy.class.name", "org.example.Policy", CONFIG_FOREIGN_REFUSED);
     is("port", "9093", CONFIG_FOREIGN_REFUSED);
     is("principal.builder.class", "org.example.Names", CONFIG_FOREIGN_UNSAFE);
@@ -36,19 +33,10 @@ static void what_protects_is_refused(void **state)
 }
 
 /* A misspelt key is none of Kafka's. Nor is a key whose feature is here. */
-static void others_are_unknown(void **state)
+TEST(others_are_unknown)
 {
-    (void)state;
     is("log.retention.mss", "5", CONFIG_FOREIGN_NONE);
     is("ssl.keystore.location", "/etc/keystore", CONFIG_FOREIGN_NONE);
     is("ssl", "5", CONFIG_FOREIGN_NONE);
     is("", "5", CONFIG_FOREIGN_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_protects_nothing_is_passed_over),
-                                       cmocka_unit_test(what_protects_is_refused),
-                                       cmocka_unit_test(others_are_unknown)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

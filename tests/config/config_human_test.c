@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Values with units, as people type them. */
 #include "config/config.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void reads(const char *key, const char *text, const char *expected)
 {
@@ -12,9 +11,8 @@ static void reads(const char *key, const char *text, const char *expected)
     assert_string_equal(config_from_human(row, text, number), expected);
 }
 
-static void units_become_numbers(void **state)
+TEST(units_become_numbers)
 {
-    (void)state;
     reads("log.retention.ms", "7d", "604800000");
     reads("log.retention.ms", " 90 Minutes ", "5400000");
     reads("log.retention.ms", "250ms", "250");
@@ -26,9 +24,8 @@ static void units_become_numbers(void **state)
 }
 
 /* What has no unit, the wrong one, or does not come out even is left to the check of values. */
-static void everything_else_stays(void **state)
+TEST(everything_else_stays)
 {
-    (void)state;
     static const char *const texts[] = {
         "604800000", "-1",  "7x",  "7 d h",          "d",
         "",          "-1d", "7,d", "9999999999999w", "99999999999999999999",
@@ -39,11 +36,4 @@ static void everything_else_stays(void **state)
     reads("log.retention.bytes", "7d", "7d");
     reads("num.partitions", "3k", "3k");
     reads("broker.rack", "7d", "7d");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(units_become_numbers),
-                                       cmocka_unit_test(everything_else_stays)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

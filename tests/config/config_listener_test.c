@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys that are set for one listener. */
 #include "config/config.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void the_listeners_own_value_counts_first(void **state)
+TEST(the_listeners_own_value_counts_first)
 {
-    (void)state;
     struct config_set *set;
     char reason[CONFIG_REASON_BYTES];
     const char *key = "connections.max.reauth.ms";
@@ -21,9 +19,8 @@ static void the_listeners_own_value_counts_first(void **state)
     config_set_free(set);
 }
 
-static void only_some_keys_are_for_one_listener(void **state)
+TEST(only_some_keys_are_for_one_listener)
 {
-    (void)state;
     const struct config_row *row =
         config_find_for_listener("listener.name.a.b.plain.sasl.jaas.config");
     assert_non_null(row);
@@ -34,13 +31,4 @@ static void only_some_keys_are_for_one_listener(void **state)
                                          "listener.name.x.log.dirs", "listener.name.x.unknown"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         assert_null(config_find_for_listener(others[i]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_listeners_own_value_counts_first),
-        cmocka_unit_test(only_some_keys_are_for_one_listener),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,22 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table itself: no row contradicts another or its own default. */
 #include "config/config.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 /* A key appears once in a scope. */
-static void no_key_appears_twice(void **state)
+TEST(no_key_appears_twice)
 {
-    (void)state;
     for (uint32_t i = 0; i < config_row_count; i++)
         assert_ptr_equal(config_find(config_rows[i].scope, config_rows[i].key), &config_rows[i]);
 }
 
 /* What a row says when nothing is set would itself be accepted. */
-static void every_default_passes_its_own_check(void **state)
+TEST(every_default_passes_its_own_check)
 {
-    (void)state;
     for (uint32_t i = 0; i < config_row_count; i++) {
         char reason[CONFIG_REASON_BYTES] = "";
         const struct config_row *row = &config_rows[i];
@@ -26,9 +24,8 @@ static void every_default_passes_its_own_check(void **state)
 }
 
 /* A topic key and the node key it falls back to agree in type, bounds, choices and default. */
-static void a_synonym_is_a_node_key_of_the_same_kind(void **state)
+TEST(a_synonym_is_a_node_key_of_the_same_kind)
 {
-    (void)state;
     for (uint32_t i = 0; i < config_row_count; i++) {
         const struct config_row *row = &config_rows[i];
         if (row->synonym == NULL || row->scope == CONFIG_GROUP)
@@ -46,9 +43,8 @@ static void a_synonym_is_a_node_key_of_the_same_kind(void **state)
     }
 }
 
-static void a_groups_number_has_the_default_and_bounds_of_node_keys(void **state)
+TEST(a_groups_number_has_the_default_and_bounds_of_node_keys)
 {
-    (void)state;
     for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
         if (row->scope != CONFIG_GROUP || row->type != CONFIG_INT || row->synonym == NULL)
             continue;
@@ -63,9 +59,8 @@ static void a_groups_number_has_the_default_and_bounds_of_node_keys(void **state
 }
 
 /* Help is a sentence, so --help=config reads like one. */
-static void every_row_says_what_it_is_for(void **state)
+TEST(every_row_says_what_it_is_for)
 {
-    (void)state;
     for (uint32_t i = 0; i < config_row_count; i++) {
         size_t size = strlen(config_rows[i].help);
         assert_true(size > 10);
@@ -74,9 +69,8 @@ static void every_row_says_what_it_is_for(void **state)
 }
 
 /* The keys of Kafka 4.3's own config/server.properties are all known. */
-static void knows_the_keys_of_kafkas_shipped_file(void **state)
+TEST(knows_the_keys_of_kafkas_shipped_file)
 {
-    (void)state;
     static const char *const keys[] = {
         "process.roles",
         "node.id",
@@ -109,17 +103,4 @@ static void knows_the_keys_of_kafkas_shipped_file(void **state)
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
         if (config_find(CONFIG_NODE, keys[i]) == NULL)
             fail_msg("%s is missing", keys[i]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_key_appears_twice),
-        cmocka_unit_test(every_default_passes_its_own_check),
-        cmocka_unit_test(a_synonym_is_a_node_key_of_the_same_kind),
-        cmocka_unit_test(a_groups_number_has_the_default_and_bounds_of_node_keys),
-        cmocka_unit_test(every_row_says_what_it_is_for),
-        cmocka_unit_test(knows_the_keys_of_kafkas_shipped_file),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Sets of values, and which of several keys is in force. */
 #include "base/memory.h"
 #include "config/config.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static struct config_set *set_new(void)
@@ -33,9 +33,8 @@ static void assert_holds(const struct config_set *set, const char *expected)
 }
 
 /* Values come back in key order, the last one put, without blanks around them. */
-static void a_set_keeps_the_last_value_in_key_order(void **state)
+TEST(a_set_keeps_the_last_value_in_key_order)
 {
-    (void)state;
     struct config_set *set = set_new();
 
     put(set, CONFIG_TOPIC, "segment.ms", "5");
@@ -52,9 +51,8 @@ static void a_set_keeps_the_last_value_in_key_order(void **state)
 }
 
 /* A refused value leaves the set as it was and says why. */
-static void a_refused_value_changes_nothing(void **state)
+TEST(a_refused_value_changes_nothing)
 {
-    (void)state;
     struct config_set *set = set_new();
     char reason[CONFIG_REASON_BYTES];
 
@@ -70,9 +68,8 @@ static void a_refused_value_changes_nothing(void **state)
 }
 
 /* Nothing set anywhere: the default, and every reader takes NULL for an empty set. */
-static void an_empty_set_gives_defaults(void **state)
+TEST(an_empty_set_gives_defaults)
 {
-    (void)state;
     enum config_source source;
     assert_string_equal(config_topic_value(NULL, NULL, "retention.ms", &source), "-1");
     assert_int_equal(source, CONFIG_SOURCE_DEFAULT);
@@ -87,9 +84,8 @@ static void an_empty_set_gives_defaults(void **state)
 }
 
 /* The topic's own value beats the node's, which beats the default. */
-static void a_topic_value_comes_from_the_nearest_place(void **state)
+TEST(a_topic_value_comes_from_the_nearest_place)
 {
-    (void)state;
     struct config_set *node = set_new();
     struct config_set *topic = set_new();
     enum config_source source;
@@ -107,9 +103,8 @@ static void a_topic_value_comes_from_the_nearest_place(void **state)
 }
 
 /* Kafka's order: milliseconds, else minutes, else hours, else the default. */
-static void retention_is_the_finest_unit_that_is_set(void **state)
+TEST(retention_is_the_finest_unit_that_is_set)
 {
-    (void)state;
     struct config_set *node = set_new();
 
     put(node, CONFIG_NODE, "log.retention.hours", "168");
@@ -133,9 +128,8 @@ static void retention_is_the_finest_unit_that_is_set(void **state)
 }
 
 /* Text keys fall back as they are, and the fallbacks are named for DescribeConfigs. */
-static void text_keys_fall_back_too(void **state)
+TEST(text_keys_fall_back_too)
 {
-    (void)state;
     struct config_set *node = set_new();
     put(node, CONFIG_NODE, "log.dir", "/data");
     put(node, CONFIG_NODE, "broker.id", "7");
@@ -149,9 +143,8 @@ static void text_keys_fall_back_too(void **state)
 }
 
 /* Layers put over each other give the effective set. */
-static void a_merge_lets_the_later_win(void **state)
+TEST(a_merge_lets_the_later_win)
 {
-    (void)state;
     struct config_set *to = set_new();
     struct config_set *from = set_new();
     put(to, CONFIG_NODE, "log.retention.ms", "1");
@@ -168,9 +161,8 @@ static void a_merge_lets_the_later_win(void **state)
 }
 
 /* With every allocation refused in turn, the set keeps what it held and says so. */
-static void a_refused_heap_changes_nothing(void **state)
+TEST(a_refused_heap_changes_nothing)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         struct config_set *set = set_new();
         char reason[CONFIG_REASON_BYTES];
@@ -194,19 +186,4 @@ static void a_refused_heap_changes_nothing(void **state)
         assert_string_equal(config_set_get(set, "retention.ms"), "1");
         config_set_free(set);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_set_keeps_the_last_value_in_key_order),
-        cmocka_unit_test(a_refused_value_changes_nothing),
-        cmocka_unit_test(an_empty_set_gives_defaults),
-        cmocka_unit_test(a_topic_value_comes_from_the_nearest_place),
-        cmocka_unit_test(retention_is_the_finest_unit_that_is_set),
-        cmocka_unit_test(text_keys_fall_back_too),
-        cmocka_unit_test(a_merge_lets_the_later_win),
-        cmocka_unit_test(a_refused_heap_changes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

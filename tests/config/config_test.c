@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finding keys, and checking values against their rows. */
 #include "config/config.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error check(enum config_scope scope, const char *key, const char *value, char *reason)
 {
@@ -27,9 +26,8 @@ static void refuses(enum config_scope scope, const char *key, const char *value,
 }
 
 /* The same key is one row for topics and another for nodes. */
-static void a_key_is_found_in_its_scope_only(void **state)
+TEST(a_key_is_found_in_its_scope_only)
 {
-    (void)state;
     assert_int_equal(config_find(CONFIG_TOPIC, "topicfs.durability")->scope, CONFIG_TOPIC);
     assert_int_equal(config_find(CONFIG_NODE, "topicfs.durability")->scope, CONFIG_NODE);
     assert_null(config_find(CONFIG_NODE, "retention.ms"));
@@ -38,9 +36,8 @@ static void a_key_is_found_in_its_scope_only(void **state)
 }
 
 /* A typing mistake leads to the key that was meant. */
-static void the_nearest_key_is_the_one_meant(void **state)
+TEST(the_nearest_key_is_the_one_meant)
 {
-    (void)state;
     assert_string_equal(config_nearest(CONFIG_TOPIC, "retension.ms"), "retention.ms");
     assert_string_equal(config_nearest(CONFIG_NODE, "log.dir.s"), "log.dirs");
     assert_string_equal(config_nearest(CONFIG_NODE, "listner"), "listeners");
@@ -50,9 +47,8 @@ static void the_nearest_key_is_the_one_meant(void **state)
 }
 
 /* A key of any length may be asked about. */
-static void the_nearest_key_of_a_huge_one_is_still_found(void **state)
+TEST(the_nearest_key_of_a_huge_one_is_still_found)
 {
-    (void)state;
     char huge[5000];
     memset(huge, 'x', sizeof huge);
     huge[sizeof huge - 1] = '\0';
@@ -60,9 +56,8 @@ static void the_nearest_key_of_a_huge_one_is_still_found(void **state)
 }
 
 /* Whole numbers: bounds of the row, then of the type, and nothing but digits. */
-static void numbers_are_bounded(void **state)
+TEST(numbers_are_bounded)
 {
-    (void)state;
     accepts(CONFIG_TOPIC, "retention.ms", "-1");
     accepts(CONFIG_TOPIC, "retention.ms", " 9223372036854775807 ");
     accepts(CONFIG_TOPIC, "segment.bytes", "1048576");
@@ -80,18 +75,16 @@ static void numbers_are_bounded(void **state)
 }
 
 /* A retention of 0 is Kafka's "delete at once" for a topic, and a mistake for a node. */
-static void a_node_retention_of_zero_is_refused(void **state)
+TEST(a_node_retention_of_zero_is_refused)
 {
-    (void)state;
     accepts(CONFIG_TOPIC, "retention.ms", "0");
     refuses(CONFIG_NODE, "log.retention.ms", "0", "must be -1 or at least 1");
     refuses(CONFIG_NODE, "log.retention.hours", "0", "must be -1 or at least 1");
 }
 
 /* Fractions, and the words that strtod would take but Kafka's users do not mean. */
-static void doubles_are_bounded(void **state)
+TEST(doubles_are_bounded)
 {
-    (void)state;
     accepts(CONFIG_TOPIC, "min.cleanable.dirty.ratio", "0.01");
     accepts(CONFIG_TOPIC, "min.cleanable.dirty.ratio", "1");
     refuses(CONFIG_TOPIC, "min.cleanable.dirty.ratio", "1.01", "must be at most 1");
@@ -101,9 +94,8 @@ static void doubles_are_bounded(void **state)
 }
 
 /* Booleans in any case, as ConfigDef reads them. */
-static void booleans_are_true_or_false(void **state)
+TEST(booleans_are_true_or_false)
 {
-    (void)state;
     accepts(CONFIG_NODE, "topicfs.insecure", "TRUE");
     accepts(CONFIG_NODE, "topicfs.insecure", " false");
     refuses(CONFIG_NODE, "topicfs.insecure", "yes", "must be true or false");
@@ -111,9 +103,8 @@ static void booleans_are_true_or_false(void **state)
 }
 
 /* Lists and strings hold what their row allows, lists nothing twice. */
-static void choices_are_enforced(void **state)
+TEST(choices_are_enforced)
 {
-    (void)state;
     accepts(CONFIG_TOPIC, "cleanup.policy", "compact, delete");
     accepts(CONFIG_TOPIC, "cleanup.policy", "");
     accepts(CONFIG_TOPIC, "compression.type", "zstd");
@@ -126,9 +117,8 @@ static void choices_are_enforced(void **state)
 }
 
 /* Values are data only: what other brokers would load or look up is refused or inert. */
-static void hostile_values_are_data(void **state)
+TEST(hostile_values_are_data)
 {
-    (void)state;
     refuses(CONFIG_TOPIC, "compression.type", "${jndi:ldap://x/a}",
             "must be one of uncompressed,zstd,lz4,snappy,gzip,producer");
     refuses(CONFIG_TOPIC, "retention.ms", "$(reboot)", "must be a whole number");
@@ -136,9 +126,8 @@ static void hostile_values_are_data(void **state)
 }
 
 /* Elements come trimmed, empty ones not at all. */
-static void a_list_gives_its_elements(void **state)
+TEST(a_list_gives_its_elements)
 {
-    (void)state;
     const char *list = " a ,, b,c , ";
     struct slice element;
     assert_true(config_list_next(&list, &element));
@@ -149,21 +138,4 @@ static void a_list_gives_its_elements(void **state)
     assert_true(slice_equals_text(element, "c"));
     assert_false(config_list_next(&list, &element));
     assert_false(config_list_next(&list, &element));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_is_found_in_its_scope_only),
-        cmocka_unit_test(the_nearest_key_is_the_one_meant),
-        cmocka_unit_test(the_nearest_key_of_a_huge_one_is_still_found),
-        cmocka_unit_test(numbers_are_bounded),
-        cmocka_unit_test(a_node_retention_of_zero_is_refused),
-        cmocka_unit_test(doubles_are_bounded),
-        cmocka_unit_test(booleans_are_true_or_false),
-        cmocka_unit_test(choices_are_enforced),
-        cmocka_unit_test(hostile_values_are_data),
-        cmocka_unit_test(a_list_gives_its_elements),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

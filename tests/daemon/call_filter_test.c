@@ -1,26 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Calls that do nothing, and succeed for any user, fail under the filter. */
 #include "daemon/call_filter.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <sched.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-static void denied_calls_fail_and_others_work(void **state)
+TEST(denied_calls_fail_and_others_work)
 {
-    (void)state;
     assert_int_equal(call_filter_load(), 0);
     assert_int_equal(unshare(0), -1);
     assert_int_equal(errno, EPERM);
     assert_int_equal(process_vm_writev(getpid(), NULL, 0, NULL, 0, 0), -1);
     assert_int_equal(errno, EPERM);
     assert_int_equal(access("/", F_OK), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(denied_calls_fail_and_others_work)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

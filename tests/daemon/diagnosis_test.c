@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a node counts as slow, when it steps back, and when it returns. */
 #include "daemon/diagnosis.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { LOOK_MS = 500, MINUTE_MS = 60000 };
 
@@ -42,10 +41,9 @@ static struct scene scene_of(int32_t own_ms, int32_t first_ms, int32_t second_ms
                           .peers = {{.sync_ms = first_ms}, {.sync_ms = second_ms}}};
 }
 
-static void a_node_that_stays_slower_steps_back(void **state)
+TEST(a_node_that_stays_slower_steps_back)
 {
     struct scene scene = scene_of(800, 5, 60);
-    (void)state;
     assert_in_range(ms_until(&scene, true, MINUTE_MS), 10000, 12000);
     assert_int_equal(scene.diagnosis.verdict.cause, VERDICT_DISK_SLOW);
     assert_int_equal(ms_until(&scene, false, MINUTE_MS), -1);
@@ -53,21 +51,19 @@ static void a_node_that_stays_slower_steps_back(void **state)
     assert_in_range(ms_until(&scene, false, MINUTE_MS), 5000, 7000);
 }
 
-static void slowness_needs_a_faster_majority(void **state)
+TEST(slowness_needs_a_faster_majority)
 {
     static const int32_t cases[][3] = {
         {800, 700, 900}, {800, 800, 5}, {800, 0, 0}, {800, 150, 150}, {90, 1, 1}};
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct scene scene = scene_of(cases[i][0], cases[i][1], cases[i][2]);
         assert_int_equal(ms_until(&scene, true, MINUTE_MS), -1);
     }
 }
 
-static void bursts_and_pauses_are_no_slowness(void **state)
+TEST(bursts_and_pauses_are_no_slowness)
 {
     struct scene scene = scene_of(5, 5, 5);
-    (void)state;
     for (int round = 0; round < 10; round++) {
         scene.sync_ms = 5000;
         assert_int_equal(ms_until(&scene, true, 7000), -1);
@@ -85,36 +81,22 @@ static int64_t rest_after_an_error(struct scene *scene)
     return ms_until(scene, false, DIAGNOSIS_FORGET_MS);
 }
 
-static void a_node_returns_later_each_time(void **state)
+TEST(a_node_returns_later_each_time)
 {
     static const int64_t seconds[] = {5, 10, 20, 40, 80, 160, 320, 320};
     struct scene scene = {0};
-    (void)state;
     for (size_t i = 0; i < sizeof seconds / sizeof *seconds; i++)
         assert_int_equal(rest_after_an_error(&scene), seconds[i] * 1000);
     assert_int_equal(ms_until(&scene, true, DIAGNOSIS_FORGET_MS), -1);
     assert_int_equal(rest_after_an_error(&scene), 5000);
 }
 
-static void the_last_node_stays(void **state)
+TEST(the_last_node_stays)
 {
     struct scene scene = {.cause = VERDICT_NO_INODES,
                           .peers = {{.cause = VERDICT_NO_INODES}, {.cause = VERDICT_CLOCK}}};
-    (void)state;
     assert_false(look(&scene));
     assert_int_equal(scene.diagnosis.verdict.cause, VERDICT_NO_INODES);
     scene.peers[1].cause = VERDICT_FILE_DENIED;
     assert_true(look(&scene));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_that_stays_slower_steps_back),
-        cmocka_unit_test(slowness_needs_a_faster_majority),
-        cmocka_unit_test(bursts_and_pauses_are_no_slowness),
-        cmocka_unit_test(a_node_returns_later_each_time),
-        cmocka_unit_test(the_last_node_stays),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

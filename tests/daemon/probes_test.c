@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The answers of the probes, also for a node whose beats have ended. */
 #include "daemon/probes.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void expect(struct probes *probes, const char *path, int status, const char *begin)
 {
@@ -16,9 +15,8 @@ static void expect(struct probes *probes, const char *path, int status, const ch
     text_done(&response.body);
 }
 
-static void an_unready_node_is_alive(void **state)
+TEST(an_unready_node_is_alive)
 {
-    (void)state;
     struct probes probes;
     probes_init(&probes);
     expect(&probes, "/livez", 200, "alive\n");
@@ -27,9 +25,8 @@ static void an_unready_node_is_alive(void **state)
     expect(&probes, "/readyz", 200, "ready\n");
 }
 
-static void a_node_without_beats_is_stuck(void **state)
+TEST(a_node_without_beats_is_stuck)
 {
-    (void)state;
     struct probes probes;
     probes_init(&probes);
     probes.beat_ms -= PROBES_STUCK_MS + 1;
@@ -43,13 +40,4 @@ static void a_node_without_beats_is_stuck(void **state)
     probes.beat_ms -= PROBES_STUCK_MS + 1;
     expect(&probes, "/livez", 503, "stuck: ");
     expect(&probes, "/readyz", 503, "stuck: ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_unready_node_is_alive),
-        cmocka_unit_test(a_node_without_beats_is_stuck),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

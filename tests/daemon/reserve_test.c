@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The reserve on a small disk of its own. Needs root: skipped otherwise. */
 #include "daemon/reserve.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -31,6 +31,8 @@ static int tear_down(void **state)
     assert_int_equal(rmdir(root), 0);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 static void disk_mount(const char *size)
 {
@@ -61,9 +63,8 @@ static void fill(void)
 }
 
 /* Kept while there is room, and lent to each start on a full disk. */
-static void the_reserve_is_lent_on_a_full_disk(void **state)
+TEST(the_reserve_is_lent_on_a_full_disk)
 {
-    (void)state;
     disk_mount("size=32m");
     reserve_keep(root);
     assert_int_equal(size_of(path), RESERVE_BYTES);
@@ -90,21 +91,10 @@ static void the_reserve_is_lent_on_a_full_disk(void **state)
 }
 
 /* A small disk, or a full one, is left to the records. */
-static void no_reserve_is_made_without_room(void **state)
+TEST(no_reserve_is_made_without_room)
 {
-    (void)state;
     disk_mount("size=4m");
     reserve_keep(root);
     assert_int_equal(size_of(path), -1);
     assert_false(reserve_lend(root));
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(the_reserve_is_lent_on_a_full_disk),
-        CASE(no_reserve_is_made_without_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,10 +3,10 @@
 #include "daemon/kraft_fixture.h"
 #include "daemon/takeover/plan.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 #include "wire/kraft_records.h"
 #include "wire/writer.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define SEGMENT(offset_) KRAFT_DIRECTORY "/0000000000000000000" #offset_ ".log"
@@ -43,6 +43,8 @@ static int tear_down(void **state)
     memory_free(kafka);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 /* ---- writing ---- */
 
@@ -162,7 +164,7 @@ static void assert_says(struct kafka *kafka, const char *part)
 
 /* ---- tests ---- */
 
-static void only_committed_transactions_count(void **state)
+TEST(only_committed_transactions_count)
 {
     struct kafka *kafka = *state;
     mark_add(kafka, KRAFT_BEGIN);
@@ -181,7 +183,7 @@ static void only_committed_transactions_count(void **state)
     assert_says(kafka, "a transaction lacks its beginning or its end");
 }
 
-static void the_log_goes_on_behind_the_newest_snapshot(void **state)
+TEST(the_log_goes_on_behind_the_newest_snapshot)
 {
     struct kafka *kafka = *state;
     topic_add(kafka, "orders", 1);
@@ -211,7 +213,7 @@ static void the_log_goes_on_behind_the_newest_snapshot(void **state)
     assert_says(kafka, "offset 4 is due, and a segment begins at 6");
 }
 
-static void a_torn_last_batch_is_left_out(void **state)
+TEST(a_torn_last_batch_is_left_out)
 {
     struct kafka *kafka = *state;
     char value[601] = "";
@@ -229,7 +231,7 @@ static void a_torn_last_batch_is_left_out(void **state)
     assert_says(kafka, "is damaged");
 }
 
-static void no_changed_byte_changes_the_plan(void **state)
+TEST(no_changed_byte_changes_the_plan)
 {
     struct kafka *kafka = *state;
     topic_add(kafka, "orders", 1);
@@ -249,7 +251,7 @@ static void no_changed_byte_changes_the_plan(void **state)
     assert_int_equal(unnoticed, 3 * 4); /* The leader epochs of the batches have no checksum. */
 }
 
-static void a_topic_that_was_made_again_has_nothing_of_the_old_one(void **state)
+TEST(a_topic_that_was_made_again_has_nothing_of_the_old_one)
 {
     struct kafka *kafka = *state;
     topic_add(kafka, "orders", 1);
@@ -264,7 +266,7 @@ static void a_topic_that_was_made_again_has_nothing_of_the_old_one(void **state)
 }
 
 /* Each of the three signs tells a lost partition from one that Kafka had no time to make. */
-static void only_a_new_partition_may_lack_its_directory(void **state)
+TEST(only_a_new_partition_may_lack_its_directory)
 {
     struct kafka *kafka = *state;
     topic_add(kafka, "orders", 1);
@@ -290,7 +292,7 @@ static void only_a_new_partition_may_lack_its_directory(void **state)
     assert_says(kafka, "doubt partitions: new-0 is missing");
 }
 
-static void a_quota_is_removed_whatever_the_order_of_its_entity(void **state)
+TEST(a_quota_is_removed_whatever_the_order_of_its_entity)
 {
     struct kafka *kafka = *state;
     struct client_quota_record_entity_data parts[] = {
@@ -309,7 +311,7 @@ static void a_quota_is_removed_whatever_the_order_of_its_entity(void **state)
 }
 
 /* Apache Kafka was killed between making the file of leader epochs and filling it. */
-static void an_empty_file_of_epochs_is_no_damage_and_a_wrong_id_is(void **state)
+TEST(an_empty_file_of_epochs_is_no_damage_and_a_wrong_id_is)
 {
     struct kafka *kafka = *state;
     topic_add(kafka, "orders", 1);
@@ -322,7 +324,7 @@ static void an_empty_file_of_epochs_is_no_damage_and_a_wrong_id_is(void **state)
 }
 
 /* An operator who has accepted `metadata` must not lose it to a shortage. */
-static void refused_memory_is_no_doubt(void **state)
+TEST(refused_memory_is_no_doubt)
 {
     struct kafka *kafka = *state;
     mark_add(kafka, KRAFT_BEGIN);
@@ -349,22 +351,4 @@ static void refused_memory_is_no_doubt(void **state)
             break;
         }
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_committed_transactions_count),
-        TEST(the_log_goes_on_behind_the_newest_snapshot),
-        TEST(a_torn_last_batch_is_left_out),
-        TEST(no_changed_byte_changes_the_plan),
-        TEST(a_topic_that_was_made_again_has_nothing_of_the_old_one),
-        TEST(only_a_new_partition_may_lack_its_directory),
-        TEST(a_quota_is_removed_whatever_the_order_of_its_entity),
-        TEST(an_empty_file_of_epochs_is_no_damage_and_a_wrong_id_is),
-        TEST(refused_memory_is_no_doubt),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,13 +3,12 @@
 #include "cluster_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/api_create_partitions.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_describe_configs.h"
 #include "wire/api_incremental_alter_configs.h"
-
-#include <cmocka.h>
 
 #define assert_ok(call) assert_int_equal(call, ERROR_NONE)
 
@@ -109,7 +108,9 @@ static void lag_begin(struct lag *lag)
     executor_timer_start(lag->f->options.executor, &lag->timer, LAG_MS);
 }
 
-static void changes_are_shown_when_they_are_answered(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(changes_are_shown_when_they_are_answered)
 {
     struct cluster_fixture *f = *state;
     struct lag lag = {.f = f};
@@ -142,7 +143,7 @@ static void changes_are_shown_when_they_are_answered(void **state)
     }
 }
 
-static void kafka_0_11_makes_and_deletes_topics_and_no_more(void **state)
+TEST(kafka_0_11_makes_and_deletes_topics_and_no_more)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_open(f, KAFKA_0_11));
@@ -154,7 +155,7 @@ static void kafka_0_11_makes_and_deletes_topics_and_no_more(void **state)
     assert_ok(erase(f));
 }
 
-static void a_deleted_topic_does_not_come_back_from_a_lagging_broker(void **state)
+TEST(a_deleted_topic_does_not_come_back_from_a_lagging_broker)
 {
     struct cluster_fixture *f = *state;
     for (enum fake_release release = KAFKA_2_1; release <= KAFKA_2_8; release++) {
@@ -173,7 +174,7 @@ static void a_deleted_topic_does_not_come_back_from_a_lagging_broker(void **stat
 }
 
 /* As with ZooKeeper, where Metadata lacks a deleted topic before its name is free. */
-static void a_name_that_is_still_taken_is_waited_for(void **state)
+TEST(a_name_that_is_still_taken_is_waited_for)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_open(f, KAFKA_2_1));
@@ -187,7 +188,7 @@ static void a_name_that_is_still_taken_is_waited_for(void **state)
     assert_int_equal(create(f), ERROR_TOPIC_ALREADY_EXISTS);
 }
 
-static void a_topic_comes_back_from_the_trash_at_once(void **state)
+TEST(a_topic_comes_back_from_the_trash_at_once)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_open(f, TOPICFS));
@@ -199,7 +200,7 @@ static void a_topic_comes_back_from_the_trash_at_once(void **state)
     assert_non_null(shown(f));
 }
 
-static void a_lost_answer_is_no_refusal(void **state)
+TEST(a_lost_answer_is_no_refusal)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -224,7 +225,7 @@ static enum error remaking_serve(struct cluster_fixture *f, struct fake_broker *
     return ERROR_NONE;
 }
 
-static void a_repeated_deletion_spares_a_new_topic_of_that_name(void **state)
+TEST(a_repeated_deletion_spares_a_new_topic_of_that_name)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -238,7 +239,7 @@ static void a_repeated_deletion_spares_a_new_topic_of_that_name(void **state)
 }
 
 /* Until the deletion only the bootstrap address was contacted, and the topics have no ids. */
-static void a_deletion_spares_another_cluster_at_the_same_address(void **state)
+TEST(a_deletion_spares_another_cluster_at_the_same_address)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_open(f, KAFKA_2_1));
@@ -252,7 +253,7 @@ static void a_deletion_spares_another_cluster_at_the_same_address(void **state)
     assert_int_equal(f->requests[API_DELETE_TOPICS], 0);
 }
 
-static void a_random_controller_that_hangs_holds_up_no_change(void **state)
+TEST(a_random_controller_that_hangs_holds_up_no_change)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -276,7 +277,7 @@ static enum error odd_serve(struct cluster_fixture *f, struct fake_broker *broke
     return ERROR_NONE;
 }
 
-static void settings_belong_to_one_topic(void **state)
+TEST(settings_belong_to_one_topic)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -318,7 +319,7 @@ static enum error life(struct cluster_fixture *f, enum fake_release release)
     return error;
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct cluster_fixture *f = *state;
     for (enum fake_release release = KAFKA_2_1; release <= KAFKA_2_8; release++) {
@@ -333,22 +334,4 @@ static void every_allocation_may_fail(void **state)
             cluster_fixture_close(f);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(changes_are_shown_when_they_are_answered),
-        CLUSTER_TEST(kafka_0_11_makes_and_deletes_topics_and_no_more),
-        CLUSTER_TEST(a_deleted_topic_does_not_come_back_from_a_lagging_broker),
-        CLUSTER_TEST(a_name_that_is_still_taken_is_waited_for),
-        CLUSTER_TEST(a_topic_comes_back_from_the_trash_at_once),
-        CLUSTER_TEST(a_lost_answer_is_no_refusal),
-        CLUSTER_TEST(a_repeated_deletion_spares_a_new_topic_of_that_name),
-        CLUSTER_TEST(a_deletion_spares_another_cluster_at_the_same_address),
-        CLUSTER_TEST(a_random_controller_that_hangs_holds_up_no_change),
-        CLUSTER_TEST(settings_belong_to_one_topic),
-        CLUSTER_TEST(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

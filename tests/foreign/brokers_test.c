@@ -3,12 +3,11 @@
 #include "foreign/brokers.h"
 
 #include "base/text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct brokers brokers;
 
-static void the_forms_of_librdkafka_are_read(void **state)
+TEST(the_forms_of_librdkafka_are_read)
 {
     static const char *const cases[][2] = {
         {"kafka", "kafka 9092;"},
@@ -18,7 +17,6 @@ static void the_forms_of_librdkafka_are_read(void **state)
         {"SASL_SSL://a:1,sasl_ssl://b/", "a 1;b 9092;"},
         {"[::1]:1,[fe80::1%eth0],::1", "::1 1;fe80::1%eth0 9092;::1 9092;"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct text found = {0};
         assert_int_equal(brokers_parse(cases[i][0], "sasl_ssl", &brokers, NULL), ERROR_NONE);
@@ -36,20 +34,18 @@ static void assert_refused(const char *list, const char *words)
     assert_non_null(strstr(failure.where, words));
 }
 
-static void a_wrong_entry_is_named(void **state)
+TEST(a_wrong_entry_is_named)
 {
     static const char *const wrong[] = {"a:", "a:0", "a:65536", "a:-1", "a:1x", "[::1", "[::1]1"};
-    (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_refused(wrong[i], wrong[i]);
     assert_refused("a,SSL://b", "SSL://b: the scheme is not that of security.protocol");
     assert_refused(" ,", "no broker is named");
 }
 
-static void lists_and_names_are_bounded(void **state)
+TEST(lists_and_names_are_bounded)
 {
     struct text list = {0}, name = {0};
-    (void)state;
     for (int i = 0; i < BROKERS_MAX; i++)
         text_add(&list, "a,");
     assert_int_equal(brokers_parse(list.bytes, "plaintext", &brokers, NULL), ERROR_NONE);
@@ -62,14 +58,4 @@ static void lists_and_names_are_bounded(void **state)
     }
     text_done(&list);
     text_done(&name);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_forms_of_librdkafka_are_read),
-        cmocka_unit_test(a_wrong_entry_is_named),
-        cmocka_unit_test(lists_and_names_are_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -150,12 +150,9 @@ void fake_broker_disconnect(struct cluster_fixture *f, struct fake_broker *broke
     foreign_link_report(f->cluster, broker->id, "localhost", broker->port, "Connection reset");
     if (broker == f->brokers)
         foreign_link_report(f->cluster, -1, bootstrap.host, bootstrap.port, "Connection reset");
-    list_for_each_safe(link, &f->calls)
-    {
-        struct travelling *travelling = container_of(link, struct travelling, link);
+    list_each_safe(struct travelling, travelling, &f->calls, link)
         if (travelling->broker == broker)
             travel_end(travelling, ERROR_NETWORK);
-    }
 }
 
 /* ---- the cluster ---- */

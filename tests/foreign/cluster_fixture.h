@@ -89,8 +89,6 @@ struct cluster_fixture {
 /* cmocka's setup and teardown. The brokers are of KAFKA_NEWEST, and the cluster is not open yet. */
 int cluster_fixture_setup(void **state);
 int cluster_fixture_teardown(void **state);
-#define CLUSTER_TEST(test)                                                                         \
-    cmocka_unit_test_setup_teardown(test, cluster_fixture_setup, cluster_fixture_teardown)
 
 /* Makes all brokers of that release, opens the cluster, and returns how its start ended. */
 enum error cluster_fixture_open(struct cluster_fixture *f, enum fake_release release);

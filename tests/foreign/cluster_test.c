@@ -3,12 +3,11 @@
 #include "cluster_fixture.h"
 
 #include "client/producer_epochs.h"
+#include "tests/test.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_heartbeat.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_metadata.h"
-
-#include <cmocka.h>
 
 #define assert_ok(call) assert_int_equal(call, ERROR_NONE)
 
@@ -78,9 +77,11 @@ static struct outcome send_to(struct cluster_fixture *f, struct client_target ta
     return outcome;
 }
 
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
 /* ---- the start and versions ---- */
 
-static void every_release_starts_and_an_idle_mount_sends_nothing(void **state)
+TEST(every_release_starts_and_an_idle_mount_sends_nothing)
 {
     struct cluster_fixture *f = *state;
     const int16_t metadata_versions[] = {4, 7, 11, 13, 13};
@@ -110,7 +111,7 @@ static enum error featureless_serve(struct cluster_fixture *f, struct fake_broke
     return ERROR_NONE;
 }
 
-static void text_needs_every_broker_that_answers(void **state)
+TEST(text_needs_every_broker_that_answers)
 {
     struct cluster_fixture *f = *state;
     f->brokers[2].hangs = true;
@@ -131,7 +132,7 @@ static void text_needs_every_broker_that_answers(void **state)
     assert_false(client_backend(f->broker)->is_topicfs);
 }
 
-static void a_failed_start_names_its_cause(void **state)
+TEST(a_failed_start_names_its_cause)
 {
     struct cluster_fixture *f = *state;
     int64_t start_ms = now_ms(f);
@@ -150,7 +151,7 @@ static void a_failed_start_names_its_cause(void **state)
     assert_int_equal(f->requests[API_METADATA], 0);
 }
 
-static void versions_are_asked_again_after_a_lost_connection(void **state)
+TEST(versions_are_asked_again_after_a_lost_connection)
 {
     struct cluster_fixture *f = *state;
     const enum fake_release steps[] = {KAFKA_NEWEST, KAFKA_0_11, KAFKA_2_8};
@@ -191,7 +192,7 @@ static void call_ended(struct call *call)
     call_done(call);
 }
 
-static void calls_keep_their_order_and_deadline_while_they_wait(void **state)
+TEST(calls_keep_their_order_and_deadline_while_they_wait)
 {
     struct cluster_fixture *f = *state;
     struct call calls[8];
@@ -218,7 +219,7 @@ static void calls_keep_their_order_and_deadline_while_they_wait(void **state)
 
 /* ---- routes ---- */
 
-static void requests_follow_a_leader_that_moves_dies_or_hangs(void **state)
+TEST(requests_follow_a_leader_that_moves_dies_or_hangs)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -239,7 +240,7 @@ static void requests_follow_a_leader_that_moves_dies_or_hangs(void **state)
     }
 }
 
-static void a_broker_that_is_cut_off_is_not_the_only_one_asked(void **state)
+TEST(a_broker_that_is_cut_off_is_not_the_only_one_asked)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -253,7 +254,7 @@ static void a_broker_that_is_cut_off_is_not_the_only_one_asked(void **state)
     assert_true(f->requests[API_METADATA] < 20);
 }
 
-static void the_mount_outlives_an_hour_without_brokers_and_new_addresses(void **state)
+TEST(the_mount_outlives_an_hour_without_brokers_and_new_addresses)
 {
     struct cluster_fixture *f = *state;
     struct text reason = {0};
@@ -295,7 +296,7 @@ static enum error id_serve(struct cluster_fixture *f, struct fake_broker *broker
     return ERROR_NONE;
 }
 
-static void a_producer_id_holds_for_one_cluster(void **state)
+TEST(a_producer_id_holds_for_one_cluster)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -315,7 +316,7 @@ static void a_producer_id_holds_for_one_cluster(void **state)
     producer_epochs_free(epochs);
 }
 
-static void another_cluster_at_the_same_address_gets_no_request_of_the_first(void **state)
+TEST(another_cluster_at_the_same_address_gets_no_request_of_the_first)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_open(f, KAFKA_2_1));
@@ -333,7 +334,7 @@ static void another_cluster_at_the_same_address_gets_no_request_of_the_first(voi
     assert_ok(send_to(f, client_to_leader(shown(f, "orders")->id, 0)).error);
 }
 
-static void the_bootstrap_address_is_asked_before_all_old_addresses_have_failed(void **state)
+TEST(the_bootstrap_address_is_asked_before_all_old_addresses_have_failed)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -347,7 +348,7 @@ static void the_bootstrap_address_is_asked_before_all_old_addresses_have_failed(
     assert_true(now_ms(f) - start_ms < 25 + 50 + 100); /* The pauses after three failures. */
 }
 
-static void coordinators_are_remembered_doubted_and_refused(void **state)
+TEST(coordinators_are_remembered_doubted_and_refused)
 {
     struct cluster_fixture *f = *state;
     struct client_target group = client_to_group(slice_of("billing"));
@@ -372,7 +373,7 @@ static void coordinators_are_remembered_doubted_and_refused(void **state)
 
 /* ---- topics ---- */
 
-static void a_lagging_broker_takes_nothing_back(void **state)
+TEST(a_lagging_broker_takes_nothing_back)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -396,7 +397,7 @@ static void a_lagging_broker_takes_nothing_back(void **state)
     assert_int_equal(simulated_executor_next_ns(f->executor), -1);
 }
 
-static void what_is_confirmed_is_taken_back(void **state)
+TEST(what_is_confirmed_is_taken_back)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
@@ -426,7 +427,7 @@ static bool hides(void *context, struct slice name)
     return slice_equals_text(name, "hidden");
 }
 
-static void odd_topics_are_shown_or_left_out(void **state)
+TEST(odd_topics_are_shown_or_left_out)
 {
     struct cluster_fixture *f = *state;
     const char *names[] = {"a.b",    "a_b",  "__vendor", "no/name",
@@ -466,7 +467,7 @@ static void count_refresh(struct foreign_refresh *refresh, enum error error)
     refresh->timeout_ms = 0;
 }
 
-static void many_topics_and_callers_share_few_requests(void **state)
+TEST(many_topics_and_callers_share_few_requests)
 {
     struct cluster_fixture *f = *state;
     struct foreign_refresh refreshes[100];
@@ -501,7 +502,7 @@ static enum error oversized_serve(struct cluster_fixture *f, struct fake_broker 
     return lists_all ? ERROR_MALFORMED : ERROR_NONE;
 }
 
-static void a_list_beyond_the_limit_is_refused_at_once(void **state)
+TEST(a_list_beyond_the_limit_is_refused_at_once)
 {
     struct cluster_fixture *f = *state;
     f->serve = oversized_serve;
@@ -549,7 +550,7 @@ static enum error wild_serve(struct cluster_fixture *f, struct fake_broker *brok
     return ERROR_NONE;
 }
 
-static void the_mirror_recovers_from_hostile_answers(void **state)
+TEST(the_mirror_recovers_from_hostile_answers)
 {
     struct cluster_fixture *f = *state;
     const char *names[] = {"a", "b", "c"};
@@ -569,29 +570,4 @@ static void the_mirror_recovers_from_hostile_answers(void **state)
         assert_int_equal(shown(f, names[i])->partition_count, i + 1);
         assert_int_equal(first_partition(f, names[i]).leader, 1);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(every_release_starts_and_an_idle_mount_sends_nothing),
-        CLUSTER_TEST(text_needs_every_broker_that_answers),
-        CLUSTER_TEST(a_failed_start_names_its_cause),
-        CLUSTER_TEST(versions_are_asked_again_after_a_lost_connection),
-        CLUSTER_TEST(calls_keep_their_order_and_deadline_while_they_wait),
-        CLUSTER_TEST(requests_follow_a_leader_that_moves_dies_or_hangs),
-        CLUSTER_TEST(a_broker_that_is_cut_off_is_not_the_only_one_asked),
-        CLUSTER_TEST(the_mount_outlives_an_hour_without_brokers_and_new_addresses),
-        CLUSTER_TEST(another_cluster_at_the_same_address_gets_no_request_of_the_first),
-        CLUSTER_TEST(the_bootstrap_address_is_asked_before_all_old_addresses_have_failed),
-        CLUSTER_TEST(a_producer_id_holds_for_one_cluster),
-        CLUSTER_TEST(coordinators_are_remembered_doubted_and_refused),
-        CLUSTER_TEST(a_lagging_broker_takes_nothing_back),
-        CLUSTER_TEST(what_is_confirmed_is_taken_back),
-        CLUSTER_TEST(odd_topics_are_shown_or_left_out),
-        CLUSTER_TEST(many_topics_and_callers_share_few_requests),
-        CLUSTER_TEST(a_list_beyond_the_limit_is_refused_at_once),
-        CLUSTER_TEST(the_mirror_recovers_from_hostile_answers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,10 +2,9 @@
 /* A coordinator is found although one broker has an old view of the cluster. */
 #include "cluster_fixture.h"
 
+#include "tests/test.h"
 #include "wire/api_find_coordinator.h"
 #include "wire/api_heartbeat.h"
-
-#include <cmocka.h>
 
 /* The broker in the fixture's context is cut off, and names a coordinator that is none. */
 static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
@@ -31,7 +30,9 @@ static enum error heartbeat_error(struct client_request *request)
     return error_from_kafka(((const struct heartbeat_response *)request->response)->error_code);
 }
 
-static void another_broker_is_asked_if_one_repeats_a_wrong_coordinator(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(another_broker_is_asked_if_one_repeats_a_wrong_coordinator)
 {
     struct cluster_fixture *f = *state;
     const struct client_target targets[] = {client_to_group(slice_of("billing")),
@@ -53,12 +54,4 @@ static void another_broker_is_asked_if_one_repeats_a_wrong_coordinator(void **st
         assert_in_range(executor_monotonic_ms(f->options.executor) - start_ms, 1, 2000);
         client_request_done(&request);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(another_broker_is_asked_if_one_repeats_a_wrong_coordinator),
-    };
-    return cmocka_run_group_tests_name("coordinators", tests, NULL, NULL);
 }

@@ -3,10 +3,11 @@
 #include "cluster_fixture.h"
 
 #include "foreign/fetched.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
 
-static void a_new_id_is_a_doubt_until_it_is_confirmed(void **state)
+TEST(a_new_id_is_a_doubt_until_it_is_confirmed)
 {
     struct cluster_fixture *f = *state;
     struct slice name = slice_of("again");
@@ -28,10 +29,4 @@ static void a_new_id_is_a_doubt_until_it_is_confirmed(void **state)
     simulated_executor_run_for(f->executor, 10000);
     assert_non_null(catalog_topic_find_id(f->broker->catalog, &topic->id));
     assert_false(fetch_topic_is_doubted(f->broker, name));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {CLUSTER_TEST(a_new_id_is_a_doubt_until_it_is_confirmed)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

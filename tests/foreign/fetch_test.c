@@ -4,12 +4,11 @@
 
 #include "base/memory.h"
 #include "client/consumer.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_offset_for_leader_epoch.h"
 #include "wire/api_text_stat.h"
-
-#include <cmocka.h>
 
 enum { WAIT_MS = 5000, START_OFFSET = 40 };
 
@@ -160,7 +159,9 @@ static void fetch_expect(struct cluster_fixture *f, struct fetch *fetch, int64_t
     client_request_done(&fetch->request);
 }
 
-static void a_fetch_waits_through_a_watch_in_every_release(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(a_fetch_waits_through_a_watch_in_every_release)
 {
     for (enum fake_release release = KAFKA_0_11; release <= TOPICFS; release++) {
         struct cluster_fixture *f = *state;
@@ -177,7 +178,7 @@ static void a_fetch_waits_through_a_watch_in_every_release(void **state)
     }
 }
 
-static void a_quiet_partition_is_fetched_once(void **state)
+TEST(a_quiet_partition_is_fetched_once)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -193,7 +194,7 @@ static void a_quiet_partition_is_fetched_once(void **state)
     fetch_expect(f, &fetch, 1100, ERROR_TOPIC_AUTHORIZATION_FAILED, false);
 }
 
-static void a_throttled_fetch_is_sent_again_after_the_pause(void **state)
+TEST(a_throttled_fetch_is_sent_again_after_the_pause)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -206,7 +207,7 @@ static void a_throttled_fetch_is_sent_again_after_the_pause(void **state)
     fetch_expect(f, &fetch, 50, ERROR_NONE, true);
 }
 
-static void a_former_leader_is_not_waited_at(void **state)
+TEST(a_former_leader_is_not_waited_at)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -220,7 +221,7 @@ static void a_former_leader_is_not_waited_at(void **state)
     fetch_expect(f, &fetch, 1100, ERROR_NONE, true);
 }
 
-static void records_that_need_a_wait_get_one(void **state)
+TEST(records_that_need_a_wait_get_one)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -231,7 +232,7 @@ static void records_that_need_a_wait_get_one(void **state)
     fetch_expect(f, &fetch, 100, ERROR_NONE, true);
 }
 
-static void slow_remote_storage_is_asked_for_less(void **state)
+TEST(slow_remote_storage_is_asked_for_less)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -243,7 +244,7 @@ static void slow_remote_storage_is_asked_for_less(void **state)
     fetch_expect(f, &fetch, 100, ERROR_NONE, true);
 }
 
-static void the_follower_that_the_leader_names_is_read(void **state)
+TEST(the_follower_that_the_leader_names_is_read)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -260,7 +261,7 @@ static void the_follower_that_the_leader_names_is_read(void **state)
     fetch_expect(f, &fetch, 100, ERROR_OFFSET_NOT_AVAILABLE, false);
 }
 
-static void a_follower_that_lags_does_not_end_the_partition(void **state)
+TEST(a_follower_that_lags_does_not_end_the_partition)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -278,7 +279,7 @@ static void a_follower_that_lags_does_not_end_the_partition(void **state)
     client_request_done(&fetch.request);
 }
 
-static void a_fetch_that_waits_can_be_cancelled(void **state)
+TEST(a_fetch_that_waits_can_be_cancelled)
 {
     struct cluster_fixture *f = *state;
     struct fetch fetch;
@@ -299,7 +300,7 @@ static void consumer_ignored(struct client_consumer *consumer)
 }
 
 /* The same broker leads again while the consumer's first Fetch waits. */
-static void a_consumer_checks_its_place_once_with_each_new_leader(void **state)
+TEST(a_consumer_checks_its_place_once_with_each_new_leader)
 {
     static const struct {
         enum fake_release release;
@@ -339,7 +340,7 @@ static void a_consumer_checks_its_place_once_with_each_new_leader(void **state)
 }
 
 /* With the catalog's epoch, a reader that begins at this end would find its log cut. */
-static void an_end_has_the_epoch_of_its_leader_while_the_catalog_lags(void **state)
+TEST(an_end_has_the_epoch_of_its_leader_while_the_catalog_lags)
 {
     struct cluster_fixture *f = *state;
     struct client_request request;
@@ -356,22 +357,4 @@ static void an_end_has_the_epoch_of_its_leader_while_the_catalog_lags(void **sta
     const struct text_stat_response *response = request.response;
     assert_int_equal(response->topics->partitions->leader_epoch, epoch);
     client_request_done(&request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(a_fetch_waits_through_a_watch_in_every_release),
-        CLUSTER_TEST(a_quiet_partition_is_fetched_once),
-        CLUSTER_TEST(a_throttled_fetch_is_sent_again_after_the_pause),
-        CLUSTER_TEST(a_former_leader_is_not_waited_at),
-        CLUSTER_TEST(records_that_need_a_wait_get_one),
-        CLUSTER_TEST(slow_remote_storage_is_asked_for_less),
-        CLUSTER_TEST(the_follower_that_the_leader_names_is_read),
-        CLUSTER_TEST(a_follower_that_lags_does_not_end_the_partition),
-        CLUSTER_TEST(a_fetch_that_waits_can_be_cancelled),
-        CLUSTER_TEST(a_consumer_checks_its_place_once_with_each_new_leader),
-        CLUSTER_TEST(an_end_has_the_epoch_of_its_leader_while_the_catalog_lags),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "client/assignor.h"
 #include "client/group_list.h"
 #include "client/member.h"
+#include "tests/test.h"
 #include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_consumer_group_describe.h"
 #include "wire/api_describe_share_group_offsets.h"
@@ -18,8 +19,6 @@
 #include "wire/api_share_group_heartbeat.h"
 #include "wire/api_streams_group_describe.h"
 #include "wire/api_sync_group.h"
-
-#include <cmocka.h>
 
 #define assert_ok(call) assert_int_equal(call, ERROR_NONE)
 #define FOR_RELEASES(release)                                                                      \
@@ -239,7 +238,9 @@ static enum error position_of(struct cluster_fixture *f, const char *group, int3
     return error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error;
 }
 
-static void every_release_describes_groups_and_their_offsets(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(every_release_describes_groups_and_their_offsets)
 {
     FOR_RELEASES(release)
     {
@@ -281,7 +282,7 @@ static void list_run(struct cluster_fixture *f, struct client_group_list *list)
     list->context = NULL;
 }
 
-static void a_listing_asks_every_broker(void **state)
+TEST(a_listing_asks_every_broker)
 {
     struct cluster_fixture *f = reopen(state, KAFKA_0_11);
     struct client_group_list list = {0};
@@ -344,7 +345,7 @@ static void members_end(struct cluster_fixture *f, struct client_member *members
     assert_null(f->broker->foreign->lanes);
 }
 
-static void a_member_joins_and_leaves_in_every_release(void **state)
+TEST(a_member_joins_and_leaves_in_every_release)
 {
     FOR_RELEASES(release)
     {
@@ -363,7 +364,7 @@ static void a_member_joins_and_leaves_in_every_release(void **state)
     }
 }
 
-static void new_partitions_are_assigned_once_the_mirror_has_them(void **state)
+TEST(new_partitions_are_assigned_once_the_mirror_has_them)
 {
     struct cluster_fixture *f = reopen(state, KAFKA_NEWEST);
     struct client_member member;
@@ -383,7 +384,7 @@ static void new_partitions_are_assigned_once_the_mirror_has_them(void **state)
     members_end(f, &member, 1);
 }
 
-static void joins_that_wait_have_a_lane_each_up_to_the_limit(void **state)
+TEST(joins_that_wait_have_a_lane_each_up_to_the_limit)
 {
     static struct client_member members[MEMBERS];
     struct cluster_fixture *f = reopen(state, KAFKA_NEWEST);
@@ -411,7 +412,7 @@ static enum error body_run(struct cluster_fixture *f, struct client_request *req
     return error != ERROR_NONE ? error : cluster_fixture_run(f, request);
 }
 
-static void a_member_whose_group_has_expired_is_told_to_join(void **state)
+TEST(a_member_whose_group_has_expired_is_told_to_join)
 {
     struct cluster_fixture *f = reopen(state, KAFKA_NEWEST);
     for (int is_member = 0; is_member < 2; is_member++) {
@@ -439,7 +440,7 @@ static enum error queue_make(struct cluster_fixture *f)
     return error;
 }
 
-static void a_member_that_joins_and_leaves_makes_a_queue(void **state)
+TEST(a_member_that_joins_and_leaves_makes_a_queue)
 {
     assert_int_equal(queue_make(reopen(state, KAFKA_2_8)), ERROR_UNSUPPORTED_VERSION);
     for (int forbids = 0; forbids < 2; forbids++) {
@@ -463,7 +464,7 @@ static enum error share_fetch(struct cluster_fixture *f, int64_t acquired_last)
     return error;
 }
 
-static void a_share_fetch_needs_renewals_and_sound_ranges(void **state)
+TEST(a_share_fetch_needs_renewals_and_sound_ranges)
 {
     enum group_type type;
     struct cluster_fixture *f = reopen(state, KAFKA_NEWEST);
@@ -490,7 +491,7 @@ static enum error life(struct cluster_fixture *f, enum fake_release release)
     return error == ERROR_NONE && release == KAFKA_NEWEST ? queue_make(f) : error;
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     for (int is_new = 0; is_new < 2; is_new++) {
         enum fake_release release = is_new ? KAFKA_NEWEST : KAFKA_0_11;
@@ -510,20 +511,4 @@ static void every_allocation_may_fail(void **state)
             members_end(f, &member, 1);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(every_release_describes_groups_and_their_offsets),
-        CLUSTER_TEST(a_listing_asks_every_broker),
-        CLUSTER_TEST(a_member_joins_and_leaves_in_every_release),
-        CLUSTER_TEST(new_partitions_are_assigned_once_the_mirror_has_them),
-        CLUSTER_TEST(joins_that_wait_have_a_lane_each_up_to_the_limit),
-        CLUSTER_TEST(a_member_whose_group_has_expired_is_told_to_join),
-        CLUSTER_TEST(a_member_that_joins_and_leaves_makes_a_queue),
-        CLUSTER_TEST(a_share_fetch_needs_renewals_and_sound_ranges),
-        CLUSTER_TEST(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

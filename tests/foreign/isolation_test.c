@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A broker that is cut off from its cluster still answers its clients, but with old metadata. */
 #include "cluster_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static bool finds_new_topic(struct cluster_fixture *f, const char *name)
 {
@@ -32,7 +31,9 @@ static struct fake_broker *informant_cut_off(struct cluster_fixture *f)
     return broker;
 }
 
-static void the_other_brokers_are_asked(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(the_other_brokers_are_asked)
 {
     struct cluster_fixture *f = *state;
     const struct fake_broker *cut_off = informant_cut_off(f);
@@ -41,7 +42,7 @@ static void the_other_brokers_are_asked(void **state)
     assert_ptr_not_equal(informant_of(f), cut_off);
 }
 
-static void brokers_that_have_restarted_are_asked_too(void **state)
+TEST(brokers_that_have_restarted_are_asked_too)
 {
     struct cluster_fixture *f = *state;
     const struct fake_broker *cut_off = informant_cut_off(f);
@@ -52,7 +53,7 @@ static void brokers_that_have_restarted_are_asked_too(void **state)
     assert_true(finds_new_topic(f, "first"));
 }
 
-static void the_others_are_asked_again_after_their_election(void **state)
+TEST(the_others_are_asked_again_after_their_election)
 {
     struct cluster_fixture *f = *state;
     const struct fake_broker *cut_off = informant_cut_off(f);
@@ -66,7 +67,7 @@ static void the_others_are_asked_again_after_their_election(void **state)
     assert_true(finds_new_topic(f, "second"));
 }
 
-static void the_last_broker_still_answers(void **state)
+TEST(the_last_broker_still_answers)
 {
     struct cluster_fixture *f = *state;
     const struct fake_broker *survivor = informant_cut_off(f);
@@ -77,15 +78,4 @@ static void the_last_broker_still_answers(void **state)
     uint32_t requests = f->request_count;
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL), ERROR_NONE);
     assert_int_equal(f->request_count, requests + 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(the_other_brokers_are_asked),
-        CLUSTER_TEST(brokers_that_have_restarted_are_asked_too),
-        CLUSTER_TEST(the_others_are_asked_again_after_their_election),
-        CLUSTER_TEST(the_last_broker_still_answers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

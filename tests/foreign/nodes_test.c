@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which brokers the reason of a failure names. */
 #include "cluster_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void broker_stop(struct cluster_fixture *f, struct fake_broker *broker)
 {
@@ -31,7 +30,9 @@ static bool any_node_blames(struct cluster_fixture *f, const char *words)
     return blames;
 }
 
-static void a_broker_that_may_be_back_is_not_blamed(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(a_broker_that_may_be_back_is_not_blamed)
 {
     struct cluster_fixture *f = *state;
     assert_int_equal(cluster_fixture_start(f), ERROR_NONE);
@@ -48,12 +49,4 @@ static void a_broker_that_may_be_back_is_not_blamed(void **state)
         broker_stop(f, &f->brokers[i]);
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL), ERROR_REQUEST_TIMED_OUT);
     assert_true(any_node_blames(f, "broker 2 at localhost:9002: Connection refused"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(a_broker_that_may_be_back_is_not_blamed),
-    };
-    return cmocka_run_group_tests_name("nodes", tests, NULL, NULL);
 }

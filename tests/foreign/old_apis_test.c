@@ -7,9 +7,8 @@
 #include "foreign/text.h"
 #include "fs/source_fixture.h"
 #include "tests/record/old_samples.h"
+#include "tests/test.h"
 #include "wire/api_list_offsets.h"
-
-#include <cmocka.h>
 
 enum { START = 5, MESSAGES_MAX = 8, LARGE_BYTES = 3 << 20 };
 
@@ -154,8 +153,10 @@ static void assert_first(struct slice records, int64_t offset, size_t size_least
     assert_true(header.size > size_least);
 }
 
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
 /* The scripted brokers fail the test if a question would make a topic. */
-static void topics_are_found_and_missed_in_the_list_of_all(void **state)
+TEST(topics_are_found_and_missed_in_the_list_of_all)
 {
     EACH_RELEASE(i)
     {
@@ -175,7 +176,7 @@ static void topics_are_found_and_missed_in_the_list_of_all(void **state)
     }
 }
 
-static void places_are_found_and_a_time_is_not_guessed(void **state)
+TEST(places_are_found_and_a_time_is_not_guessed)
 {
     EACH_RELEASE(i)
     {
@@ -199,7 +200,7 @@ static void places_are_found_and_a_time_is_not_guessed(void **state)
     }
 }
 
-static void a_message_that_is_cut_off_is_not_the_end(void **state)
+TEST(a_message_that_is_cut_off_is_not_the_end)
 {
     EACH_RELEASE(i)
     {
@@ -227,7 +228,7 @@ static void fetch_ended(struct client_request *request)
     (void)request;
 }
 
-static void a_waiting_fetch_gets_a_large_message(void **state)
+TEST(a_waiting_fetch_gets_a_large_message)
 {
     EACH_RELEASE(i)
     {
@@ -266,12 +267,11 @@ static enum error decoded(enum api_key key, const uint8_t *bytes, size_t size)
     return error;
 }
 
-static void damaged_responses_are_refused(void **state)
+TEST_WITH(damaged_responses_are_refused, NULL, NULL)
 {
     /* One topic "t" with one partition: a message set of two bytes, and one offset. */
     static const uint8_t fetch[31] = {[3] = 1, [5] = 1, 't', [10] = 1, [28] = 2};
     uint8_t offsets[29] = {[3] = 1, [5] = 1, 't', [10] = 1, [20] = 1};
-    (void)state;
     for (size_t size = 0; size <= sizeof fetch; size++)
         assert_int_equal(decoded(API_FETCH, fetch, size),
                          size < sizeof fetch ? ERROR_MALFORMED : ERROR_NONE);
@@ -282,23 +282,9 @@ static void damaged_responses_are_refused(void **state)
     assert_int_equal(decoded(API_LIST_OFFSETS, offsets, sizeof offsets), ERROR_MALFORMED);
 }
 
-static void a_node_has_none_of_these_versions(void **state)
+TEST_WITH(a_node_has_none_of_these_versions, NULL, NULL)
 {
-    (void)state;
     assert_int_equal(api_find(API_FETCH)->version_min, old_api_find(API_FETCH)->version_max + 1);
     assert_int_equal(api_find(API_LIST_OFFSETS)->version_min,
                      old_api_find(API_LIST_OFFSETS)->version_max + 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(topics_are_found_and_missed_in_the_list_of_all),
-        CLUSTER_TEST(places_are_found_and_a_time_is_not_guessed),
-        CLUSTER_TEST(a_message_that_is_cut_off_is_not_the_end),
-        CLUSTER_TEST(a_waiting_fetch_gets_a_large_message),
-        cmocka_unit_test(damaged_responses_are_refused),
-        cmocka_unit_test(a_node_has_none_of_these_versions),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Appends and transactions through the files, with every answer that Apache Kafka gives. */
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/api.h"
 #include "writer_fixture.h"
-
-#include <cmocka.h>
 
 #define RECORD "{\"topic\":\"orders\",\"partition\":0,\"payload\":\"a\"}\n"
 #define OFFSET "{\"group\":\"g\",\"topic\":\"orders\",\"partition\":0,\"offset\":1}\n"
@@ -65,9 +64,11 @@ static const char *lines_add(struct text *text, int count, int width)
     return text->bytes + before;
 }
 
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
 /* ---- appends ---- */
 
-static void echo_is_one_request_in_every_release(void **state)
+TEST(echo_is_one_request_in_every_release)
 {
     static const int16_t versions[] = {3, 7, 9, 13};
     for (enum fake_release release = KAFKA_0_11; release <= KAFKA_NEWEST; release++) {
@@ -86,7 +87,7 @@ static void echo_is_one_request_in_every_release(void **state)
     }
 }
 
-static void a_topic_is_checked_after_other_uses(void **state)
+TEST(a_topic_is_checked_after_other_uses)
 {
     fuse_ino_t node;
     struct scene *s = scene_begin(state, KAFKA_2_8, "orders/.all");
@@ -105,7 +106,7 @@ static void a_topic_is_checked_after_other_uses(void **state)
     scene_end(s);
 }
 
-static void writers_learn_of_new_partitions(void **state)
+TEST(writers_learn_of_new_partitions)
 {
     for (int kind = 0; kind < 2; kind++) {
         struct scene *s = scene_begin(state, KAFKA_2_8, kind == 0 ? "orders/.all" : ".tx");
@@ -157,7 +158,7 @@ static void fail_after_first_piece(void **state)
 }
 
 /* The kernel answers such a write(2) with the size of its first piece, and no error. */
-static void the_rest_of_a_large_write_is_not_stored_again(void **state)
+TEST(the_rest_of_a_large_write_is_not_stored_again)
 {
     for (int kib = 64; kib >= 4; kib /= 4) {
         page = kib << 10;
@@ -165,7 +166,7 @@ static void the_rest_of_a_large_write_is_not_stored_again(void **state)
     }
 }
 
-static void kafka_0_10_refuses_with_a_reason(void **state)
+TEST(kafka_0_10_refuses_with_a_reason)
 {
     struct scene *s = scene_begin(state, KAFKA_0_10_0, "orders/0");
     assert_int_equal(put(s, "a\n"), EINVAL);
@@ -178,7 +179,7 @@ static void kafka_0_10_refuses_with_a_reason(void **state)
     scene_end(s);
 }
 
-static void passing_errors_store_each_line_once(void **state)
+TEST(passing_errors_store_each_line_once)
 {
     const struct line lines[] = {
         ANSWER_LOST,
@@ -217,7 +218,7 @@ static void passing_errors_store_each_line_once(void **state)
     scene_end(s);
 }
 
-static void a_leader_forgets_the_producer(void **state)
+TEST(a_leader_forgets_the_producer)
 {
     for (enum fake_release release = KAFKA_2_1; release <= KAFKA_2_8; release++) {
         struct text all = {0};
@@ -242,7 +243,7 @@ static void a_leader_forgets_the_producer(void **state)
     }
 }
 
-static void failures_name_their_cause_and_later_lines_go_on(void **state)
+TEST(failures_name_their_cause_and_later_lines_go_on)
 {
     const struct {
         struct line line;
@@ -278,7 +279,7 @@ static void failures_name_their_cause_and_later_lines_go_on(void **state)
     scene_end(s);
 }
 
-static void a_refused_producer_id_names_the_right(void **state)
+TEST(a_refused_producer_id_names_the_right)
 {
     struct scene *s = scene_begin(state, KAFKA_2_1, "orders/0");
     s->init_error = ERROR_CLUSTER_AUTHORIZATION_FAILED;
@@ -293,7 +294,7 @@ static void a_refused_producer_id_names_the_right(void **state)
     scene_end(s);
 }
 
-static void a_limit_that_cannot_be_read_is_learnt(void **state)
+TEST(a_limit_that_cannot_be_read_is_learnt)
 {
     struct text all = {0};
     struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
@@ -312,7 +313,7 @@ static void a_limit_that_cannot_be_read_is_learnt(void **state)
     scene_end(s);
 }
 
-static void a_line_too_large_among_others(void **state)
+TEST(a_line_too_large_among_others)
 {
     struct text all = {0};
     struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
@@ -332,7 +333,7 @@ static void a_line_too_large_among_others(void **state)
     scene_end(s);
 }
 
-static void a_throttled_mount_sends_nothing(void **state)
+TEST(a_throttled_mount_sends_nothing)
 {
     struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
     s->throttle_ms = TIMEO_MS + 2000;
@@ -349,7 +350,7 @@ static void a_throttled_mount_sends_nothing(void **state)
     scene_end(s);
 }
 
-static void a_topic_is_made_again_under_an_open_file(void **state)
+TEST(a_topic_is_made_again_under_an_open_file)
 {
     for (enum fake_release release = KAFKA_2_1; release <= KAFKA_NEWEST; release++) {
         struct scene *s = scene_begin(state, release, "orders/0");
@@ -366,7 +367,7 @@ static void a_topic_is_made_again_under_an_open_file(void **state)
     }
 }
 
-static void the_clients_codec_is_used_where_the_broker_has_it(void **state)
+TEST(the_clients_codec_is_used_where_the_broker_has_it)
 {
     struct text all = {0};
     struct scene *s = scene_begin(state, KAFKA_0_11, "orders/0");
@@ -384,7 +385,7 @@ static void the_clients_codec_is_used_where_the_broker_has_it(void **state)
 
 /* ---- transactions ---- */
 
-static void transactions_in_every_release(void **state)
+TEST(transactions_in_every_release)
 {
     const struct {
         enum fake_release release;
@@ -409,7 +410,7 @@ static void transactions_in_every_release(void **state)
     }
 }
 
-static void a_transaction_adapts_to_the_clusters_limits(void **state)
+TEST(a_transaction_adapts_to_the_clusters_limits)
 {
     struct text lines = {0}, values = {0};
     struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
@@ -432,7 +433,7 @@ static void a_transaction_adapts_to_the_clusters_limits(void **state)
     scene_end(s);
 }
 
-static void a_failed_transaction_is_aborted(void **state)
+TEST(a_failed_transaction_is_aborted)
 {
     struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
     s->init_error = ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
@@ -462,7 +463,7 @@ static void a_failed_transaction_is_aborted(void **state)
     scene_end(s);
 }
 
-static void a_transaction_finds_a_new_topic(void **state)
+TEST(a_transaction_finds_a_new_topic)
 {
     struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
     fake_topic_find(&s->f->truth, slice_of("orders"))->name[0] = '\0';
@@ -481,7 +482,7 @@ static void a_transaction_finds_a_new_topic(void **state)
 
 /* ---- waits for the catalog ---- */
 
-static void a_wait_for_the_catalog_ends(void **state)
+TEST(a_wait_for_the_catalog_ends)
 {
     struct text text = {0};
     text_add(&text, "{\"topic\":\"other\",\"payload\":\"%5000s\"}\n", "");
@@ -505,7 +506,7 @@ static void a_wait_for_the_catalog_ends(void **state)
 
 /* ---- memory ---- */
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     static const char *const paths[] = {"orders/0", ".tx"};
     struct text lines = {0}, values = {0};
@@ -530,31 +531,4 @@ static void every_allocation_may_fail(void **state)
     }
     text_done(&lines);
     text_done(&values);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(echo_is_one_request_in_every_release),
-        CLUSTER_TEST(a_topic_is_checked_after_other_uses),
-        CLUSTER_TEST(writers_learn_of_new_partitions),
-        CLUSTER_TEST(the_rest_of_a_large_write_is_not_stored_again),
-        CLUSTER_TEST(kafka_0_10_refuses_with_a_reason),
-        CLUSTER_TEST(passing_errors_store_each_line_once),
-        CLUSTER_TEST(a_leader_forgets_the_producer),
-        CLUSTER_TEST(failures_name_their_cause_and_later_lines_go_on),
-        CLUSTER_TEST(a_refused_producer_id_names_the_right),
-        CLUSTER_TEST(a_limit_that_cannot_be_read_is_learnt),
-        CLUSTER_TEST(a_line_too_large_among_others),
-        CLUSTER_TEST(a_throttled_mount_sends_nothing),
-        CLUSTER_TEST(a_topic_is_made_again_under_an_open_file),
-        CLUSTER_TEST(the_clients_codec_is_used_where_the_broker_has_it),
-        CLUSTER_TEST(transactions_in_every_release),
-        CLUSTER_TEST(a_transaction_adapts_to_the_clusters_limits),
-        CLUSTER_TEST(a_failed_transaction_is_aborted),
-        CLUSTER_TEST(a_transaction_finds_a_new_topic),
-        CLUSTER_TEST(a_wait_for_the_catalog_ends),
-        CLUSTER_TEST(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

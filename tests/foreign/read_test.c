@@ -7,6 +7,7 @@
 #include "fs/kernel_fixture.h"
 #include "record/build.h"
 #include "tests/record/old_samples.h"
+#include "tests/test.h"
 #include "wire/api_describe_groups.h"
 #include "wire/api_fetch.h"
 #include "wire/api_join_group.h"
@@ -17,7 +18,6 @@
 #include "wire/api_share_group_heartbeat.h"
 #include "wire/api_sync_group.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 
@@ -236,9 +236,11 @@ static struct fuse_req *slow_open_begin(fuse_ino_t node)
     return request;
 }
 
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
 /* A broker is back before the mount knows its new epoch. Two look-ups of the partition's end are
  * then under way, one from each epoch, and the first brings a later end. */
-static void look_ups_from_two_epochs_move_no_offset(void **state)
+TEST(look_ups_from_two_epochs_move_no_offset)
 {
     for (int was_read = 0; was_read < 2; was_read++) {
         fuse_ino_t node;
@@ -265,7 +267,7 @@ static void look_ups_from_two_epochs_move_no_offset(void **state)
 }
 
 /* An election takes about as long as the wait for names and offsets. */
-static void reads_wait_as_long_as_the_limit_for_records(void **state)
+TEST(reads_wait_as_long_as_the_limit_for_records)
 {
     static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/all@-1h"};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
@@ -350,14 +352,14 @@ static const char queue[] = ".groups/queue/orders/next";
 static const char received[] =
     "orders/0, offset 2: this mount found a damaged batch among the records from broker 2";
 
-static void damage_that_the_broker_finds_is_named(void **state)
+TEST(damage_that_the_broker_finds_is_named)
 {
     for (size_t i = 0; i < sizeof readers / sizeof readers[0]; i++)
         assert_damage(state, REFUSED, readers[i], "orders/0, offset 2: broker 2 found");
     assert_damage(state, REFUSED, queue, "orders/0, offset not known: broker 2 found");
 }
 
-static void damage_that_the_mount_finds_is_named(void **state)
+TEST(damage_that_the_mount_finds_is_named)
 {
     for (size_t i = 0; i < sizeof readers / sizeof readers[0]; i++) {
         assert_damage(state, CHECKSUM, readers[i], received);
@@ -369,12 +371,12 @@ static void damage_that_the_mount_finds_is_named(void **state)
     assert_damage(state, MAGIC, queue, received);
 }
 
-static void answers_without_progress_are_named(void **state)
+TEST(answers_without_progress_are_named)
 {
     assert_damage(state, STUCK, "orders/0", "orders/0, offset 2: this mount found only earlier");
 }
 
-static void damage_in_a_look_up_is_named(void **state)
+TEST(damage_in_a_look_up_is_named)
 {
     static const char *const paths[] = {"orders/0", "orders/0@-1h", "orders/.all"};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
@@ -383,17 +385,4 @@ static void damage_in_a_look_up_is_named(void **state)
         assert_said(paths[i], "orders/0, offset not known: broker 2 found");
         world_end();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(look_ups_from_two_epochs_move_no_offset),
-        CLUSTER_TEST(reads_wait_as_long_as_the_limit_for_records),
-        CLUSTER_TEST(damage_that_the_broker_finds_is_named),
-        CLUSTER_TEST(damage_that_the_mount_finds_is_named),
-        CLUSTER_TEST(answers_without_progress_are_named),
-        CLUSTER_TEST(damage_in_a_look_up_is_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,10 +8,9 @@
 #include "fs/source_fixture.h"
 #include "record/build.h"
 #include "tests/record/old_samples.h"
+#include "tests/test.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_text_read.h"
-
-#include <cmocka.h>
 
 enum { ENTRIES_MAX = 10000, NO_PRODUCER = -1, NEWEST_MS = 777 };
 
@@ -292,7 +291,9 @@ static void transactions_add(struct script *s)
     marker_add(s, 2, -1);
 }
 
-static void offsets_and_places_take_one_round_trip(void **state)
+FIXTURE(cluster_fixture_setup, cluster_fixture_teardown);
+
+TEST(offsets_and_places_take_one_round_trip)
 {
     for (enum fake_release release = KAFKA_0_11; release <= KAFKA_NEWEST; release++) {
         struct script *s = script_new(*state, release);
@@ -332,7 +333,7 @@ static void offsets_and_places_take_one_round_trip(void **state)
     }
 }
 
-static void refusals_and_odd_answers_are_errors(void **state)
+TEST(refusals_and_odd_answers_are_errors)
 {
     struct script *s = script_new(*state, KAFKA_NEWEST);
     static const enum error errors[][2] = {
@@ -362,7 +363,7 @@ static void refusals_and_odd_answers_are_errors(void **state)
     script_free(s);
 }
 
-static void places_before_the_end_count_records(void **state)
+TEST(places_before_the_end_count_records)
 {
     struct script *s = script_new(*state, KAFKA_NEWEST);
     transactions_add(s);
@@ -390,7 +391,7 @@ static void places_before_the_end_count_records(void **state)
     script_free(s);
 }
 
-static void aborted_batches_are_holes(void **state)
+TEST(aborted_batches_are_holes)
 {
     struct script *s = script_new(*state, KAFKA_0_11);
     transactions_add(s);
@@ -412,7 +413,7 @@ static void aborted_batches_are_holes(void **state)
     script_free(s);
 }
 
-static void a_read_ends_only_where_the_partition_does(void **state)
+TEST(a_read_ends_only_where_the_partition_does)
 {
     struct script *s = script_new(*state, KAFKA_NEWEST);
     batch_add(s, NO_PRODUCER, "xx");
@@ -457,7 +458,7 @@ static void old_message_take(struct script *s, uint8_t magic)
     old_message_add(&s->log, magic, 0, s->end - 1, SLICE_NULL, slice_of("old"));
 }
 
-static void old_messages_arrive_as_batches(void **state)
+TEST(old_messages_arrive_as_batches)
 {
     struct script *s = script_new(*state, KAFKA_2_1);
     old_message_take(s, 0);
@@ -505,7 +506,7 @@ static void assert_consumes(struct script *s, int64_t from, bool is_strict, cons
     text_done(&seen);
 }
 
-static void a_consumer_skips_and_repeats_nothing_in_silence(void **state)
+TEST(a_consumer_skips_and_repeats_nothing_in_silence)
 {
     struct script *s = script_new(*state, KAFKA_2_8);
     old_message_take(s, 1);
@@ -531,7 +532,7 @@ static enum error text_read_error(struct client_request *request)
     return error_from_kafka(((struct text_read_response *)request->response)->error_code);
 }
 
-static void topicfs_answers_itself(void **state)
+TEST(topicfs_answers_itself)
 {
     struct script *s = script_new(*state, TOPICFS);
     s->error = ERROR_UNKNOWN_TOPIC_OR_PARTITION; /* The partition has left that node. */
@@ -570,7 +571,7 @@ static bool stat_survives(struct script *s, long countdown)
     return has_fired;
 }
 
-static void refused_memory_is_an_error(void **state)
+TEST(refused_memory_is_an_error)
 {
     struct script *s = script_new(*state, KAFKA_NEWEST);
     transactions_add(s);
@@ -580,20 +581,4 @@ static void refused_memory_is_an_error(void **state)
     for (long countdown = 0; stat_survives(s, countdown); countdown++)
         continue;
     script_free(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(offsets_and_places_take_one_round_trip),
-        CLUSTER_TEST(refusals_and_odd_answers_are_errors),
-        CLUSTER_TEST(places_before_the_end_count_records),
-        CLUSTER_TEST(aborted_batches_are_holes),
-        CLUSTER_TEST(a_read_ends_only_where_the_partition_does),
-        CLUSTER_TEST(old_messages_arrive_as_batches),
-        CLUSTER_TEST(a_consumer_skips_and_repeats_nothing_in_silence),
-        CLUSTER_TEST(topicfs_answers_itself),
-        CLUSTER_TEST(refused_memory_is_an_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,10 +7,9 @@
 #include "catalog/mirror.h"
 #include "handle/broker.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/call.h"
-
-#include <cmocka.h>
 
 enum { PARTITIONS = 1000, NODES = 2, LANES_MAX = 5 };
 
@@ -199,6 +198,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 /* ---- the owners ---- */
 
 static void woken(struct foreign_watch *watch)
@@ -242,9 +243,8 @@ static void append_wakes(struct watcher *watcher, int64_t within_ms)
 
 /* ---- tests ---- */
 
-static void a_thousand_quiet_watches_cost_few_requests(void **state)
+TEST(a_thousand_quiet_watches_cost_few_requests)
 {
-    (void)state;
     for (int32_t i = 0; i < PARTITIONS; i++) {
         (void)watch(i);
         run(i % 2);
@@ -259,9 +259,8 @@ static void a_thousand_quiet_watches_cost_few_requests(void **state)
         assert_int_equal(world.watchers[i].wakes, i == 617);
 }
 
-static void renewed_watches_are_served_at_once(void **state)
+TEST(renewed_watches_are_served_at_once)
 {
-    (void)state;
     world.answers_by_name = true;
     for (int32_t i = 0; i < 3; i++)
         (void)watch(i);
@@ -274,9 +273,8 @@ static void renewed_watches_are_served_at_once(void **state)
     assert_in_range(world.requests, 300, 340);
 }
 
-static void a_busy_partition_does_not_resend_the_quiet_ones(void **state)
+TEST(a_busy_partition_does_not_resend_the_quiet_ones)
 {
-    (void)state;
     for (int32_t i = 0; i < PARTITIONS; i++)
         (void)watch(i);
     run(100);
@@ -288,9 +286,8 @@ static void a_busy_partition_does_not_resend_the_quiet_ones(void **state)
     assert_in_range(world.partitions_sent, 200, PARTITIONS + 400);
 }
 
-static void a_new_watch_does_not_wait_for_a_pending_fetch(void **state)
+TEST(a_new_watch_does_not_wait_for_a_pending_fetch)
 {
-    (void)state;
     (void)watch(0);
     run(100);
     append_wakes(watch(1), 3);
@@ -300,9 +297,8 @@ static void a_new_watch_does_not_wait_for_a_pending_fetch(void **state)
     append_wakes(watch(4), 105);
 }
 
-static void watches_of_one_partition_have_their_own_offsets(void **state)
+TEST(watches_of_one_partition_have_their_own_offsets)
 {
-    (void)state;
     world.ends[0] = 10;
     world.open_records = 3;
     struct watcher *at_end = watch(0), *behind = watcher_make(1, 0, 4);
@@ -326,9 +322,8 @@ static void watches_of_one_partition_have_their_own_offsets(void **state)
     assert_int_equal(world.requests, 0); /* Nothing is watched. */
 }
 
-static void a_watch_outlasts_an_outage(void **state)
+TEST(a_watch_outlasts_an_outage)
 {
-    (void)state;
     struct watcher *watcher = watch(0);
     run(100);
     world.link_error = ERROR_LEADER_NOT_AVAILABLE;
@@ -340,9 +335,8 @@ static void a_watch_outlasts_an_outage(void **state)
     append_wakes(watcher, 1005);
 }
 
-static void a_watch_is_woken_when_its_owner_has_to_look(void **state)
+TEST(a_watch_is_woken_when_its_owner_has_to_look)
 {
-    (void)state;
     for (int cause = 0; cause < 7; cause++) {
         struct watcher *watcher = watch(cause);
         run(5000);
@@ -369,9 +363,8 @@ static void a_watch_is_woken_when_its_owner_has_to_look(void **state)
     assert_int_equal(late->wakes, 1);
 }
 
-static void a_broker_that_throttles_or_never_waits_is_spared(void **state)
+TEST(a_broker_that_throttles_or_never_waits_is_spared)
 {
-    (void)state;
     struct watcher *watcher = watch(0);
     world.throttle_ms = 5000;
     run(20000);
@@ -383,7 +376,7 @@ static void a_broker_that_throttles_or_never_waits_is_spared(void **state)
     append_wakes(watcher, 1005);
 }
 
-static void a_watch_that_is_accepted_is_woken_whatever_memory_is_refused(void **state)
+TEST(a_watch_that_is_accepted_is_woken_whatever_memory_is_refused)
 {
     for (long countdown = 0, fired = 1; fired; countdown++) {
         struct watcher *watcher = watcher_make(0, 0, 0);
@@ -397,22 +390,4 @@ static void a_watch_that_is_accepted_is_woken_whatever_memory_is_refused(void **
         (void)tear_down(state);
         (void)set_up(state);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_thousand_quiet_watches_cost_few_requests),
-        TEST(renewed_watches_are_served_at_once),
-        TEST(a_busy_partition_does_not_resend_the_quiet_ones),
-        TEST(a_new_watch_does_not_wait_for_a_pending_fetch),
-        TEST(watches_of_one_partition_have_their_own_offsets),
-        TEST(a_watch_outlasts_an_outage),
-        TEST(a_watch_is_woken_when_its_owner_has_to_look),
-        TEST(a_broker_that_throttles_or_never_waits_is_spared),
-        TEST(a_watch_that_is_accepted_is_woken_whatever_memory_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

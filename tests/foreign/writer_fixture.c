@@ -79,8 +79,7 @@ static enum error produce_serve(struct scene *s, struct fake_broker *broker, str
     assert_int_equal(batch_is_transactional(&header), !slice_is_null(request->transactional_id));
     assert_int_not_equal(request->acks, 0);
     assert_true(call->version == 13 || slice_equals_text(request->topic_data->name, "orders"));
-    uint32_t in_flight = 0;
-    list_for_each(link, &s->f->calls) in_flight++;
+    uint32_t in_flight = (uint32_t)list_length(&s->f->calls);
     s->in_flight_max = in_flight > s->in_flight_max ? in_flight : s->in_flight_max;
     enum error error = ERROR_NONE;
     if (topic == NULL)

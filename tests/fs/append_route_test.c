@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records written for a whole topic, on a node that leads all of it. */
 #include "fs/kernel_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 
@@ -42,8 +42,10 @@ static void end(struct writing *w, const char *expected)
     kernel_umount(&w->kernel);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A record that says how long it is, and is not all there, is none for fsync(2); its rest comes. */
-static void a_record_goes_on_behind_a_sync(void **state)
+TEST(a_record_goes_on_behind_a_sync)
 {
     struct writing w;
     static const char bytes[] = "\0\0\0\5first\0\0\0\6second\0\0\0\5third";
@@ -58,7 +60,7 @@ static void a_record_goes_on_behind_a_sync(void **state)
 }
 
 /* A line that has no end yet is a record for fsync(2). */
-static void a_line_ends_with_a_sync(void **state)
+TEST(a_line_ends_with_a_sync)
 {
     struct writing w;
     begin(&w, *state, "orders/.kv/all");
@@ -66,13 +68,4 @@ static void a_line_ends_with_a_sync(void **state)
     assert_int_equal(kernel_fsync(&w.kernel, w.node, &w.info), 0);
     put(&w, "\\N\tthird\n", 9);
     end(&w, "first\nsec\nthird\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_record_goes_on_behind_a_sync),
-        WITH_BROKER(a_line_ends_with_a_sync),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

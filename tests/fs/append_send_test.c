@@ -2,8 +2,8 @@
 /* Batches on their way to a leader that comes and goes: stored once, in order, or refused. */
 #include "fs/kernel_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { TEXT_BYTES = 1 << 21, OTHER_NODE = 2 };
@@ -112,8 +112,10 @@ static struct producers producers_of(struct cluster *c)
     return producers;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Alone, a node appends as it always did: no producer is kept. */
-static void a_node_alone_numbers_nothing(void **state)
+TEST(a_node_alone_numbers_nothing)
 {
     struct cluster c;
     cluster_start(&c, *state, true);
@@ -124,7 +126,7 @@ static void a_node_alone_numbers_nothing(void **state)
 }
 
 /* All writers of a mount are one producer of a partition, numbered in one row. */
-static void all_writers_are_one_producer(void **state)
+TEST(all_writers_are_one_producer)
 {
     struct cluster c;
     cluster_start(&c, *state, false);
@@ -141,7 +143,7 @@ static void all_writers_are_one_producer(void **state)
 }
 
 /* Without a leader a write waits for one, and is stored then. */
-static void a_write_waits_for_a_leader(void **state)
+TEST(a_write_waits_for_a_leader)
 {
     struct cluster c;
     struct writing writing;
@@ -158,7 +160,7 @@ static void a_write_waits_for_a_leader(void **state)
 }
 
 /* Stored, and the leader gone before it said so: the next leader has it already and says so. */
-static void what_was_stored_is_not_stored_again(void **state)
+TEST(what_was_stored_is_not_stored_again)
 {
     struct cluster c;
     struct writing writing;
@@ -185,7 +187,7 @@ static void cut_off(struct cluster *c, int64_t offset)
 }
 
 /* Stored, then cut off by another leader: it is stored again, once, with the same number. */
-static void what_was_cut_off_is_stored_again(void **state)
+TEST(what_was_cut_off_is_stored_again)
 {
     struct cluster c;
     struct writing writing;
@@ -203,7 +205,7 @@ static void what_was_cut_off_is_stored_again(void **state)
 
 /* A majority is gone. Writes end with ETIMEDOUT after timeo, what is committed
  * can be read, and afterwards writing goes on. */
-static void without_a_quorum_writes_time_out_and_reads_work(void **state)
+TEST(without_a_quorum_writes_time_out_and_reads_work)
 {
     struct cluster c;
     struct writing writing;
@@ -227,7 +229,7 @@ static void without_a_quorum_writes_time_out_and_reads_work(void **state)
 }
 
 /* What waited behind a write that was given up is numbered anew and stored. */
-static void a_gap_in_the_numbers_is_closed(void **state)
+TEST(a_gap_in_the_numbers_is_closed)
 {
     struct cluster c;
     struct writing first, second;
@@ -248,7 +250,7 @@ static void a_gap_in_the_numbers_is_closed(void **state)
 }
 
 /* The leader has forgotten the producer (producer.id.expiration.ms): nobody notices. */
-static void a_forgotten_producer_goes_on(void **state)
+TEST(a_forgotten_producer_goes_on)
 {
     struct cluster c;
     struct log *log;
@@ -268,7 +270,7 @@ static void a_forgotten_producer_goes_on(void **state)
 }
 
 /* A leader that knows other numbers than ours (it lost some): a new epoch, nothing lost. */
-static void a_leader_that_lost_batches_is_begun_with_anew(void **state)
+TEST(a_leader_that_lost_batches_is_begun_with_anew)
 {
     struct cluster c;
     struct log *log;
@@ -292,7 +294,7 @@ static void a_leader_that_lost_batches_is_begun_with_anew(void **state)
 }
 
 /* Many batches of one write, the leader changing again and again among them: all once, in order. */
-static void a_long_write_survives_many_leaders(void **state)
+TEST(a_long_write_survives_many_leaders)
 {
     struct cluster c;
     struct writing writing;
@@ -326,7 +328,7 @@ static bool sixth_is_in_the_log(void *context)
 
 /* Five batches share a sync. Then the other replica is in sync again and does not answer, so the
  * sixth stays in the log. A writer that heard only of the five would write it again. */
-static void what_may_be_stored_is_not_asked_for_again(void **state)
+TEST(what_may_be_stored_is_not_asked_for_again)
 {
     struct cluster c;
     struct writing writing;
@@ -358,7 +360,7 @@ static void expect_last_error(struct cluster *c, const char *start, const char *
 }
 
 /* The leader has the record, and its follower is silent. No such failure is the disk's. */
-static void a_record_that_may_be_stored_is_reported_so(void **state)
+TEST(a_record_that_may_be_stored_is_reported_so)
 {
     static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/all",
                                         "orders/.blob/0", "orders/.blob/all"};
@@ -392,7 +394,7 @@ static void a_record_that_may_be_stored_is_reported_so(void **state)
 }
 
 /* No id can be had: writes wait for one, to the end of their time; then it is had. */
-static void without_a_producer_id_writes_wait(void **state)
+TEST(without_a_producer_id_writes_wait)
 {
     struct cluster c;
     struct writing writing;
@@ -409,7 +411,7 @@ static void without_a_producer_id_writes_wait(void **state)
 }
 
 /* fsync of an unended line waits for a leader, and tells when there is none. */
-static void fsync_waits_for_the_tail(void **state)
+TEST(fsync_waits_for_the_tail)
 {
     struct cluster c;
     fuse_ino_t node;
@@ -435,7 +437,7 @@ static void fsync_waits_for_the_tail(void **state)
     cluster_end(&c);
 }
 
-static void a_line_whose_rest_was_refused_is_no_record(void **state)
+TEST(a_line_whose_rest_was_refused_is_no_record)
 {
     static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/0"};
     static const char *const next_writes[] = {NULL, "k\tother\n", "rest\nk\tend\n"};
@@ -465,7 +467,7 @@ static void a_line_whose_rest_was_refused_is_no_record(void **state)
 }
 
 /* An interrupted writer is let go after a moment; the mount ends while others wait. */
-static void waiting_writes_are_let_go(void **state)
+TEST(waiting_writes_are_let_go)
 {
     struct cluster c;
     struct writing interrupted, last;
@@ -483,27 +485,4 @@ static void waiting_writes_are_let_go(void **state)
     cluster_end(&c);
     assert_int_equal(last.request->answers, 1);
     request_free(last.request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_node_alone_numbers_nothing),
-        WITH_BROKER(all_writers_are_one_producer),
-        WITH_BROKER(a_write_waits_for_a_leader),
-        WITH_BROKER(what_was_stored_is_not_stored_again),
-        WITH_BROKER(what_was_cut_off_is_stored_again),
-        WITH_BROKER(without_a_quorum_writes_time_out_and_reads_work),
-        WITH_BROKER(a_gap_in_the_numbers_is_closed),
-        WITH_BROKER(a_forgotten_producer_goes_on),
-        WITH_BROKER(a_leader_that_lost_batches_is_begun_with_anew),
-        WITH_BROKER(a_long_write_survives_many_leaders),
-        WITH_BROKER(what_may_be_stored_is_not_asked_for_again),
-        WITH_BROKER(a_record_that_may_be_stored_is_reported_so),
-        WITH_BROKER(without_a_producer_id_writes_wait),
-        WITH_BROKER(fsync_waits_for_the_tail),
-        WITH_BROKER(a_line_whose_rest_was_refused_is_no_record),
-        WITH_BROKER(waiting_writes_are_let_go),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

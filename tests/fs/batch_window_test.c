@@ -4,13 +4,12 @@
 #include "fs/sources/batch_window.h"
 #include "record/build.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 enum { BYTES = 4096 };
 
@@ -42,9 +41,8 @@ static struct buffer *two_batches(size_t *ret_first)
 }
 
 /* For every length: so many whole batches, or how many bytes the first one needs. */
-static void what_is_cut_short_is_left_out(void **state)
+TEST(what_is_cut_short_is_left_out)
 {
-    (void)state;
     size_t first;
     struct buffer *all = two_batches(&first);
     for (size_t size = 0; size <= all->size; size++) {
@@ -65,9 +63,8 @@ static void what_is_cut_short_is_left_out(void **state)
     buffer_unref(all);
 }
 
-static void a_window_keeps_its_frame(void **state)
+TEST(a_window_keeps_its_frame)
 {
-    (void)state;
     size_t first;
     struct batch_run run;
     struct batch_header header;
@@ -85,9 +82,8 @@ static void a_window_keeps_its_frame(void **state)
 }
 
 /* What is no batch is damage. */
-static void what_is_no_batch_is_refused(void **state)
+TEST(what_is_no_batch_is_refused)
 {
-    (void)state;
     struct batch_window window = {0};
     struct batch_run run;
     struct buffer *junk = buffer_new(BYTES);
@@ -130,21 +126,9 @@ static enum error read_behind_aborted(int64_t third_offset)
     return error;
 }
 
-static void a_changed_offset_behind_aborted_batches_is_damage(void **state)
+TEST(a_changed_offset_behind_aborted_batches_is_damage)
 {
-    (void)state;
     assert_int_equal(read_behind_aborted(2), ERROR_NONE);
     assert_int_equal(read_behind_aborted(0), ERROR_CORRUPT_MESSAGE);
     assert_int_equal(read_behind_aborted(3), ERROR_CORRUPT_MESSAGE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_cut_short_is_left_out),
-        cmocka_unit_test(a_window_keeps_its_frame),
-        cmocka_unit_test(what_is_no_batch_is_refused),
-        cmocka_unit_test(a_changed_offset_behind_aborted_batches_is_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Values behind their lengths: written and read back, whatever requests they come in. */
 #include "fs/formats/format.h"
 #include "fs/formats/lines.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 enum { RECORDS = 200, VALUE_BYTES_MAX = 300, LIMIT = VALUE_BYTES_MAX + 4 };
@@ -61,9 +61,8 @@ static uint32_t read_request(struct lines *lines, struct slice bytes, uint32_t n
     return number;
 }
 
-static void values_come_back_whatever_requests_they_come_in(void **state)
+TEST(values_come_back_whatever_requests_they_come_in)
 {
-    (void)state;
     struct text bytes = {0};
     write_all(&bytes);
     static const size_t sizes[] = {1, 2, 3, 5, 64, 301, 4096, 1 << 20};
@@ -84,9 +83,8 @@ static void values_come_back_whatever_requests_they_come_in(void **state)
 
 /* Refused by its length, before any of it is kept; and nothing that follows is taken for a record.
  */
-static void a_length_beyond_the_limit_is_refused_at_once(void **state)
+TEST(a_length_beyond_the_limit_is_refused_at_once)
 {
-    (void)state;
     static const uint8_t large[] = {0x7f, 0xff, 0xff, 0xff, 'a'};
     struct lines lines = {0};
     struct lines_cut cut;
@@ -106,13 +104,4 @@ static void a_length_beyond_the_limit_is_refused_at_once(void **state)
     cut.measure = bin_format.measure;
     assert_int_equal(lines_cut_next(&cut, &line), ERROR_MESSAGE_TOO_LARGE);
     lines_done(&lines);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_come_back_whatever_requests_they_come_in),
-        cmocka_unit_test(a_length_beyond_the_limit_is_refused_at_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "fs/formats/blob.h"
 
 #include "fs/kernel_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { LIMIT = 10 };
@@ -15,9 +15,8 @@ static enum error put(const struct blob *blob, struct lines *lines, uint64_t at,
     return blob_put(blob, lines, at, false, slice_of(text), LIMIT);
 }
 
-static void pieces_lie_where_they_were_written(void **state)
+TEST(pieces_lie_where_they_were_written)
 {
-    (void)state;
     struct blob blob = {0};
     struct lines lines = {0};
     assert_int_equal(put(&blob, &lines, 3, "def"), ERROR_NONE);
@@ -37,9 +36,8 @@ static void pieces_lie_where_they_were_written(void **state)
     lines_done(&lines);
 }
 
-static void nothing_is_left_of_one_that_is_too_large(void **state)
+TEST(nothing_is_left_of_one_that_is_too_large)
 {
-    (void)state;
     struct blob blob = {0};
     struct lines lines = {0};
     assert_int_equal(put(&blob, &lines, 0, "0123456789"), ERROR_NONE);
@@ -63,7 +61,7 @@ static void set_key(struct kernel *kernel, fuse_ino_t node, const char *key, int
 }
 
 /* Through open, write, setxattr, fsync and release. */
-static void an_open_file_is_a_record_with_its_key(void **state)
+TEST_WITH(an_open_file_is_a_record_with_its_key, broker_fixture_setup, broker_fixture_teardown)
 {
     struct kernel kernel;
     struct fuse_file_info info;
@@ -90,14 +88,4 @@ static void an_open_file_is_a_record_with_its_key(void **state)
     assert_string_equal(out, "first\tone\\ntwo\n\\N\tthree\\n\n");
     kernel_forget(&kernel, node);
     kernel_umount(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_lie_where_they_were_written),
-        cmocka_unit_test(nothing_is_left_of_one_that_is_too_large),
-        WITH_BROKER(an_open_file_is_a_record_with_its_key),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

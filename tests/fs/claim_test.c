@@ -3,8 +3,7 @@
 #include "fs/formats/claim.h"
 
 #include "base/byteorder.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define BYTES(text) slice_from(text, sizeof(text) - 1)
 #define LONG "\0\0\0\0\1\x80\x86\1"
@@ -21,9 +20,8 @@ static bool is_doubtful(struct record record)
     return claim_is_doubtful(&claim) && claim_is_doubtful_key(&claim);
 }
 
-static void numbers_uuids_and_windows_are_doubtful(void **state)
+TEST(numbers_uuids_and_windows_are_doubtful)
 {
-    (void)state;
     const struct slice keys[] = {
         BYTES(LONG),           BYTES(LONG TIME),       BYTES(LONG TIME "\0\0\0\0"),
         BYTES(LONG TIME TIME), BYTES("\0\0\0\1" TIME), BYTES("\0\0\0\0\1\x14\x41\xc3\xa9ghijklm")};
@@ -33,9 +31,8 @@ static void numbers_uuids_and_windows_are_doubtful(void **state)
     assert_false(is_doubtful((struct record){.key = BYTES("\0\0\0\0\1\x14order-1234")}));
 }
 
-static void a_header_may_be_left_over_from_another_record(void **state)
+TEST(a_header_may_be_left_over_from_another_record)
 {
-    (void)state;
     uint8_t bytes[64];
     struct slice headers = slice_from(bytes, record_header_write(bytes, slice_of("__key_schema_id"),
                                                                  BYTES("\1ghijklmnopqrstuv")));
@@ -45,9 +42,8 @@ static void a_header_may_be_left_over_from_another_record(void **state)
         is_doubtful((struct record){.key = BYTES("\2"), .headers = headers, .header_count = 1}));
 }
 
-static void a_subject_is_kin_by_whole_words(void **state)
+TEST(a_subject_is_kin_by_whole_words)
 {
-    (void)state;
     assert_int_equal(kinship_of(slice_of("users-key"), "users", true), KIN_OWN);
     assert_int_equal(kinship_of(slice_of("users-key"), "eu.users-retry-1", true), KIN_NAMESAKE);
     assert_int_equal(kinship_of(slice_of("users-shop.Key"), "users", true), KIN_NAMESAKE);
@@ -76,23 +72,11 @@ static enum claim_verdict longs_judge(const char *schema, enum kinship kinship, 
     return evidence_judge(&evidence, (const bool[2]){false, false});
 }
 
-static void a_run_of_longs_proves_no_schema(void **state)
+TEST(a_run_of_longs_proves_no_schema)
 {
-    (void)state;
     for (uint64_t count = 1; count <= 1024; count *= 2) {
         assert_int_equal(longs_judge("\"long\"", KIN_STRANGER, 0x1808600, count), CLAIM_DOUBTED);
         assert_int_equal(longs_judge("\"bytes\"", KIN_NAMESAKE, 0x1808600, count), CLAIM_DOUBTED);
     }
     assert_int_equal(longs_judge("\"long\"", KIN_NAMESAKE, 0x180867f, 2), CLAIM_DOUBTED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_uuids_and_windows_are_doubtful),
-        cmocka_unit_test(a_header_may_be_left_over_from_another_record),
-        cmocka_unit_test(a_subject_is_kin_by_whole_words),
-        cmocka_unit_test(a_run_of_longs_proves_no_schema),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

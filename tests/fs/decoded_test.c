@@ -3,8 +3,7 @@
 #include "fs/formats/decoded.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define BYTES(text) slice_from(text, sizeof(text) - 1)
 #define HEAD "{\"topic\":\"orders\",\"partition\":0,\"offset\":7,\"tstype\":\"create\",\"ts\":5,"
@@ -58,6 +57,8 @@ static int fixture_down(void **state)
     return 0;
 }
 
+FIXTURE(fixture_up, fixture_down);
+
 /* As the registry would: GUID names ORDER, and no subject has a version. */
 static void fetch(struct fixture *f)
 {
@@ -108,7 +109,7 @@ static void assert_round_trip(struct fixture *f, struct record record, const cha
     assert_int_equal(f->input.record.header_count, record.header_count);
 }
 
-static void every_line_gives_its_record_back(void **state)
+TEST(every_line_gives_its_record_back)
 {
     const struct {
         struct slice key, value;
@@ -143,7 +144,7 @@ static void every_line_gives_its_record_back(void **state)
                           cases[i].line);
 }
 
-static void a_header_names_the_schema_of_a_bare_value(void **state)
+TEST(a_header_names_the_schema_of_a_bare_value)
 {
     uint8_t headers[64];
     size_t size = record_header_write(headers, slice_of("__value_schema_id"), BYTES("\1" GUID));
@@ -155,7 +156,7 @@ static void a_header_names_the_schema_of_a_bare_value(void **state)
              "\"key\":null,\"payload_schema_id\":1,\"payload\":{\"id\":1,\"tags\":[]}}\n");
 }
 
-static void a_line_without_an_id_takes_the_latest_version(void **state)
+TEST(a_line_without_an_id_takes_the_latest_version)
 {
     const struct {
         const char *line;
@@ -179,7 +180,7 @@ static void a_line_without_an_id_takes_the_latest_version(void **state)
     }
 }
 
-static void a_refusal_says_what_would_do(void **state)
+TEST(a_refusal_says_what_would_do)
 {
     static const char *const cases[][2] = {
         {"{\"id\":1}", "no field id: a value goes into payload"},
@@ -224,7 +225,7 @@ static bool is_below(void *limit, const struct schema_tag *tag)
     return tag->id < *(int *)limit;
 }
 
-static void an_answer_holds_for_its_records_also_after_a_restart(void **state)
+TEST(an_answer_holds_for_its_records_also_after_a_restart)
 {
     struct fixture *f = *state;
     struct schema_problem problem;
@@ -260,7 +261,7 @@ static void an_answer_holds_for_its_records_also_after_a_restart(void **state)
     schema_set_done(&next);
 }
 
-static void ids_without_a_schema_are_bounded(void **state)
+TEST(ids_without_a_schema_are_bounded)
 {
     struct fixture *f = *state;
     struct schema_problem problem;
@@ -277,14 +278,12 @@ static void ids_without_a_schema_are_bounded(void **state)
     assert_true(schema_set_is_stale(set, is_below, &(int){ORDER + 1}));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_up, fixture_down)
-
 #define WARNED                                                                                     \
     HEAD "\"key\":null,\"payload_schema_id\":5,\"payload_warning\":\"if the writer counted maps "  \
          "and groups in the message indexes, as older releases of topicfs did, the message is "    \
          "E.A\","
 
-static void a_line_names_the_message_of_the_former_numbering(void **state)
+TEST(a_line_names_the_message_of_the_former_numbering)
 {
     struct fixture *f = *state;
     assert_round_trip(f, (struct record){.value = BYTES("\0\0\0\0\5\4\0\2\x08\1")},
@@ -298,7 +297,7 @@ static void a_line_names_the_message_of_the_former_numbering(void **state)
         strstr(f->line.bytes, "Java clients do not find E.B\",\"key_message\":\"E.B\""));
 }
 
-static void positions_of_an_older_release_end_at_a_changed_line(void **state)
+TEST(positions_of_an_older_release_end_at_a_changed_line)
 {
     const struct slice changed[] = {BYTES("\0\0\0\0\5\4\0\0"), BYTES("\0\0\0\0\5\4\0\2"),
                                     BYTES("\0\0\0\0\5\0\x78\1"), BYTES("\0\0\0\0\5\0\x0a\2\x78\1")};
@@ -314,7 +313,7 @@ static void positions_of_an_older_release_end_at_a_changed_line(void **state)
     }
 }
 
-static void named_times_and_broken_json_are_changed_lines(void **state)
+TEST(named_times_and_broken_json_are_changed_lines)
 {
     const struct record changed[] = {{.value = BYTES("\0\0\0\0\6\2\1")},
                                      {.value = BYTES("\0\0\0\0\4{")}};
@@ -328,20 +327,4 @@ static void named_times_and_broken_json_are_changed_lines(void **state)
         assert_int_equal(decoded_write(&f->encoder.cursor, &place, &changed[i], &f->line),
                          ERROR_STALE);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_line_gives_its_record_back),
-        TEST(a_line_names_the_message_of_the_former_numbering),
-        TEST(positions_of_an_older_release_end_at_a_changed_line),
-        TEST(a_header_names_the_schema_of_a_bare_value),
-        TEST(a_line_without_an_id_takes_the_latest_version),
-        TEST(a_refusal_says_what_would_do),
-        TEST(an_answer_holds_for_its_records_also_after_a_restart),
-        TEST(ids_without_a_schema_are_bounded),
-        TEST(named_times_and_broken_json_are_changed_lines),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Marks of the kernel's requests, from bytes as they lie in /dev/fuse. */
 #include "fs/kernel/device.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 
@@ -23,9 +23,8 @@ static struct device_mark mark_of(const struct request *request)
     return device_mark_of(slice_from(request, sizeof *request));
 }
 
-static void a_request_that_is_asked_again_keeps_its_number(void **state)
+TEST(a_request_that_is_asked_again_keeps_its_number)
 {
-    (void)state;
     struct request request = {.header = {.opcode = FUSE_WRITE, .unique = 42 | AGAIN, .nodeid = 7}};
     struct device_mark mark = mark_of(&request);
     assert_int_equal(mark.request, 42);
@@ -34,9 +33,8 @@ static void a_request_that_is_asked_again_keeps_its_number(void **state)
     assert_false(device_mark_wants_root(&mark));
 }
 
-static void what_is_asked_is_told_apart(void **state)
+TEST(what_is_asked_is_told_apart)
 {
-    (void)state;
     struct request request = {.header = {.opcode = FUSE_GETATTR, .nodeid = FUSE_ROOT_ID}};
     struct device_mark mark = mark_of(&request);
     assert_true(device_mark_wants_root(&mark));
@@ -57,9 +55,8 @@ static void what_is_asked_is_told_apart(void **state)
     assert_true(mark_of(&request).opens_to_write);
 }
 
-static void a_kernel_says_whether_it_can_ask_again(void **state)
+TEST(a_kernel_says_whether_it_can_ask_again)
 {
-    (void)state;
     struct request request = {.header = {.opcode = FUSE_INIT},
                               .body.init = {.flags = FUSE_INIT_EXT, .flags2 = 1 << 7}};
     struct slice bytes = slice_from(&request, sizeof request);
@@ -70,9 +67,8 @@ static void a_kernel_says_whether_it_can_ask_again(void **state)
     assert_false(device_can_ask_again(bytes));
 }
 
-static void short_requests_have_no_marks(void **state)
+TEST(short_requests_have_no_marks)
 {
-    (void)state;
     struct request request = {.header = {.opcode = FUSE_POLL, .unique = 5},
                               .body.poll = {.kh = 4, .flags = FUSE_POLL_SCHEDULE_NOTIFY}};
     for (size_t size = 0; size < sizeof request; size++) {
@@ -83,15 +79,4 @@ static void short_requests_have_no_marks(void **state)
             assert_false(mark.waits_for_poll);
         assert_false(device_can_ask_again(bytes) && size < sizeof request.header);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_that_is_asked_again_keeps_its_number),
-        cmocka_unit_test(what_is_asked_is_told_apart),
-        cmocka_unit_test(a_kernel_says_whether_it_can_ask_again),
-        cmocka_unit_test(short_requests_have_no_marks),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

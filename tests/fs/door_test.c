@@ -4,9 +4,9 @@
 #include "fs/door_fixture.h"
 #include "fs/tree/visitors.h"
 #include "handle/security/user_origin.h"
+#include "tests/test.h"
 #include "wire/frame.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -28,6 +28,8 @@ static int teardown(void **state)
     door_fixture_close(&door);
     return 0;
 }
+
+FIXTURE(setup, teardown);
 
 /* `text` is the path or the data. Returns the errno, and leaves the answer's data in `got`. */
 static int ask(uint64_t connection, int action, const char *text)
@@ -71,7 +73,7 @@ static bool append(const char *path, const char *text)
     return is_stored;
 }
 
-static void only_a_close_stores_the_rest(void **state)
+TEST(only_a_close_stores_the_rest)
 {
     static const char *const cases[][5] = {
         {"orders/0", "one\nha", "orders/0", "one\n", "one\none\nha\n"},
@@ -79,7 +81,6 @@ static void only_a_close_stores_the_rest(void **state)
         {"orders/.config/retention.bytes", "1000B\n", "orders/.config/retention.bytes", "-1\n",
          "1000\n"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(ask(1, FILES_OPEN_TO_APPEND, cases[i][0]), 0);
         assert_int_equal(ask(1, FILES_WRITE, cases[i][1]), 0);
@@ -93,9 +94,8 @@ static void only_a_close_stores_the_rest(void **state)
     }
 }
 
-static void a_result_between_two_requests_is_kept(void **state)
+TEST(a_result_between_two_requests_is_kept)
 {
-    (void)state;
     assert_int_equal(ask(1, FILES_OPEN, "orders/.follow/0"), 0);
     assert_int_equal(ask(1, FILES_READ, ""), PENDING);
     assert_int_equal(ask(1, FILES_WAIT, ""), PENDING);
@@ -110,10 +110,9 @@ static void a_result_between_two_requests_is_kept(void **state)
     assert_int_equal(ask(1, FILES_WAIT, ""), ESTALE);
 }
 
-static void requests_are_bounded(void **state)
+TEST(requests_are_bounded)
 {
     static char large[FILES_DATA_BYTES_MAX + 2];
-    (void)state;
     memset(large, 'x', sizeof large - 1);
     assert_int_equal(ask(1, FILES_OPEN, large), ENAMETOOLONG);
     assert_int_equal(ask(1, FILES_OPEN, large + sizeof large - 257), ENAMETOOLONG);
@@ -130,9 +129,8 @@ static void requests_are_bounded(void **state)
     assert_int_equal(ask(99, FILES_OPEN, "orders/0"), 0);
 }
 
-static void refused_memory_gives_no_wrong_result(void **state)
+TEST(refused_memory_gives_no_wrong_result)
 {
-    (void)state;
     assert_true(append("orders/0", "one\n"));
     bool has_fired = true;
     for (long countdown = 0; has_fired; countdown++) {
@@ -149,9 +147,8 @@ static void refused_memory_gives_no_wrong_result(void **state)
     }
 }
 
-static void refused_memory_gives_no_wrong_key(void **state)
+TEST_WITH(refused_memory_gives_no_wrong_key, NULL, NULL)
 {
-    (void)state;
     bool has_fired = true;
     for (long countdown = 0; has_fired; countdown++) {
         door_fixture_open(&door);
@@ -172,7 +169,7 @@ static void refused_memory_gives_no_wrong_key(void **state)
     }
 }
 
-static void another_node_gets_the_origin_beside_the_name(void **state)
+TEST_WITH(another_node_gets_the_origin_beside_the_name, NULL, NULL)
 {
     const struct requester client = {.principal = slice_of("User:ann"),
                                      .client_host = slice_of("/10.0.0.7"),
@@ -183,7 +180,6 @@ static void another_node_gets_the_origin_beside_the_name(void **state)
     struct outgoing outgoing;
     struct frame_request head;
     struct reader reader;
-    (void)state;
     requester_write_user(&client, &user);
     assert_int_equal(frame_request_encode_for(slice_from(user.bytes, user.size),
                                               api_find(API_FILES), 0, 1, SLICE_NULL,
@@ -202,10 +198,9 @@ static void another_node_gets_the_origin_beside_the_name(void **state)
     text_done(&user);
 }
 
-static void only_the_latest_visitors_keep_errors(void **state)
+TEST_WITH(only_the_latest_visitors_keep_errors, NULL, NULL)
 {
     struct visitors visitors;
-    (void)state;
     visitors_init(&visitors);
     for (int i = 0; i <= VISITORS_WITH_ERRORS; i++) {
         struct principal *visitor;
@@ -216,18 +211,4 @@ static void only_the_latest_visitors_keep_errors(void **state)
     assert_int_equal(errors_size(&visitors_find(&visitors, slice_of("User:0"))->errors), 0);
     assert_true(errors_size(&visitors_find(&visitors, slice_of("User:1"))->errors) > 0);
     visitors_clear(&visitors);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(only_a_close_stores_the_rest, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_result_between_two_requests_is_kept, setup, teardown),
-        cmocka_unit_test_setup_teardown(requests_are_bounded, setup, teardown),
-        cmocka_unit_test_setup_teardown(refused_memory_gives_no_wrong_result, setup, teardown),
-        cmocka_unit_test(refused_memory_gives_no_wrong_key),
-        cmocka_unit_test(another_node_gets_the_origin_beside_the_name),
-        cmocka_unit_test(only_the_latest_visitors_keep_errors),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -163,11 +163,9 @@ void elsewhere_start(struct elsewhere *e, struct broker_fixture *far, const char
 static bool is_quiet(void *context)
 {
     struct elsewhere *e = context;
-    list_for_each(link, &e->under_way)
-    {
-        if (container_of(link, struct passage, link)->sent)
+    list_each(struct passage, passage, &e->under_way, link)
+        if (passage->sent)
             return false;
-    }
     return true;
 }
 

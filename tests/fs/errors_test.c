@@ -3,8 +3,8 @@
 #include "fs/tree/errors.h"
 
 #include "base/report.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -19,9 +19,8 @@ static const char *show(struct error_list *list)
 }
 
 /* Time, operation, path, errno and reason; bytes that could reach a terminal are escaped. */
-static void a_line_says_what_failed_and_why(void **state)
+TEST(a_line_says_what_failed_and_why)
 {
-    (void)state;
     struct error_list list = {0};
     errors_add(&list, 1795435200000, "write", "orders/0", ERROR_DISK_FULL, NULL);
     errors_add(&list, 1795435201000, "mkdir", "a\033b", ERROR_INVALID_TOPIC, "no such name");
@@ -33,9 +32,8 @@ static void a_line_says_what_failed_and_why(void **state)
 }
 
 /* Whoever follows it reads on where it ended; when it is full the older half of the lines goes. */
-static void it_grows_at_its_end(void **state)
+TEST(it_grows_at_its_end)
 {
-    (void)state;
     struct error_list list = {0};
     size_t size = 0;
     for (int i = 0; errors_size(&list) >= size; i++) {
@@ -64,9 +62,8 @@ static int64_t now_ms(void)
 }
 
 /* The last line is of what happened last, whether it was refused or the node warned of it. */
-static void warnings_are_in_their_place(void **state)
+TEST(warnings_are_in_their_place)
 {
-    (void)state;
     struct error_list list = {0};
     errors_add(&list, now_ms(), "mkdir", "before", ERROR_INVALID_TOPIC, NULL);
     report(REPORT_WARNING, "between", "", "x=1");
@@ -78,14 +75,4 @@ static void warnings_are_in_their_place(void **state)
     assert_non_null(before);
     assert_true(before < between && between < after && after < last);
     errors_done(&list);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_says_what_failed_and_why),
-        cmocka_unit_test(it_grows_at_its_end),
-        cmocka_unit_test(warnings_are_in_their_place),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

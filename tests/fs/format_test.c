@@ -2,14 +2,13 @@
 /* Runs of plain bytes, found eight at a time or one by one, room for records, and sizes of
  * lines. */
 #include "fs/formats/format.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 /* Each byte at each place of a run, with each byte before it. */
-static void a_run_ends_before_the_first_byte_that_needs_an_escape(void **state)
+TEST(a_run_ends_before_the_first_byte_that_needs_an_escape)
 {
-    (void)state;
     uint8_t bytes[24];
     for (unsigned byte = 0; byte < 256; byte++) {
         bool is_plain = byte >= ' ' && byte != '\\' && byte != '"';
@@ -23,9 +22,8 @@ static void a_run_ends_before_the_first_byte_that_needs_an_escape(void **state)
     assert_int_equal(plain_run((const uint8_t *)"say \"", 5, '\\'), 5);
 }
 
-static void a_record_begins_empty_and_its_room_stays(void **state)
+TEST(a_record_begins_empty_and_its_room_stays)
 {
-    (void)state;
     struct record_input input = {0};
     assert_int_equal(record_input_begin(&input, 10), ERROR_NONE);
     const uint8_t *room = input.room;
@@ -87,9 +85,8 @@ static int64_t number_draw(uint64_t *seed)
     return kind == 1 ? -(int64_t)number : (int64_t)(number - kind % 2);
 }
 
-static void every_format_counts_what_it_writes(void **state)
+TEST(every_format_counts_what_it_writes)
 {
-    (void)state;
 #define ROW(name) &name##_format,
     static const struct record_format *const formats[] = {RECORD_FORMATS(ROW)};
 #undef ROW
@@ -120,14 +117,4 @@ static void every_format_counts_what_it_writes(void **state)
         assert_true(formats[f]->written_size == NULL || counted > ROUNDS / 2);
     }
     text_done(&line);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_run_ends_before_the_first_byte_that_needs_an_escape),
-        cmocka_unit_test(a_record_begins_empty_and_its_room_stays),
-        cmocka_unit_test(every_format_counts_what_it_writes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

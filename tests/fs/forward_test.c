@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes to a leader on another node: stored once, whatever becomes of the calls. */
 #include "elsewhere_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { TEXT_BYTES = 1 << 16 };
@@ -15,8 +15,10 @@ static void assert_stored(struct elsewhere *e, const char *expected)
     assert_string_equal(text, expected);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A line written here is the leader's, once. */
-static void a_line_arrives(void **state)
+TEST(a_line_arrives)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -53,7 +55,7 @@ static int write_end(struct elsewhere *e, struct writing *writing)
 
 /* Answers are lost after the records were stored: the same bytes go again, and nothing is there
  * twice. */
-static void a_lost_answer_stores_nothing_twice(void **state)
+TEST(a_lost_answer_stores_nothing_twice)
 {
     struct elsewhere e;
     struct writing writing;
@@ -71,7 +73,7 @@ static void a_lost_answer_stores_nothing_twice(void **state)
 }
 
 /* No connection for a while: the write waits, and is stored then. */
-static void a_write_waits_for_a_connection(void **state)
+TEST(a_write_waits_for_a_connection)
 {
     struct elsewhere e;
     struct writing writing;
@@ -88,7 +90,7 @@ static void a_write_waits_for_a_connection(void **state)
 }
 
 /* A leader that never answers: ETIMEDOUT after timeo. */
-static void a_leader_that_hangs_is_waited_for_so_long(void **state)
+TEST(a_leader_that_hangs_is_waited_for_so_long)
 {
     struct elsewhere e;
     struct writing writing;
@@ -108,7 +110,7 @@ static void a_leader_that_hangs_is_waited_for_so_long(void **state)
 }
 
 /* The topic goes while a write waits for its leader, or for an answer: ESTALE at once. */
-static void a_deleted_topic_is_not_waited_for(void **state)
+TEST(a_deleted_topic_is_not_waited_for)
 {
     struct elsewhere e;
     struct writing writing;
@@ -130,7 +132,7 @@ static void a_deleted_topic_is_not_waited_for(void **state)
 }
 
 /* The mount ends while a leader hangs: the writer is let go at once. */
-static void the_mount_ends_while_a_leader_hangs(void **state)
+TEST(the_mount_ends_while_a_leader_hangs)
 {
     struct elsewhere e;
     struct writing writing;
@@ -146,7 +148,7 @@ static void the_mount_ends_while_a_leader_hangs(void **state)
 }
 
 /* fsync asks the leader, and says when it cannot. */
-static void fsync_asks_the_leader(void **state)
+TEST(fsync_asks_the_leader)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -165,18 +167,4 @@ static void fsync_asks_the_leader(void **state)
     kernel_forget(&e.kernel, node);
     assert_stored(&e, "tail\n");
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_line_arrives),
-        WITH_BROKER(a_lost_answer_stores_nothing_twice),
-        WITH_BROKER(a_write_waits_for_a_connection),
-        WITH_BROKER(a_leader_that_hangs_is_waited_for_so_long),
-        WITH_BROKER(a_deleted_topic_is_not_waited_for),
-        WITH_BROKER(the_mount_ends_while_a_leader_hangs),
-        WITH_BROKER(fsync_asks_the_leader),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .lag of a group elsewhere. */
 #include "elsewhere_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { TEXT_BYTES = 1 << 16 };
 
@@ -22,8 +21,10 @@ static void begin(struct elsewhere *e, void *broker)
     assert_int_equal(kernel_create(&e->kernel, ".groups/billing/visits", "0", "3\n"), 0);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A line a partition, with the leader's end. */
-static void ends_are_the_leaders(void **state)
+TEST(ends_are_the_leaders)
 {
     struct elsewhere e;
     begin(&e, *state);
@@ -39,7 +40,7 @@ static void ends_are_the_leaders(void **state)
 }
 
 /* A group that nobody knows has none. */
-static void no_group_no_lag(void **state)
+TEST(no_group_no_lag)
 {
     struct elsewhere e;
     begin(&e, *state);
@@ -49,13 +50,4 @@ static void no_group_no_lag(void **state)
     assert_int_equal(kernel_cat(&e.kernel, ".groups/billing/.lag", text, sizeof text), ENOENT);
     kernel_forget(&e.kernel, node);
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(ends_are_the_leaders),
-        WITH_BROKER(no_group_no_lag),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

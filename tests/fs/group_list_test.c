@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ls .groups, of groups whose coordinators are elsewhere. */
 #include "elsewhere_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 
 enum { TEXT_BYTES = 1 << 16 };
@@ -17,8 +17,10 @@ static void begin(struct elsewhere *e, void *broker)
     assert_int_equal(kernel_mkdir_in(&e->kernel, ".groups", "a%20b"), 0);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Sorted, with names as files have them, each once. */
-static void groups_elsewhere_are_listed(void **state)
+TEST(groups_elsewhere_are_listed)
 {
     struct elsewhere e;
     begin(&e, *state);
@@ -27,7 +29,7 @@ static void groups_elsewhere_are_listed(void **state)
     elsewhere_end(&e);
 }
 
-static void a_silent_coordinator_fails_the_list_after_timeo(void **state)
+TEST(a_silent_coordinator_fails_the_list_after_timeo)
 {
     struct elsewhere e;
     static const enum calls_mode modes[] = {CALLS_REFUSED, CALLS_HANG};
@@ -45,7 +47,7 @@ static void a_silent_coordinator_fails_the_list_after_timeo(void **state)
 }
 
 /* Nobody has committed anything: nobody is asked. */
-static void without_an_offsets_topic_there_are_none(void **state)
+TEST(without_an_offsets_topic_there_are_none)
 {
     struct elsewhere e;
     elsewhere_start(&e, *state, "timeo=5");
@@ -53,14 +55,4 @@ static void without_an_offsets_topic_there_are_none(void **state)
     assert_string_equal(text, ". .. ");
     assert_int_equal(e.calls, 0);
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(groups_elsewhere_are_listed),
-        WITH_BROKER(a_silent_coordinator_fails_the_list_after_timeo),
-        WITH_BROKER(without_an_offsets_topic_there_are_none),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,10 +3,10 @@
  * the calls. */
 #include "elsewhere_fixture.h"
 #include "group/group.h"
+#include "tests/test.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { TEXT_BYTES = 1 << 16 };
@@ -35,8 +35,10 @@ static int set(struct elsewhere *e, const char *value)
     return kernel_append(&e->kernel, ".groups/billing/orders/0", value);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Every word for a place, resolved by the partition's leader and committed at the coordinator. */
-static void a_group_elsewhere_is_read_and_written(void **state)
+TEST(a_group_elsewhere_is_read_and_written)
 {
     struct elsewhere e;
     static const struct {
@@ -62,7 +64,7 @@ static void a_group_elsewhere_is_read_and_written(void **state)
 }
 
 /* A step whose answer is lost is taken once: the number goes again, not the step. */
-static void a_lost_answer_takes_no_step_twice(void **state)
+TEST(a_lost_answer_takes_no_step_twice)
 {
     struct elsewhere e;
     begin(&e, *state);
@@ -74,7 +76,7 @@ static void a_lost_answer_takes_no_step_twice(void **state)
     elsewhere_end(&e);
 }
 
-static void a_whole_topic_moves_once_or_not_at_all(void **state)
+TEST(a_whole_topic_moves_once_or_not_at_all)
 {
     static const char path[] = ".groups/billing/wide/all";
     struct elsewhere e;
@@ -96,7 +98,7 @@ static void a_whole_topic_moves_once_or_not_at_all(void **state)
 }
 
 /* Made by mkdir it is there, also for others; twice is once too often. */
-static void a_group_is_made_and_deleted(void **state)
+TEST(a_group_is_made_and_deleted)
 {
     struct elsewhere e;
     struct group_view view;
@@ -115,7 +117,7 @@ static void a_group_is_made_and_deleted(void **state)
 }
 
 /* A deletion whose answer is lost finds no group when it is tried again: that is what was asked. */
-static void a_lost_answer_is_no_missing_group(void **state)
+TEST(a_lost_answer_is_no_missing_group)
 {
     struct elsewhere e;
     begin(&e, *state);
@@ -127,7 +129,7 @@ static void a_lost_answer_is_no_missing_group(void **state)
 }
 
 /* A coordinator that cannot be reached is waited for so long, and one that comes back is found. */
-static void a_coordinator_is_waited_for(void **state)
+TEST(a_coordinator_is_waited_for)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -155,7 +157,7 @@ static void a_coordinator_is_waited_for(void **state)
 }
 
 /* Whoever waits for a coordinator that hangs may be killed. */
-static void a_wait_is_interrupted(void **state)
+TEST(a_wait_is_interrupted)
 {
     struct elsewhere e;
     fuse_ino_t groups;
@@ -174,7 +176,7 @@ static void a_wait_is_interrupted(void **state)
 }
 
 /* The op is answered at once. Its procedure ends later, and sends nothing more. */
-static void the_mount_closes_under_a_change(void **state)
+TEST(the_mount_closes_under_a_change)
 {
     struct elsewhere e;
     struct fuse_file_info info;
@@ -197,19 +199,4 @@ static void the_mount_closes_under_a_change(void **state)
     int calls = e.calls;
     elsewhere_end(&e);
     assert_int_equal(e.calls, calls);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_group_elsewhere_is_read_and_written),
-        WITH_BROKER(a_lost_answer_takes_no_step_twice),
-        WITH_BROKER(a_whole_topic_moves_once_or_not_at_all),
-        WITH_BROKER(a_group_is_made_and_deleted),
-        WITH_BROKER(a_lost_answer_is_no_missing_group),
-        WITH_BROKER(a_coordinator_is_waited_for),
-        WITH_BROKER(a_wait_is_interrupted),
-        WITH_BROKER(the_mount_closes_under_a_change),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 
 #include "elsewhere_fixture.h"
 #include "fs/kinds/directories.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -89,8 +89,10 @@ static bool passwd_is_down(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
     return false;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A rule for everybody must not let a user past a DENY rule for the name that is missing. */
-static void an_unnamed_user_is_refused(void **state)
+TEST(an_unnamed_user_is_refused)
 {
     struct kernel kernel;
     struct principals *silent, *principals = begin(&kernel, *state);
@@ -109,9 +111,8 @@ static void an_unnamed_user_is_refused(void **state)
 
 /* ---- the table ---- */
 
-static void everything_in_the_root_has_a_row(void **state)
+TEST_WITH(everything_in_the_root_has_a_row, NULL, NULL)
 {
-    (void)state;
     uint32_t missing = 0;
     for (const struct fixed_entry *entry = root_entries(); entry->name != NULL; entry++) {
         struct inode alone = {.class = entry->class};
@@ -127,7 +128,7 @@ static void everything_in_the_root_has_a_row(void **state)
 }
 
 /* A row whose kind of file is called otherwise would hold for nothing. */
-static void every_row_is_of_a_file(void **state)
+TEST(every_row_is_of_a_file)
 {
     struct kernel kernel;
     bool met[100] = {false};
@@ -200,7 +201,7 @@ static mode_t mode_of(struct kernel *kernel, const char *path)
     return mode;
 }
 
-static void the_subjects_of_a_topic_follow_its_rights(void **state)
+TEST(the_subjects_of_a_topic_follow_its_rights)
 {
     struct kernel kernel;
     struct principals *principals = begin(&kernel, *state);
@@ -220,7 +221,7 @@ static void the_subjects_of_a_topic_follow_its_rights(void **state)
     end(&kernel, principals);
 }
 
-static void a_schema_refers_only_to_what_its_user_may_read(void **state)
+TEST(a_schema_refers_only_to_what_its_user_may_read)
 {
     static const char body[] = "{\"schema\":\"[\\\"S\\\"]\",\"references\":"
                                "[{\"name\":\"S\",\"subject\":\"secret-value\",\"version\":1}]}\n";
@@ -241,7 +242,7 @@ static void a_schema_refers_only_to_what_its_user_may_read(void **state)
     end(&kernel, principals);
 }
 
-static void what_no_rule_allows_is_not_there(void **state)
+TEST(what_no_rule_allows_is_not_there)
 {
     struct kernel kernel;
     struct principals *principals = begin(&kernel, *state);
@@ -265,7 +266,7 @@ static void what_no_rule_allows_is_not_there(void **state)
 }
 
 /* Described and not read: EACCES, and the rule that is missing can be copied from `.errors`. */
-static void a_refusal_names_the_rule(void **state)
+TEST(a_refusal_names_the_rule)
 {
     struct kernel kernel;
     struct principals *principals = begin(&kernel, *state);
@@ -312,7 +313,7 @@ static int error_attribute(struct kernel *kernel, const char *path)
 }
 
 /* What failed for another may quote what he wrote. */
-static void failures_of_others_are_no_attribute(void **state)
+TEST(failures_of_others_are_no_attribute)
 {
     struct kernel kernel;
     fuse_ino_t held; /* As the kernel does between uses. */
@@ -333,7 +334,7 @@ static void failures_of_others_are_no_attribute(void **state)
 
 /* ---- rules that go ---- */
 
-static void a_revocation_ends_open_files(void **state)
+TEST(a_revocation_ends_open_files)
 {
     struct kernel kernel;
     fuse_ino_t node, followed;
@@ -366,7 +367,7 @@ static void a_revocation_ends_open_files(void **state)
 }
 
 /* With root_squash the owner is a user like any other. */
-static void half_a_line_is_not_stored_after_a_refusal(void **state)
+TEST(half_a_line_is_not_stored_after_a_refusal)
 {
     static const char *const paths[] = {"orders/0", "orders/.all"};
     struct kernel kernel;
@@ -393,7 +394,7 @@ static void half_a_line_is_not_stored_after_a_refusal(void **state)
     end(&kernel, principals);
 }
 
-static void the_owner_can_be_squashed(void **state)
+TEST(the_owner_can_be_squashed)
 {
     struct kernel kernel;
     struct broker_fixture *f = *state;
@@ -408,7 +409,7 @@ static void the_owner_can_be_squashed(void **state)
 /* ---- another node ---- */
 
 /* This node knows of no rules: what it asks for ann the other one refuses. */
-static void the_other_node_checks_too(void **state)
+TEST(the_other_node_checks_too)
 {
     struct elsewhere e;
     fixture_topic(*state, "__consumer_offsets", 3);
@@ -425,23 +426,4 @@ static void the_other_node_checks_too(void **state)
     assert_int_equal(kernel_rmdir_in(&e.kernel, ".groups", "billing"), 0);
     elsewhere_end(&e);
     principals_free(principals);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everything_in_the_root_has_a_row),
-        WITH_BROKER(every_row_is_of_a_file),
-        WITH_BROKER(what_no_rule_allows_is_not_there),
-        WITH_BROKER(the_subjects_of_a_topic_follow_its_rights),
-        WITH_BROKER(a_schema_refers_only_to_what_its_user_may_read),
-        WITH_BROKER(a_refusal_names_the_rule),
-        WITH_BROKER(an_unnamed_user_is_refused),
-        WITH_BROKER(failures_of_others_are_no_attribute),
-        WITH_BROKER(a_revocation_ends_open_files),
-        WITH_BROKER(half_a_line_is_not_stored_after_a_refusal),
-        WITH_BROKER(the_owner_can_be_squashed),
-        WITH_BROKER(the_other_node_checks_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `.health` for a user who sees only the topic `open`. */
 #include "fs/kinds/status/health_filter.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 #define CUT ": the details need DESCRIBE on the cluster\n"
 
@@ -25,10 +24,9 @@ static void expect(struct health_lines *lines, const char *expected)
     health_lines_done(lines);
 }
 
-static void lines_without_topics_stay_whole(void **state)
+TEST(lines_without_topics_stay_whole)
 {
     struct health_lines lines = {0};
-    (void)state;
     expect(&lines, "ok\n");
     (void)health_add(&lines, HEALTH_STOPPING);
     text_add(health_add(&lines, HEALTH_NODE_DOWN), "node 3");
@@ -36,10 +34,9 @@ static void lines_without_topics_stay_whole(void **state)
     expect(&lines, "stopping\nnode down: node 3: echo drain > .brokers/3/.ctl\n");
 }
 
-static void partitions_are_named_by_the_rules(void **state)
+TEST(partitions_are_named_by_the_rules)
 {
     struct health_lines lines = {0};
-    (void)state;
     text_add(health_add_about(&lines, HEALTH_OFFLINE, "secret"), "secret/0 has no leader");
     text_add(health_add_about(&lines, HEALTH_UNDER_REPLICATED, "open"), "open/1 has 2 of 3");
     text_add(health_add_about(&lines, HEALTH_OFFLINE, "opener"), "opener/0 has no leader");
@@ -47,22 +44,11 @@ static void partitions_are_named_by_the_rules(void **state)
     expect(&lines, "offline" CUT "under-replicated: open/1 has 2 of 3\ndamaged" CUT);
 }
 
-static void any_other_line_shows_only_its_kind(void **state)
+TEST(any_other_line_shows_only_its_kind)
 {
     struct health_lines lines = {0};
-    (void)state;
     text_add(health_add(&lines, HEALTH_TRANSACTION_HANGS), "wait in open/0 secret/0");
     text_add(health_add(&lines, HEALTH_OFFLINE), "open/0");
     text_add(health_add_about(&lines, HEALTH_MIRROR_TROUBLE, "open"), "two\ndegraded: secret");
     expect(&lines, "transaction hangs" CUT "offline" CUT "mirror trouble" CUT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_without_topics_stay_whole),
-        cmocka_unit_test(partitions_are_named_by_the_rules),
-        cmocka_unit_test(any_other_line_shows_only_its_kind),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finding the open file of a caller, among those of many processes. */
 #include "kernel_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -20,7 +20,9 @@ int tgkill(pid_t tgid, pid_t tid, int signal)
     return tgid == tid ? 0 : -1;
 }
 
-static void a_look_up_does_not_probe_each_holder(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_look_up_does_not_probe_each_holder)
 {
     struct kernel kernel;
     fuse_ino_t nodes[HOLDERS], again;
@@ -42,10 +44,4 @@ static void a_look_up_does_not_probe_each_holder(void **state)
         kernel_forget(&kernel, nodes[i]);
     }
     kernel_umount(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {WITH_BROKER(a_look_up_does_not_probe_each_holder)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "fs/tree/inode.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const struct inode_class directory_class = {.name = "directory", .mode = S_IFDIR | 0755};
@@ -35,6 +35,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static struct inode *get(struct fixture *f, struct inode *parent, const struct inode_class *class,
                          const struct uuid *id, const char *name)
 {
@@ -43,7 +45,7 @@ static struct inode *get(struct fixture *f, struct inode *parent, const struct i
 }
 
 /* A topic made again under its old name is another inode; the same one is found again. */
-static void what_it_stands_for_decides_which_inode_it_is(void **state)
+TEST(what_it_stands_for_decides_which_inode_it_is)
 {
     struct fixture *f = *state;
     struct uuid first = {{1}}, second = {{2}};
@@ -60,7 +62,7 @@ static void what_it_stands_for_decides_which_inode_it_is(void **state)
 
 /* Forgotten and found again, it has the number it had: tail -F and backups rely on it. Its
  * generation is another: a file handle of the old one must not find what has its address now. */
-static void a_number_is_the_same_in_the_next_life(void **state)
+TEST(a_number_is_the_same_in_the_next_life)
 {
     struct fixture *f = *state;
     struct uuid id = {{7}};
@@ -86,7 +88,7 @@ static void a_number_is_the_same_in_the_next_life(void **state)
 }
 
 /* The constant is the number that earlier releases gave. */
-static void files_of_a_topic_keep_their_numbers_and_those_of_groups_differ(void **state)
+TEST(files_of_a_topic_keep_their_numbers_and_those_of_groups_differ)
 {
     static const struct inode_class topic_class = {.name = "topic", .scope = SCOPE_TOPIC};
     struct fixture *f = *state;
@@ -103,7 +105,7 @@ static void files_of_a_topic_keep_their_numbers_and_those_of_groups_differ(void 
 }
 
 /* The name leads to the new one; the old one lives until its users are gone. */
-static void a_renewed_inode_takes_the_name(void **state)
+TEST(a_renewed_inode_takes_the_name)
 {
     struct fixture *f = *state;
     struct inode *old = get(f, f->root, &file_class, NULL, "0");
@@ -122,7 +124,7 @@ static void a_renewed_inode_takes_the_name(void **state)
     assert_int_equal(f->table.count, 1);
 }
 
-static void each_life_has_its_number(void **state)
+TEST(each_life_has_its_number)
 {
     struct fixture *f = *state;
     struct inode *file = get(f, f->root, &file_class, NULL, "0");
@@ -133,7 +135,7 @@ static void each_life_has_its_number(void **state)
 }
 
 /* Ten thousand names: all found, no two numbers alike, all gone at the end. */
-static void many_inodes_are_found_after_the_table_grew(void **state)
+TEST(many_inodes_are_found_after_the_table_grew)
 {
     struct fixture *f = *state;
     static struct inode *made[10000];
@@ -154,7 +156,7 @@ static void many_inodes_are_found_after_the_table_grew(void **state)
     assert_int_equal(f->root->references, 1);
 }
 
-static void a_path_names_every_directory(void **state)
+TEST(a_path_names_every_directory)
 {
     struct fixture *f = *state;
     char path[64];
@@ -166,7 +168,7 @@ static void a_path_names_every_directory(void **state)
 }
 
 /* Nothing is half made when memory is refused. */
-static void refused_memory_leaves_the_table_as_it_was(void **state)
+TEST(refused_memory_leaves_the_table_as_it_was)
 {
     struct fixture *f = *state;
     for (long countdown = 0;; countdown++) {
@@ -182,23 +184,4 @@ static void refused_memory_leaves_the_table_as_it_was(void **state)
         assert_int_equal(f->table.count, 1);
         assert_int_equal(f->root->references, 1);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_it_stands_for_decides_which_inode_it_is, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_number_is_the_same_in_the_next_life, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            files_of_a_topic_keep_their_numbers_and_those_of_groups_differ, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_renewed_inode_takes_the_name, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(each_life_has_its_number, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(many_inodes_are_found_after_the_table_grew, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_path_names_every_directory, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(refused_memory_leaves_the_table_as_it_was, set_up,
-                                        tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

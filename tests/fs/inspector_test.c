@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The inspector answers under its filter, and the filter refuses everything else. */
 #include "fs/process/inspector.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -49,9 +49,8 @@ static int confined_checks(int out, int other)
     return 0;
 }
 
-static void the_filter_allows_reading_and_one_byte(void **state)
+TEST(the_filter_allows_reading_and_one_byte)
 {
-    (void)state;
     int ends[2], status;
     assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
     (void)fflush(NULL);
@@ -64,9 +63,8 @@ static void the_filter_allows_reading_and_one_byte(void **state)
 }
 
 /* With root's rights an inspector answers, else this process itself. */
-static void a_question_gets_its_verdict(void **state)
+TEST(a_question_gets_its_verdict)
 {
-    (void)state;
     char path[] = "/tmp/inspector_test.XXXXXX";
     struct stat stat;
     assert_int_equal(inspector_start(true, NULL), ERROR_NONE);
@@ -83,13 +81,4 @@ static void a_question_gets_its_verdict(void **state)
     assert_int_equal(inspector_ask(&question), PROC_UNKNOWN);
     inspector_stop();
     assert_int_equal(wait(NULL), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_filter_allows_reading_and_one_byte),
-        cmocka_unit_test(a_question_gets_its_verdict),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records as JSON in both directions: what kcat -J prints, and what it cannot. */
 #include "fs/formats/format.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,9 +39,8 @@ static void assert_written(struct slice key, struct slice value, const struct sl
     text_done(&line);
 }
 
-static void what_is_written_is_as_kcat_prints_it_and_reads_back_equal(void **state)
+TEST(what_is_written_is_as_kcat_prints_it_and_reads_back_equal)
 {
-    (void)state;
     const struct slice headers[] = {slice_of("a"), slice_of("1"), slice_of("a"),
                                     slice_of("2"), slice_of("b"), SLICE_NULL,
                                     SLICE_EMPTY,   SLICE_EMPTY,   SLICE_NULL};
@@ -57,9 +56,8 @@ static void what_is_written_is_as_kcat_prints_it_and_reads_back_equal(void **sta
                    "{" PLACE ",\"key\":\"\\u0000\",\"payload\":\"\xf0\x9f\x98\x80\"}\n");
 }
 
-static void bytes_that_are_no_text_are_base64(void **state)
+TEST(bytes_that_are_no_text_are_base64)
 {
-    (void)state;
     const struct slice headers[] = {slice_of("raw"), slice_of("\xff"), SLICE_NULL};
     assert_written(slice_of("\xff\xfe\xfd"), slice_of("a\x80"), headers,
                    "{" PLACE ",\"headers\":[\"raw\",{\"b64\":\"/w==\"}],"
@@ -86,9 +84,8 @@ static void assert_read(const char *line, const char *key, const char *value)
     record_input_done(&input);
 }
 
-static void json_is_read_however_it_is_written(void **state)
+TEST(json_is_read_however_it_is_written)
 {
-    (void)state;
     assert_read("{\"payload\":\"v\"}", NULL, "v");
     assert_read("\t{ \"payload\" : \" v\" ,\"key\" : null } \r", NULL, " v");
     assert_read("{\"payload\":\"\\u0041\\/\\ud83d\\ude00\\u00e9\\u20ac\",\"key\":\"\\u006b\"}", "k",
@@ -104,7 +101,7 @@ static void json_is_read_however_it_is_written(void **state)
     record_input_done(&input);
 }
 
-static void what_jq_writes_is_read(void **state)
+TEST(what_jq_writes_is_read)
 {
     static const struct {
         const char *fields;
@@ -116,7 +113,6 @@ static void what_jq_writes_is_read(void **state)
         {"\"ts\":1.7e+12,\"headers\":{\"a\":\"1\", \"b\" : null}", 1700000000000, 2},
         {"\"ts\":\"2023-11-14T22:13:20.123Z\"", 1700000000123, 0},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct text line = {0};
         struct record_input input = {0};
@@ -130,7 +126,7 @@ static void what_jq_writes_is_read(void **state)
     }
 }
 
-static void a_line_that_is_none_says_why(void **state)
+TEST(a_line_that_is_none_says_why)
 {
     static const struct {
         const char *line;
@@ -173,7 +169,6 @@ static void a_line_that_is_none_says_why(void **state)
         {"{\"headers\":[null,\"a\"],\"payload\":null}", "in headers is no string"},
         {"{\"headers\":[\"a\",{\"b65\":\"\"}],\"payload\":null}", "b64"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct record_input input = {0};
         assert_int_equal(json_format.read(slice_of(cases[i].line), &input), ERROR_MALFORMED);
@@ -183,9 +178,8 @@ static void a_line_that_is_none_says_why(void **state)
     }
 }
 
-static void parsed_lines_show_json_as_json_and_read_back_equal(void **state)
+TEST(parsed_lines_show_json_as_json_and_read_back_equal)
 {
-    (void)state;
     static const char *const cases[][3] = {
         {"k", "{\"a\":[1.50,18446744073709551617]}",
          "\"key\":\"k\",\"payload\":{\"a\":[1.50,18446744073709551617]}}\n"},
@@ -217,17 +211,4 @@ static void parsed_lines_show_json_as_json_and_read_back_equal(void **state)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_int_equal(parsed_format.read(slice_of(wrong[i]), &read), ERROR_MALFORMED);
     record_input_done(&read);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_as_kcat_prints_it_and_reads_back_equal),
-        cmocka_unit_test(bytes_that_are_no_text_are_base64),
-        cmocka_unit_test(json_is_read_however_it_is_written),
-        cmocka_unit_test(what_jq_writes_is_read),
-        cmocka_unit_test(parsed_lines_show_json_as_json_and_read_back_equal),
-        cmocka_unit_test(a_line_that_is_none_says_why),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

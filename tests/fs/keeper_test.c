@@ -4,8 +4,8 @@
 
 #include "fs/kernel/device.h"
 #include "fs/tree/kept.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <linux/fuse.h>
 #include <signal.h>
@@ -56,9 +56,8 @@ static void expect_over(pid_t process)
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-static void the_next_node_gets_the_files(void **state)
+TEST(the_next_node_gets_the_files)
 {
-    (void)state;
     int ends[2];
     struct keeper taken;
     char byte, point[PATH_MAX];
@@ -77,9 +76,8 @@ static void the_next_node_gets_the_files(void **state)
 }
 
 /* It gets no files of theirs, and the place is free. */
-static void a_node_of_other_data_ends_it(void **state)
+TEST(a_node_of_other_data_ends_it)
 {
-    (void)state;
     int ends[2];
     struct keeper taken = {.device = -1};
     char point[PATH_MAX];
@@ -93,9 +91,8 @@ static void a_node_of_other_data_ends_it(void **state)
     assert_false(keeper_look(mount.path));
 }
 
-static void it_ends_when_nobody_comes(void **state)
+TEST(it_ends_when_nobody_comes)
 {
-    (void)state;
     int ends[2];
     struct kept_mount mount = mount_named("nobody");
     assert_int_equal(pipe(ends), 0);
@@ -104,9 +101,8 @@ static void it_ends_when_nobody_comes(void **state)
 }
 
 /* While a node runs its mount is not to be had, and nobody takes the name. */
-static void a_mount_that_is_served_is_declined(void **state)
+TEST(a_mount_that_is_served_is_declined)
 {
-    (void)state;
     struct kept_mount mount = mount_named("served");
     struct keeper keeper = {.mount = mount, .listener = keeper_listen(mount.path)};
     assert_int_equal(keeper_listen(mount.path), -1);
@@ -157,9 +153,8 @@ static void number_note(void *context, uint8_t *request, size_t size)
 
 /* A kernel before 6.9 does not ask again, so the keeper stores the requests. A socket stands for
  * the device, and a limit on the size of files for the lack of room. */
-static void a_request_that_was_answered_is_not_handed_over(void **state)
+TEST(a_request_that_was_answered_is_not_handed_over)
 {
-    (void)state;
     int ends[2];
     struct kept_mount mount = mount_named("stored");
     assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
@@ -211,7 +206,7 @@ static void close_send(int kernel, uint64_t unique, pid_t thread, uint64_t file)
 }
 
 /* The parent of this process stands for one that has only inherited the file. */
-static void the_close_of_buffered_records_fails_when_nobody_comes(void **state)
+TEST(the_close_of_buffered_records_fails_when_nobody_comes)
 {
     enum { WAITING = 1, STORED = 2 };
     int ends[2];
@@ -219,7 +214,6 @@ static void the_close_of_buffered_records_fails_when_nobody_comes(void **state)
     struct kept_mount mount = mount_named("buffered");
     const struct kept_file file = {.size = sizeof file, .opener = getpid(), .skips_flush = true};
     struct kept_behind behind = {.size = sizeof behind};
-    (void)state;
     assert_int_equal(ledger_new(-1, &ledger), ERROR_NONE);
     ledger_settle(ledger);
     for (uint64_t id = WAITING; id <= STORED; id++) {
@@ -246,17 +240,4 @@ static void the_close_of_buffered_records_fails_when_nobody_comes(void **state)
     expect_answer(ends[1], 2, ECONNABORTED);
     expect_over(process);
     ledger_free(ledger);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_next_node_gets_the_files),
-        cmocka_unit_test(a_node_of_other_data_ends_it),
-        cmocka_unit_test(it_ends_when_nobody_comes),
-        cmocka_unit_test(a_mount_that_is_served_is_declined),
-        cmocka_unit_test(a_request_that_was_answered_is_not_handed_over),
-        cmocka_unit_test(the_close_of_buffered_records_fails_when_nobody_comes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "base/storage.h"
 #include "fs/tree/options.h"
 #include "handle/broker.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -101,9 +101,8 @@ static void store_check(void)
     assert_int_equal(names_count(7), count);
 }
 
-static void it_agrees_with_a_table(void **state)
+TEST(it_agrees_with_a_table)
 {
-    (void)state;
     store_open();
     for (int round = 0; round < 30; round++) {
         for (int left = draw(round % 2 ? 1000 : 10); left > 0; left--)
@@ -120,9 +119,8 @@ static void it_agrees_with_a_table(void **state)
     store_drop();
 }
 
-static void a_refused_allocation_loses_no_row(void **state)
+TEST(a_refused_allocation_loses_no_row)
 {
-    (void)state;
     for (long countdown = 0, fired = 1; fired; countdown++) {
         enum error error = ERROR_NONE;
         struct listing page = {0};
@@ -142,9 +140,8 @@ static void a_refused_allocation_loses_no_row(void **state)
     }
 }
 
-static void keys_with_one_hash_stay_apart(void **state)
+TEST(keys_with_one_hash_stay_apart)
 {
-    (void)state;
     store_open();
     for (int i = 0; i < 20; i++) {
         struct key_row row = {key_order(slice_of("3")), .version = {i, 1 + i, 0, 0}};
@@ -159,9 +156,8 @@ static void keys_with_one_hash_stay_apart(void **state)
     store_drop();
 }
 
-static void names_and_keys_are_one_to_one(void **state)
+TEST(names_and_keys_are_one_to_one)
 {
-    (void)state;
     static const char bytes[] = "%%%~./25EFa\xC3\xA9\xC2\x9B\n";
     for (int round = 0; round < 50000; round++) {
         char text[400] = "", name[FILE_NAME_BYTES_MAX + 1];
@@ -185,18 +181,12 @@ int main(void)
 {
     static struct broker broker;
     struct storage *temporary;
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_agrees_with_a_table),
-        cmocka_unit_test(a_refused_allocation_loses_no_row),
-        cmocka_unit_test(keys_with_one_hash_stay_apart),
-        cmocka_unit_test(names_and_keys_are_one_to_one),
-    };
     broker.data_directory = mkdtemp(directory);
     if (broker.data_directory == NULL || storage_directory_open("/tmp", &temporary) != ERROR_NONE ||
         catalog_new(NULL, &broker.catalog) != ERROR_NONE)
         return 1;
     cache = derived_cache_ref(&broker, &(struct mount_options){.cache_bytes = 64 << 20});
-    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    int failures = tests_run(NULL, NULL);
     derived_cache_unref(cache);
     catalog_free(broker.catalog);
     failures += storage_remove(temporary, directory + strlen("/tmp/")) != ERROR_NONE;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines of key and value, as PostgreSQL's COPY writes and reads them. */
 #include "fs/formats/format.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,9 +24,8 @@ static void assert_written(struct slice key, struct slice value, const char *exp
     text_done(&line);
 }
 
-static void what_is_written_reads_back_equal(void **state)
+TEST(what_is_written_reads_back_equal)
 {
-    (void)state;
     assert_written(slice_of("key"), slice_of("value"), "key\tvalue\n");
     assert_written(slice_of("\xef\xbb\xbfk"), slice_of("v"), "\\357\xbb\xbfk\tv\n");
     assert_written(SLICE_EMPTY, SLICE_EMPTY, "\t\n");
@@ -46,9 +45,8 @@ static void assert_read(const char *line, const char *key, const char *value)
     record_input_done(&input);
 }
 
-static void octal_and_hexadecimal_bytes_are_read(void **state)
+TEST(octal_and_hexadecimal_bytes_are_read)
 {
-    (void)state;
     assert_read("\\101\\x42\\x4g\t\\0611", "AB\4g", "11");
     assert_read("a\\\tb\tc", "a\tb", "c");
 }
@@ -61,9 +59,8 @@ static void assert_refused(const char *line, const char *reason)
     record_input_done(&input);
 }
 
-static void a_line_that_is_none_says_why(void **state)
+TEST(a_line_that_is_none_says_why)
 {
-    (void)state;
     assert_refused("", "no tab");
     assert_refused("key", "no tab");
     assert_refused("\\N", "no tab");
@@ -74,14 +71,4 @@ static void a_line_that_is_none_says_why(void **state)
     assert_refused("x\\N\tvalue", "backslash");
     assert_refused("key\t\\xg", "backslash");
     assert_refused("key\tvalue\\", "backslash");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_reads_back_equal),
-        cmocka_unit_test(octal_and_hexadecimal_bytes_are_read),
-        cmocka_unit_test(a_line_that_is_none_says_why),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

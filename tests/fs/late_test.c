@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores after close(2): who waits for them, and for how long. */
 #include "fs/resume_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 static const char SETTING[] = "orders/.config/segment.ms";
@@ -19,7 +19,9 @@ static void assert_reads(struct kernel *kernel, const char *path, const char *ex
     assert_string_equal(text, expected);
 }
 
-static void only_the_release_stores_and_readers_wait_for_it(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(only_the_release_stores_and_readers_wait_for_it)
 {
     struct kernel kernel;
     struct fuse_file_info info;
@@ -52,7 +54,7 @@ static void only_the_release_stores_and_readers_wait_for_it(void **state)
     kernel_umount(&kernel);
 }
 
-static void an_open_that_is_asked_again_waits_for_the_release(void **state)
+TEST(an_open_that_is_asked_again_waits_for_the_release)
 {
     struct kernel kernel;
     struct fuse_file_info closed, opened = {.flags = O_WRONLY | O_APPEND};
@@ -89,7 +91,7 @@ static void an_open_that_is_asked_again_waits_for_the_release(void **state)
     kernel_umount(&kernel);
 }
 
-static void a_reader_waits_for_a_release_that_is_asked_again(void **state)
+TEST(a_reader_waits_for_a_release_that_is_asked_again)
 {
     struct kernel kernel;
     struct fuse_file_info info;
@@ -110,7 +112,7 @@ static void a_reader_waits_for_a_release_that_is_asked_again(void **state)
     assert_true(waits);
 }
 
-static void a_mkdir_that_is_asked_again_succeeds_after_a_wait(void **state)
+TEST(a_mkdir_that_is_asked_again_succeeds_after_a_wait)
 {
     struct kernel kernel;
     struct late_store store;
@@ -127,7 +129,7 @@ static void a_mkdir_that_is_asked_again_succeeds_after_a_wait(void **state)
     assert_int_equal(error, 0);
 }
 
-static void a_removal_that_is_asked_again_leaves_no_error(void **state)
+TEST(a_removal_that_is_asked_again_leaves_no_error)
 {
     struct kernel kernel;
     kernel_mount(&kernel, *state, "");
@@ -147,16 +149,4 @@ static void a_removal_that_is_asked_again_leaves_no_error(void **state)
         assert_int_equal(strstr(text, "unlink") == NULL, is_again);
     }
     kernel_umount(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(only_the_release_stores_and_readers_wait_for_it),
-        WITH_BROKER(an_open_that_is_asked_again_waits_for_the_release),
-        WITH_BROKER(a_removal_that_is_asked_again_leaves_no_error),
-        WITH_BROKER(a_reader_waits_for_a_release_that_is_asked_again),
-        WITH_BROKER(a_mkdir_that_is_asked_again_succeeds_after_a_wait),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

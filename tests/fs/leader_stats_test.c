@@ -3,16 +3,18 @@
 #include "elsewhere_fixture.h"
 
 #include "partition/handover.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 
 enum { TEXT_BYTES = 1 << 16, PARTITIONS = 64 };
 
 static char text[TEXT_BYTES];
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* One question for all partitions of a leader, and a line for each. */
-static void leaders_are_asked_for_all_at_once(void **state)
+TEST(leaders_are_asked_for_all_at_once)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", PARTITIONS);
@@ -30,7 +32,7 @@ static void leaders_are_asked_for_all_at_once(void **state)
 }
 
 /* A leader that does not answer is waited for so long; its last answer may be outdated. */
-static void without_a_leader_no_old_numbers_are_shown(void **state)
+TEST(without_a_leader_no_old_numbers_are_shown)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -53,7 +55,7 @@ static void without_a_leader_no_old_numbers_are_shown(void **state)
 }
 
 /* The next leader may commit records before the old leader learns of the new epoch. */
-static void a_leader_that_hands_over_tells_no_end(void **state)
+TEST(a_leader_that_hands_over_tells_no_end)
 {
     struct elsewhere e;
     struct broker_fixture *far = *state;
@@ -68,14 +70,4 @@ static void a_leader_that_hands_over_tells_no_end(void **state)
     assert_true(partition_hand_over(leader, HANDOVER_NONE, 0, 7));
     assert_int_equal(kernel_cat(&e.kernel, "orders/.all", text, sizeof text), 0);
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(leaders_are_asked_for_all_at_once),
-        WITH_BROKER(a_leader_that_hands_over_tells_no_end),
-        WITH_BROKER(without_a_leader_no_old_numbers_are_shown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

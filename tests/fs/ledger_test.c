@@ -4,8 +4,8 @@
 #include "fs/tree/ledger.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,9 +46,8 @@ static void expect_left(const struct ledger *ledger, uint64_t id, const char *te
         assert_true(slice_equals_text(left, text));
 }
 
-static void the_next_program_finds_the_last_values(void **state)
+TEST(the_next_program_finds_the_last_values)
 {
-    (void)state;
     struct ledger *ledger = begin(-1);
     assert_int_equal(ledger_life(ledger), 1);
     expect_left(ledger, 1, NULL);
@@ -73,9 +72,8 @@ static void the_next_program_finds_the_last_values(void **state)
 }
 
 /* It may be ended before it knows what to go on with. */
-static void what_was_left_stays_until_it_is_settled(void **state)
+TEST(what_was_left_stays_until_it_is_settled)
 {
-    (void)state;
     struct ledger *ledger = begin(-1);
     ledger_settle(ledger);
     ledger_put(ledger, key(1), slice_of("first"));
@@ -93,9 +91,8 @@ static void what_was_left_stays_until_it_is_settled(void **state)
     ledger_free(ledger);
 }
 
-static void what_belongs_together_is_there_whole_or_not_at_all(void **state)
+TEST(what_belongs_together_is_there_whole_or_not_at_all)
 {
-    (void)state;
     struct ledger *ledger = begin(-1);
     ledger_settle(ledger);
     ledger_put(ledger, key(1), slice_of("before"));
@@ -121,9 +118,8 @@ static void count_one(void *context, uint64_t id, struct slice value)
 }
 
 /* Much more is written than there is room for: what is outdated makes room. */
-static void outdated_values_take_no_memory(void **state)
+TEST(outdated_values_take_no_memory)
 {
-    (void)state;
     char *bytes = calloc(1, 70000);
     assert_non_null(bytes);
     struct ledger *ledger = begin(-1);
@@ -146,9 +142,8 @@ static void outdated_values_take_no_memory(void **state)
     free(bytes);
 }
 
-static void a_frozen_ledger_stays_as_it_is(void **state)
+TEST(a_frozen_ledger_stays_as_it_is)
 {
-    (void)state;
     struct ledger *ledger = begin(-1);
     ledger_settle(ledger);
     ledger_put(ledger, key(1), slice_of("one"));
@@ -161,9 +156,8 @@ static void a_frozen_ledger_stays_as_it_is(void **state)
 }
 
 /* Memory of something else is refused, and so are entries that reach beyond their end. */
-static void foreign_memory_is_refused(void **state)
+TEST(foreign_memory_is_refused)
 {
-    (void)state;
     struct ledger *ledger = begin(-1), *next;
     ledger_settle(ledger);
     ledger_put(ledger, key(1), slice_of("one"));
@@ -181,9 +175,8 @@ static void foreign_memory_is_refused(void **state)
 }
 
 /* Without memory a key has no value, or its last one: never half of one. */
-static void refused_memory_leaves_no_half_values(void **state)
+TEST(refused_memory_leaves_no_half_values)
 {
-    (void)state;
     for (long at = 0;; at++) {
         assert_true(at < FAULTS_MAX);
         struct ledger *ledger = NULL;
@@ -209,18 +202,4 @@ static void refused_memory_leaves_no_half_values(void **state)
         if (!fired)
             return;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_next_program_finds_the_last_values),
-        cmocka_unit_test(what_was_left_stays_until_it_is_settled),
-        cmocka_unit_test(what_belongs_together_is_there_whole_or_not_at_all),
-        cmocka_unit_test(outdated_values_take_no_memory),
-        cmocka_unit_test(a_frozen_ledger_stays_as_it_is),
-        cmocka_unit_test(foreign_memory_is_refused),
-        cmocka_unit_test(refused_memory_leaves_no_half_values),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "fs/formats/json.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -44,9 +44,8 @@ static void assert_kept(const struct lines *lines, const char *expected)
 }
 
 /* Each line comes once; a request's edge ends none. */
-static void lines_come_whole_over_any_request_edges(void **state)
+TEST(lines_come_whole_over_any_request_edges)
 {
-    (void)state;
     struct lines lines = {0};
     write_stored(&lines, "aaa\nbb", "aaa|");
     write_stored(&lines, "bbbb", "");
@@ -58,9 +57,8 @@ static void lines_come_whole_over_any_request_edges(void **state)
 }
 
 /* A write that could not be stored leaves what was kept before it, and only that. */
-static void a_failed_write_is_as_if_it_had_not_come(void **state)
+TEST(a_failed_write_is_as_if_it_had_not_come)
 {
-    (void)state;
     struct lines lines = {0};
     char seen[200];
     struct lines_cut cut;
@@ -79,9 +77,8 @@ static void a_failed_write_is_as_if_it_had_not_come(void **state)
 }
 
 /* Where only a prefix fits, the count ends on a line's edge and nothing behind it is kept. */
-static void a_cut_without_its_rest_keeps_nothing(void **state)
+TEST(a_cut_without_its_rest_keeps_nothing)
 {
-    (void)state;
     struct lines lines = {0};
     char seen[200];
     struct lines_cut cut;
@@ -99,9 +96,8 @@ static void a_cut_without_its_rest_keeps_nothing(void **state)
 }
 
 /* A line of exactly the limit is whole; one byte more is refused, and the next line is not. */
-static void a_line_beyond_the_limit_is_refused_alone(void **state)
+TEST(a_line_beyond_the_limit_is_refused_alone)
 {
-    (void)state;
     struct lines lines = {0};
     char seen[200];
     struct lines_cut cut;
@@ -115,9 +111,8 @@ static void a_line_beyond_the_limit_is_refused_alone(void **state)
 }
 
 /* Once bytes of a line were accepted, a writer retries the rest: none of it becomes a record. */
-static void the_rest_of_a_line_begun_and_refused_is_refused_too(void **state)
+TEST(the_rest_of_a_line_begun_and_refused_is_refused_too)
 {
-    (void)state;
     struct lines lines = {0};
     char seen[200];
     struct lines_cut cut;
@@ -136,9 +131,8 @@ static void the_rest_of_a_line_begun_and_refused_is_refused_too(void **state)
 }
 
 /* Whatever allocation is refused, the state is the one before or the one after. */
-static void refused_memory_changes_nothing(void **state)
+TEST(refused_memory_changes_nothing)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         struct lines lines = {0};
         struct lines previous = {0};
@@ -161,9 +155,8 @@ static void refused_memory_changes_nothing(void **state)
 }
 
 /* The line is put back, and with it that it went on with what was kept. */
-static void a_line_may_be_refused_after_it_was_given_out(void **state)
+TEST(a_line_may_be_refused_after_it_was_given_out)
 {
-    (void)state;
     struct lines lines = {0}, previous;
     struct lines_cut cut;
     struct slice line;
@@ -218,9 +211,8 @@ static enum error unended(const struct record_format *format, struct slice bytes
     return error;
 }
 
-static void an_unended_line_is_refused_only_when_nothing_can_mend_it(void **state)
+TEST(an_unended_line_is_refused_only_when_nothing_can_mend_it)
 {
-    (void)state;
     static const struct {
         const struct record_format *format;
         const char *line, *reason; /* No reason: the line is right, and so is each start of it. */
@@ -247,19 +239,4 @@ static void an_unended_line_is_refused_only_when_nothing_can_mend_it(void **stat
             assert_int_equal(unended(cases[i].format, slice_from(line.data, size), ""),
                              ERROR_NOT_FOUND);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_may_be_refused_after_it_was_given_out),
-        cmocka_unit_test(an_unended_line_is_refused_only_when_nothing_can_mend_it),
-        cmocka_unit_test(lines_come_whole_over_any_request_edges),
-        cmocka_unit_test(a_failed_write_is_as_if_it_had_not_come),
-        cmocka_unit_test(a_cut_without_its_rest_keeps_nothing),
-        cmocka_unit_test(a_line_beyond_the_limit_is_refused_alone),
-        cmocka_unit_test(the_rest_of_a_line_begun_and_refused_is_refused_too),
-        cmocka_unit_test(refused_memory_changes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

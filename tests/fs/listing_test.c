@@ -3,13 +3,12 @@
 #include "fs/formats/listing.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
-static void names_come_back_in_order(void **state)
+TEST(names_come_back_in_order)
 {
-    (void)state;
     struct listing listing = {0};
     char name[16];
     for (int i = 0; i < 1000; i++) {
@@ -27,9 +26,8 @@ static void names_come_back_in_order(void **state)
     assert_int_equal(listing.count, 0);
 }
 
-static void a_refused_allocation_is_remembered(void **state)
+TEST(a_refused_allocation_is_remembered)
 {
-    (void)state;
     for (long countdown = 0; countdown < 2; countdown++) {
         struct listing listing = {0};
         memory_fault_arm(countdown);
@@ -39,13 +37,4 @@ static void a_refused_allocation_is_remembered(void **state)
         assert_int_equal(listing.count, 0);
         listing_done(&listing);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_come_back_in_order),
-        cmocka_unit_test(a_refused_allocation_is_remembered),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

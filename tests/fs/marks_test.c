@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Marks are found from any position behind them, and their number is bounded. */
 #include "fs/kinds/records/marks.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
-static void marks_go_with_their_file(void **state)
+TEST(marks_go_with_their_file)
 {
-    (void)state;
     struct marks *marks = marks_new();
     struct mark found = {.offset = -7};
     marks_find(marks, 0, 1 << 30, &found);
@@ -30,9 +29,8 @@ static void marks_go_with_their_file(void **state)
     marks_free(NULL);
 }
 
-static void a_large_file_has_them_further_apart(void **state)
+TEST(a_large_file_has_them_further_apart)
 {
-    (void)state;
     struct marks *marks = marks_new();
     const int64_t count = 10 * MARKS_MAX;
     for (int64_t i = 0; i < count; i++) {
@@ -47,9 +45,8 @@ static void a_large_file_has_them_further_apart(void **state)
     marks_free(marks);
 }
 
-static void a_copy_has_few_marks_or_many(void **state)
+TEST(a_copy_has_few_marks_or_many)
 {
-    (void)state;
     struct marks *marks = marks_new();
     for (int64_t count = 1; count < 2 * (int64_t)MARKS_FEW; count++) {
         struct marks *copy = marks_new();
@@ -65,9 +62,8 @@ static void a_copy_has_few_marks_or_many(void **state)
     marks_free(marks);
 }
 
-static void records_keep_their_positions_when_older_ones_go(void **state)
+TEST(records_keep_their_positions_when_older_ones_go)
 {
-    (void)state;
     struct marks *marks = marks_new();
     struct mark found = {0};
     marks_add(marks, 0, -1, &(struct mark){100, 0, 10});
@@ -83,15 +79,4 @@ static void records_keep_their_positions_when_older_ones_go(void **state)
     marks_find(marks, 0, UINT64_MAX, &found);
     assert_int_equal(found.offset, 30);
     marks_free(marks);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(marks_go_with_their_file),
-        cmocka_unit_test(records_keep_their_positions_when_older_ones_go),
-        cmocka_unit_test(a_copy_has_few_marks_or_many),
-        cmocka_unit_test(a_large_file_has_them_further_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A user's Unix groups are unknown until the name service answers, but outlast a hand-over. */
 #include "fs/tree/members.h"
+#include "tests/test.h"
 #include "wire/user.h"
 
 #include <sched.h>
@@ -8,8 +9,6 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static sem_t answers;
 
@@ -44,9 +43,8 @@ static struct principals *principals_with(const char *prefix)
     return principals;
 }
 
-static void a_slow_name_service_loses_no_denial(void **state)
+TEST(a_slow_name_service_loses_no_denial)
 {
-    (void)state;
     assert_int_equal(sem_init(&answers, 0, 0), 0);
     struct principals *first = principals_with(NULL), *next = principals_with("unix-");
     struct principal *ann = principals_member(first, principals_named(first, "User:ann"), 7);
@@ -64,12 +62,4 @@ static void a_slow_name_service_loses_no_denial(void **state)
     assert_true(slice_ends_with(groups_of(resumed), "=Group:unix-ops\n"));
     principals_free(first);
     principals_free(next);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slow_name_service_loses_no_denial),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "fs/kinds/all/merge.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { PARTITIONS = 40, RECORDS = 300, HELD_MAX = 20000 };
 
@@ -38,9 +37,8 @@ static const char *take(struct merge *merge, size_t size)
     return text;
 }
 
-static void the_earliest_of_the_next_records_comes_first(void **state)
+TEST(the_earliest_of_the_next_records_comes_first)
 {
-    (void)state;
     struct merge merge;
     assert_int_equal(merge_init(&merge, 3), ERROR_NONE);
     feed(&merge, 0, "a1b5c2d6", true); /* c is late, and stays behind b. */
@@ -62,9 +60,8 @@ static void the_earliest_of_the_next_records_comes_first(void **state)
     merge_done(&merge);
 }
 
-static void offsets_are_passed_over(void **state)
+TEST(offsets_are_passed_over)
 {
-    (void)state;
     struct merge merge;
     assert_int_equal(merge_init(&merge, 2), ERROR_NONE);
     merge.skip = 3;
@@ -74,9 +71,8 @@ static void offsets_are_passed_over(void **state)
     merge_done(&merge);
 }
 
-static void removed_records_count_as_passed_over(void **state)
+TEST(removed_records_count_as_passed_over)
 {
-    (void)state;
     for (int skips_offsets = 0; skips_offsets <= 1; skips_offsets++) {
         struct merge merge;
         struct list jobs;
@@ -94,9 +90,8 @@ static void removed_records_count_as_passed_over(void **state)
     }
 }
 
-static void as_they_come_nothing_is_waited_for(void **state)
+TEST(as_they_come_nothing_is_waited_for)
 {
-    (void)state;
     struct merge merge;
     assert_int_equal(merge_init(&merge, 2), ERROR_NONE);
     merge.as_they_come = true;
@@ -110,9 +105,8 @@ static void as_they_come_nothing_is_waited_for(void **state)
 }
 
 /* Many partitions under a bound: what is dropped is fed again when it is needed. */
-static void dropped_records_come_again(void **state)
+TEST(dropped_records_come_again)
 {
-    (void)state;
     struct merge merge;
     uint8_t text[2 * PARTITIONS];
     int64_t given[PARTITIONS] = {0}, fed[PARTITIONS] = {0}, last = 0;
@@ -141,16 +135,4 @@ static void dropped_records_come_again(void **state)
     for (uint32_t i = 0; i < PARTITIONS; i++)
         assert_int_equal(given[i], RECORDS);
     merge_done(&merge);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_earliest_of_the_next_records_comes_first),
-        cmocka_unit_test(offsets_are_passed_over),
-        cmocka_unit_test(removed_records_count_as_passed_over),
-        cmocka_unit_test(as_they_come_nothing_is_waited_for),
-        cmocka_unit_test(dropped_records_come_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

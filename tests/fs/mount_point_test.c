@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What /proc/self/mountinfo says about a path. */
 #include "fs/kernel/mount_point.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -15,9 +15,8 @@ static const char mountinfo[] = "22 1 254:0 / / rw,relatime shared:1 - ext4 /dev
                                 "43 22 0:42 / /mnt/twice rw - fuse.topicfs topicfs rw\n"
                                 "44 43 0:43 / /mnt/twice rw - tmpfs tmpfs rw\n";
 
-static void the_topmost_mount_is_found(void **state)
+TEST(the_topmost_mount_is_found)
 {
-    (void)state;
     struct mount_point found = mount_point_parse(mountinfo, "/mnt/kafka");
     assert_true(found.is_mounted);
     assert_true(found.is_ours);
@@ -38,9 +37,8 @@ static void the_topmost_mount_is_found(void **state)
     assert_false(mount_point_parse("", "/mnt").is_mounted);
 }
 
-static void a_mount_on_a_directory_above_hides_a_mount(void **state)
+TEST(a_mount_on_a_directory_above_hides_a_mount)
 {
-    (void)state;
 #define HIDDEN                                                                                     \
     "22 22 254:0 / / rw - ext4 /dev/vda rw\n"                                                      \
     "40 22 0:39 / /mnt/kafka rw - fuse.topicfs topicfs rw\n"                                       \
@@ -54,9 +52,8 @@ static void a_mount_on_a_directory_above_hides_a_mount(void **state)
 }
 
 /* A mount that was moved stands before its parent. A mount on the root is not entered. */
-static void the_order_of_the_lines_hides_nothing(void **state)
+TEST(the_order_of_the_lines_hides_nothing)
 {
-    (void)state;
     static const char moved[] = "40 41 0:39 / /mnt/kafka rw - fuse.topicfs topicfs rw\n"
                                 "41 22 0:40 / /mnt rw - tmpfs tmpfs rw\n"
                                 "42 41 0:41 / /mnt/kaf rw - tmpfs tmpfs rw\n"
@@ -66,9 +63,8 @@ static void the_order_of_the_lines_hides_nothing(void **state)
 }
 
 /* Lines that are cut off or odd are passed over. */
-static void odd_lines_are_no_mounts(void **state)
+TEST(odd_lines_are_no_mounts)
 {
-    (void)state;
     static const char *const odd[] = {
         "22",   "22 1 254:0 / /mnt/kafka",       "22 1 254:0 / /mnt/kafka rw -",
         "\n\n", "22 1 254:0 / /mnt/kafka rw - ", "22 1 0:1 / /mnt\\04"};
@@ -77,9 +73,8 @@ static void odd_lines_are_no_mounts(void **state)
 }
 
 /* Unless it is to be covered. */
-static void a_directory_that_is_not_empty_is_refused(void **state)
+TEST(a_directory_that_is_not_empty_is_refused)
 {
-    (void)state;
     char directory[] = "/tmp/topicfs-mount-point-XXXXXX", path[64], found[256];
     struct failure failure = {0};
     assert_non_null(mkdtemp(directory));
@@ -100,16 +95,4 @@ static void a_directory_that_is_not_empty_is_refused(void **state)
     (void)rmdir(directory);
     assert_int_equal(mount_point_prepare(directory, false, found, sizeof found, NULL),
                      ERROR_NOT_FOUND);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_topmost_mount_is_found),
-        cmocka_unit_test(a_mount_on_a_directory_above_hides_a_mount),
-        cmocka_unit_test(the_order_of_the_lines_hides_nothing),
-        cmocka_unit_test(odd_lines_are_no_mounts),
-        cmocka_unit_test(a_directory_that_is_not_empty_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* File names: one thing, one name, in both directions. */
 #include "fs/formats/name.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static void assert_topic(const char *topic, const char *file_name)
@@ -15,9 +15,8 @@ static void assert_topic(const char *topic, const char *file_name)
 }
 
 /* Only a leading dot is written otherwise. */
-static void a_topic_whose_name_begins_with_a_dot_is_escaped(void **state)
+TEST(a_topic_whose_name_begins_with_a_dot_is_escaped)
 {
-    (void)state;
     char back[FILE_NAME_BYTES_MAX + 1];
     assert_topic("orders", "orders");
     assert_topic(".groups", "%2Egroups");
@@ -28,9 +27,8 @@ static void a_topic_whose_name_begins_with_a_dot_is_escaped(void **state)
 }
 
 /* All 256 bytes come back, each from one spelling only. */
-static void any_group_id_has_one_name(void **state)
+TEST(any_group_id_has_one_name)
 {
-    (void)state;
     for (int first = 0; first < 256; first++) {
         for (int second = 0; second < 256; second += 5) {
             uint8_t id[2] = {(uint8_t)first, (uint8_t)second};
@@ -46,9 +44,8 @@ static void any_group_id_has_one_name(void **state)
     }
 }
 
-static void other_spellings_are_no_group(void **state)
+TEST(other_spellings_are_no_group)
 {
-    (void)state;
     static const char *const refused[] = {"",    ".a",  "%61", "%2",      "%",
                                           "%zz", "%2f", "a b", "%2E%2Eb/"};
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
@@ -60,9 +57,8 @@ static void other_spellings_are_no_group(void **state)
 }
 
 /* The empty id has a name, too long ones have none. */
-static void the_longest_and_the_shortest_group_id(void **state)
+TEST(the_longest_and_the_shortest_group_id)
 {
-    (void)state;
     uint8_t id[NAME_ESCAPED_MAX + 1];
     char name[FILE_NAME_BYTES_MAX + 1], back[FILE_NAME_BYTES_MAX + 1];
     size_t size;
@@ -78,9 +74,8 @@ static void the_longest_and_the_shortest_group_id(void **state)
 }
 
 /* 00 is not 0. */
-static void partitions_are_plain_decimal_numbers(void **state)
+TEST(partitions_are_plain_decimal_numbers)
 {
-    (void)state;
     int32_t index = -1;
     assert_true(name_to_partition("0", &index));
     assert_int_equal(index, 0);
@@ -91,16 +86,4 @@ static void partitions_are_plain_decimal_numbers(void **state)
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
         if (name_to_partition(refused[i], &index))
             fail_msg("%s", refused[i]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_topic_whose_name_begins_with_a_dot_is_escaped),
-        cmocka_unit_test(any_group_id_has_one_name),
-        cmocka_unit_test(other_spellings_are_no_group),
-        cmocka_unit_test(the_longest_and_the_shortest_group_id),
-        cmocka_unit_test(partitions_are_plain_decimal_numbers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* Open files: counted for the mount and for each user, and given back. */
 #include "base/memory.h"
 #include "fs/kernel_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { OPEN_MAX = 16, SOMEBODY = 65001, ANOTHER = 65002, FAULTS = 8 };
 
@@ -25,8 +24,10 @@ static uint32_t open_all(struct tree *tree, uid_t uid, struct open_file **files)
     return count;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* One user may have half, the node's own the rest, and all of it once the other has closed. */
-static void a_user_has_half_of_them(void **state)
+TEST(a_user_has_half_of_them)
 {
     struct kernel kernel;
     struct open_file *theirs[OPEN_MAX + 1], *ours[OPEN_MAX + 1], *more;
@@ -50,7 +51,7 @@ static void a_user_has_half_of_them(void **state)
 }
 
 /* Without memory nothing is open and nobody is counted. */
-static void memory_that_runs_out_counts_nobody(void **state)
+TEST(memory_that_runs_out_counts_nobody)
 {
     struct kernel kernel;
     struct open_file *file;
@@ -87,7 +88,7 @@ static void open_others(struct fuse_req *release)
 }
 
 /* After kill -9 the kernel repeats an unanswered release, which must not close a newer file. */
-static void a_number_is_not_reused_before_its_release_is_answered(void **state)
+TEST(a_number_is_not_reused_before_its_release_is_answered)
 {
     struct kernel kernel;
     struct open_file *file;
@@ -103,14 +104,4 @@ static void a_number_is_not_reused_before_its_release_is_answered(void **state)
         request_free(release);
     }
     kernel_umount(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_user_has_half_of_them),
-        WITH_BROKER(memory_that_runs_out_counts_nobody),
-        WITH_BROKER(a_number_is_not_reused_before_its_release_is_answered),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

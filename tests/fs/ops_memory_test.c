@@ -5,8 +5,8 @@
 #include "base/tree_removal.h"
 #include "elsewhere_fixture.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -245,7 +245,9 @@ static void begin(struct kernel *kernel, struct broker_fixture *f)
     assert_int_equal(kernel_append(kernel, "orders/0", "first\nsecond\n"), 0);
 }
 
-static void operations_survive_refused_memory(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(operations_survive_refused_memory)
 {
     struct kernel kernel;
     static const deed deeds[] = {make_topic,          add_partition,         append_lines,
@@ -278,7 +280,7 @@ static int read_decoded(struct kernel *kernel)
     return error;
 }
 
-static void decoded_files_survive_refused_memory(void **state)
+TEST(decoded_files_survive_refused_memory)
 {
     struct kernel kernel;
     begin(&kernel, *state);
@@ -317,7 +319,7 @@ static int read_inferred(struct kernel *kernel)
     return error;
 }
 
-static void tables_survive_refused_memory(void **state)
+TEST(tables_survive_refused_memory)
 {
     struct kernel kernel;
     char directory[] = "/tmp/topicfs-tables-XXXXXX";
@@ -355,7 +357,7 @@ static int change_rules(struct kernel *kernel)
     return error;
 }
 
-static void rules_survive_refused_memory(void **state)
+TEST(rules_survive_refused_memory)
 {
     struct kernel kernel;
     fixture_set(*state, "authorizer.class.name",
@@ -369,7 +371,7 @@ static void rules_survive_refused_memory(void **state)
 }
 
 /* In a cluster batches are numbered and wait in a lane. */
-static void writes_in_a_cluster_survive_refused_memory(void **state)
+TEST(writes_in_a_cluster_survive_refused_memory)
 {
     struct kernel kernel;
     static const deed deeds[] = {append_lines, append_tail_and_sync, read_records};
@@ -382,7 +384,7 @@ static void writes_in_a_cluster_survive_refused_memory(void **state)
 }
 
 /* Leaders and coordinators are another node: everything is asked of it. */
-static void operations_elsewhere_survive_refused_memory(void **state)
+TEST(operations_elsewhere_survive_refused_memory)
 {
     struct elsewhere e;
     static const deed deeds[] = {append_lines,       append_tail_and_sync, read_records,
@@ -398,17 +400,4 @@ static void operations_elsewhere_survive_refused_memory(void **state)
         sweep(&e.kernel, deeds[i], i);
     assert_true(e.calls > 0);
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(operations_survive_refused_memory),
-        WITH_BROKER(decoded_files_survive_refused_memory),
-        WITH_BROKER(tables_survive_refused_memory),
-        WITH_BROKER(rules_survive_refused_memory),
-        WITH_BROKER(writes_in_a_cluster_survive_refused_memory),
-        WITH_BROKER(operations_elsewhere_survive_refused_memory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

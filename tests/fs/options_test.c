@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* -o: every option, and refusals that name what they refuse. */
 #include "fs/tree/options.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
-static void every_option_is_read(void **state)
+TEST(every_option_is_read)
 {
-    (void)state;
     struct mount_options options = mount_options_default(false);
     assert_int_equal(options.acks, -1);
     assert_false(options.allow_other);
@@ -38,9 +37,8 @@ static void every_option_is_read(void **state)
 }
 
 /* As mount(8) calls a type's helper for a line of fstab. */
-static void what_fstab_holds_is_accepted(void **state)
+TEST(what_fstab_holds_is_accepted)
 {
-    (void)state;
     struct mount_options options = mount_options_default(false);
     assert_int_equal(mount_options_parse("rw,dev,suid,nofail,_netdev,noatime,acks=1,"
                                          "x-systemd.requires=network-online.target",
@@ -50,9 +48,8 @@ static void what_fstab_holds_is_accepted(void **state)
 }
 
 /* A typing error does not mount with something else than was asked for. */
-static void an_unknown_option_is_refused_by_name(void **state)
+TEST(an_unknown_option_is_refused_by_name)
 {
-    (void)state;
     static const char *const refused[] = {"akcs=1",
                                           "acks=2",
                                           "acks",
@@ -73,14 +70,4 @@ static void an_unknown_option_is_refused_by_name(void **state)
         assert_non_null(strstr(failure.where, refused[i]));
         assert_false(options.read_only);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_option_is_read),
-        cmocka_unit_test(what_fstab_holds_is_accepted),
-        cmocka_unit_test(an_unknown_option_is_refused_by_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,8 +7,8 @@
 #include "log/log.h"
 #include "partition/table_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { TEXT_BYTES = 1 << 16, LEADER = 1, FOLLOWER = 7, EPOCH = 0 };
@@ -167,8 +167,10 @@ static void assert_text(struct following *f, const char *expected)
     assert_string_equal(f->text, expected);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The leader has committed it and said so; the writer hears of it when this mount shows it. */
-static void a_write_is_answered_once_the_own_replica_shows_it(void **state)
+TEST(a_write_is_answered_once_the_own_replica_shows_it)
 {
     static struct following f;
     struct writing writing;
@@ -187,7 +189,7 @@ static void a_write_is_answered_once_the_own_replica_shows_it(void **state)
 }
 
 /* The high watermark came before the answer: there is nothing to wait for. */
-static void a_write_that_is_shown_already_is_answered_at_once(void **state)
+TEST(a_write_that_is_shown_already_is_answered_at_once)
 {
     static struct following f;
     struct writing writing;
@@ -203,7 +205,7 @@ static void a_write_that_is_shown_already_is_answered_at_once(void **state)
 }
 
 /* Out of sync, the own replica is not read, and writers are not held up by it. */
-static void a_replica_that_is_behind_is_not_waited_for(void **state)
+TEST(a_replica_that_is_behind_is_not_waited_for)
 {
     static struct following f;
     struct writing writing;
@@ -220,7 +222,7 @@ static void a_replica_that_is_behind_is_not_waited_for(void **state)
 }
 
 /* With acks=1 nobody was promised that it can be read. */
-static void a_write_with_acks_1_waits_for_no_high_watermark(void **state)
+TEST(a_write_with_acks_1_waits_for_no_high_watermark)
 {
     static struct following f;
     struct writing writing;
@@ -234,7 +236,7 @@ static void a_write_with_acks_1_waits_for_no_high_watermark(void **state)
 }
 
 /* A high watermark that never comes: the write was done, and says so after a second. */
-static void a_high_watermark_that_is_lost_is_waited_for_a_second(void **state)
+TEST(a_high_watermark_that_is_lost_is_waited_for_a_second)
 {
     static struct following f;
     struct writing writing;
@@ -250,7 +252,7 @@ static void a_high_watermark_that_is_lost_is_waited_for_a_second(void **state)
 }
 
 /* Later writes go out while one waits to be shown, and one high watermark answers them all. */
-static void writes_that_wait_hold_up_no_others(void **state)
+TEST(writes_that_wait_hold_up_no_others)
 {
     static struct following f;
     struct writing writings[3];
@@ -270,7 +272,7 @@ static void writes_that_wait_hold_up_no_others(void **state)
 }
 
 /* The replica goes, as when it is moved to another node: nobody waits for it any more. */
-static void a_replica_that_goes_is_not_waited_for(void **state)
+TEST(a_replica_that_goes_is_not_waited_for)
 {
     static struct following f;
     struct writing writing;
@@ -287,7 +289,7 @@ static void a_replica_that_goes_is_not_waited_for(void **state)
 }
 
 /* The mount ends while a write waits to be shown: it is answered as what it is, stored. */
-static void the_mount_ends_while_a_write_waits_to_be_shown(void **state)
+TEST(the_mount_ends_while_a_write_waits_to_be_shown)
 {
     static struct following f;
     struct writing writing;
@@ -301,19 +303,4 @@ static void the_mount_ends_while_a_write_waits_to_be_shown(void **state)
     assert_int_equal(writing.request->answers, 1);
     assert_int_equal(writing.request->error, 0);
     request_free(writing.request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_write_is_answered_once_the_own_replica_shows_it),
-        WITH_BROKER(a_write_that_is_shown_already_is_answered_at_once),
-        WITH_BROKER(a_replica_that_is_behind_is_not_waited_for),
-        WITH_BROKER(a_write_with_acks_1_waits_for_no_high_watermark),
-        WITH_BROKER(a_high_watermark_that_is_lost_is_waited_for_a_second),
-        WITH_BROKER(writes_that_wait_hold_up_no_others),
-        WITH_BROKER(a_replica_that_goes_is_not_waited_for),
-        WITH_BROKER(the_mount_ends_while_a_write_waits_to_be_shown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

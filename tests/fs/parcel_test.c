@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Messages with open files, between two ends of a socket. */
 #include "fs/process/parcel.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -22,9 +22,8 @@ static void ends_make(int ret_ends[2])
 }
 
 /* Each of the files may be missing, and the other keeps its place. */
-static void files_arrive_in_their_places(void **state)
+TEST(files_arrive_in_their_places)
 {
-    (void)state;
     int ends[2], pipe_ends[2], before;
     ends_make(ends);
     assert_int_equal(pipe(pipe_ends), 0);
@@ -54,9 +53,8 @@ static void files_arrive_in_their_places(void **state)
 }
 
 /* A message of another length is none, and its files are closed. */
-static void other_messages_are_refused(void **state)
+TEST(other_messages_are_refused)
 {
-    (void)state;
     int ends[2], got[PARCEL_FILES_MAX];
     char text[6];
     ends_make(ends);
@@ -70,13 +68,4 @@ static void other_messages_are_refused(void **state)
     assert_false(parcel_receive(ends[1], text, 6, got));
     assert_false(parcel_send(ends[1], "hello", 6, (const int[]){-1, -1, -1}));
     assert_int_equal(close(ends[1]), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(files_arrive_in_their_places),
-        cmocka_unit_test(other_messages_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* What is prepared is given once; a thread that comes late to prepare leaves the reader alone.
  * tests/mount/read.sh reads through a mount. */
 #include "fs/kinds/records/partition_read.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { BLOCK = 64 };
 
@@ -32,7 +31,9 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void what_is_prepared_is_given_once(void **state)
+FIXTURE(set_up, tear_down);
+
+TEST(what_is_prepared_is_given_once)
 {
     struct fixture *f = *state;
     assert_null(read_ahead_take(&f->tree, &f->file, 32, 16));
@@ -45,7 +46,7 @@ static void what_is_prepared_is_given_once(void **state)
 
 /* After retention moved the head only the reader knows what its position means: it must not be sent
  * back. The tree has no partitions: looking anything up would end the test. */
-static void a_late_thread_does_not_send_the_reader_back(void **state)
+TEST(a_late_thread_does_not_send_the_reader_back)
 {
     struct fixture *f = *state;
     f->state.cache.answered_to = 16;
@@ -56,7 +57,7 @@ static void a_late_thread_does_not_send_the_reader_back(void **state)
     assert_null(f->state.cache.block);
 }
 
-static void reading_here_and_there_prepares_nothing(void **state)
+TEST(reading_here_and_there_prepares_nothing)
 {
     struct fixture *f = *state;
     f->state.cache.answered_to = 1000;
@@ -64,15 +65,4 @@ static void reading_here_and_there_prepares_nothing(void **state)
     read_ahead(&f->tree, &f->file, 32, 16);
     assert_int_equal(f->state.cache.answered_to, 32);
     assert_null(f->state.cache.block);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_is_prepared_is_given_once, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_late_thread_does_not_send_the_reader_back, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(reading_here_and_there_prepares_nothing, set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,12 +3,10 @@
 #include "fs/tree/pool.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void the_newest_block_comes_first(void **state)
+TEST(the_newest_block_comes_first)
 {
-    (void)state;
     struct block_pool pool;
     block_pool_init(&pool, 4096);
     uint8_t *a = block_pool_take(&pool);
@@ -23,9 +21,8 @@ static void the_newest_block_comes_first(void **state)
     block_pool_done(&pool);
 }
 
-static void only_so_many_are_kept(void **state)
+TEST(only_so_many_are_kept)
 {
-    (void)state;
     struct block_pool pool;
     uint8_t *blocks[POOL_BLOCKS_KEPT + 3];
     block_pool_init(&pool, 64);
@@ -39,13 +36,4 @@ static void only_so_many_are_kept(void **state)
     memory_fault_arm(-1);
     memory_free(blocks[POOL_BLOCKS_KEPT - 1]);
     block_pool_done(&pool);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_newest_block_comes_first),
-        cmocka_unit_test(only_so_many_are_kept),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Users of the machine as principals: the file, passwd names, and name services that hang. */
 #include "fs/tree/principals.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -55,10 +55,9 @@ static void wait_for_name(struct principals *principals, uid_t uid, const char *
 }
 
 /* The user's line, then his group's, then his name. */
-static void users_are_named(void **state)
+TEST(users_are_named)
 {
     struct principals *principals;
-    (void)state;
     write_file("# of this machine\n\n  uid 0 User:admin\ngid 200\tUser:ops team \n");
     assert_int_equal(principals_new(named, passwd, &principals, NULL), ERROR_NONE);
     assert_true(principals_have_groups(principals));
@@ -79,12 +78,11 @@ static void users_are_named(void **state)
 }
 
 /* The DENY rules of the mapped users would miss without the file. */
-static void a_default_file_that_mapped_users_must_stay(void **state)
+TEST(a_default_file_that_mapped_users_must_stay)
 {
     char directory[] = "/tmp/topicfs-data-XXXXXX";
     struct principals *principals;
     struct failure failure = {0};
-    (void)state;
     assert_non_null(mkdtemp(directory));
     const struct principals_file by_default = {.path = path, .mark_directory = directory};
     write_file("uid 1001 User:billing\n");
@@ -101,10 +99,9 @@ static void a_default_file_that_mapped_users_must_stay(void **state)
 }
 
 /* Nobody waits long for a name service: until it has answered the user is unnamed. */
-static void a_slow_name_service_holds_nobody(void **state)
+TEST(a_slow_name_service_holds_nobody)
 {
     struct principals *principals;
-    (void)state;
     struct principals_file by_default = {.path = "/nonexistent/principals"};
     assert_int_equal(principals_new(by_default, passwd, &principals, NULL), ERROR_NONE);
     (void)pthread_mutex_lock(&gate);
@@ -126,11 +123,10 @@ static bool passwd_fails_once(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
 }
 
 /* "No such user" is remembered for a minute, but a failure is not. */
-static void a_failed_lookup_is_repeated(void **state)
+TEST(a_failed_lookup_is_repeated)
 {
     struct principals *principals;
     time_t began = time(NULL);
-    (void)state;
     assert_int_equal(
         principals_new((struct principals_file){0}, passwd_fails_once, &principals, NULL),
         ERROR_NONE);
@@ -141,9 +137,8 @@ static void a_failed_lookup_is_repeated(void **state)
 }
 
 /* The names that were handed over serve while the name service is silent. */
-static void handed_over_files_follow_the_name_service(void **state)
+TEST(handed_over_files_follow_the_name_service)
 {
-    (void)state;
     struct principals *principals;
     write_file("gid 200 User:ops\n");
     assert_int_equal(principals_new(named, passwd, &principals, NULL), ERROR_NONE);
@@ -164,9 +159,8 @@ static void handed_over_files_follow_the_name_service(void **state)
     principals_free(principals);
 }
 
-static void wrong_lines_are_named(void **state)
+TEST(wrong_lines_are_named)
 {
-    (void)state;
     static const char *const wrong[] = {"user 1 User:a",
                                         "uid x User:a",
                                         "uid -1 User:a",
@@ -192,7 +186,7 @@ static void wrong_lines_are_named(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
-static void lines_of_release_0_1_keep_their_meaning(void **state)
+TEST(lines_of_release_0_1_keep_their_meaning)
 {
     static const char *const cases[][2] = {
         {"User:CN=Team #1,O=shop", NULL},
@@ -204,7 +198,6 @@ static void lines_of_release_0_1_keep_their_meaning(void **state)
         {"User:Zo\\x5cxc3", "User:Zo\\xc3"},
     };
     struct principals_file earlier = {.path = path, .is_named = true, .earlier_data = true};
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct principals *principals;
         char text[100];
@@ -218,15 +211,6 @@ static void lines_of_release_0_1_keep_their_meaning(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(users_are_named),
-        cmocka_unit_test(a_default_file_that_mapped_users_must_stay),
-        cmocka_unit_test(a_slow_name_service_holds_nobody),
-        cmocka_unit_test(a_failed_lookup_is_repeated),
-        cmocka_unit_test(lines_of_release_0_1_keep_their_meaning),
-        cmocka_unit_test(handed_over_files_follow_the_name_service),
-        cmocka_unit_test(wrong_lines_are_named),
-    };
     int descriptor = mkstemp(path);
-    return descriptor < 0 || close(descriptor) != 0 || cmocka_run_group_tests(tests, NULL, NULL);
+    return descriptor < 0 || close(descriptor) != 0 || tests_run(NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a thread is creating, from what the kernel says of its system call. */
 #include "fs/process/proc.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/syscall.h>
@@ -15,9 +15,8 @@ static enum proc_verdict creation_by_call(long number, unsigned long second, uns
     return proc_system_call_verdict(text);
 }
 
-static void only_what_must_not_be_there_is_a_creation(void **state)
+TEST(only_what_must_not_be_there_is_a_creation)
 {
-    (void)state;
     unsigned long path = 0x7ffc0c10;
     assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_EXCL),
                      PROC_CREATES_FILE);
@@ -27,9 +26,8 @@ static void only_what_must_not_be_there_is_a_creation(void **state)
     assert_int_equal(creation_by_call(SYS_unlinkat, path, O_CREAT | O_EXCL), PROC_WRITES);
 }
 
-static void a_call_that_changes_a_file_is_told_from_one_that_reads(void **state)
+TEST(a_call_that_changes_a_file_is_told_from_one_that_reads)
 {
-    (void)state;
     unsigned long path = 0x7ffc0c10;
     assert_int_equal(creation_by_call(SYS_openat, path, O_RDWR), PROC_WRITES);
     assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_APPEND), PROC_WRITES);
@@ -38,17 +36,15 @@ static void a_call_that_changes_a_file_is_told_from_one_that_reads(void **state)
     assert_int_equal(creation_by_call(SYS_statx, path, O_RDWR), PROC_NO);
 }
 
-static void a_thread_that_is_in_no_call_creates_nothing(void **state)
+TEST(a_thread_that_is_in_no_call_creates_nothing)
 {
-    (void)state;
     assert_int_equal(proc_system_call_verdict("running\n"), PROC_RUNS);
     assert_int_equal(proc_system_call_verdict("-1 0x7ffe 0x7f01\n"), PROC_NO);
     assert_int_equal(proc_system_call_verdict(""), PROC_UNKNOWN);
 }
 
-static void a_mapping_is_known_by_its_inode(void **state)
+TEST(a_mapping_is_known_by_its_inode)
 {
-    (void)state;
     static const char maps[] = "6f-7f r-xp 00000000 08:01 5    /lib/libc.so.6\n"
                                "7f-8f r--p 00000000 00:2e 18446744073709551615 /mnt/orders/0\n"
                                "8f-9f r--p 00000000 00:2e 77   /mnt/orders/1 (deleted)";
@@ -57,15 +53,4 @@ static void a_mapping_is_known_by_its_inode(void **state)
     assert_int_equal(proc_maps_verdict(maps, 7), PROC_NO);
     assert_int_equal(proc_maps_verdict(maps, 5), PROC_NO);
     assert_int_equal(proc_maps_verdict("6f-7f r-xp 0 08:01 5 /jdk/libjvm.so", 5), PROC_IS_JVM);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_what_must_not_be_there_is_a_creation),
-        cmocka_unit_test(a_call_that_changes_a_file_is_told_from_one_that_reads),
-        cmocka_unit_test(a_thread_that_is_in_no_call_creates_nothing),
-        cmocka_unit_test(a_mapping_is_known_by_its_inode),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* The ranges of `.parquet` are bounded, and the same wherever a log starts. Their names and their
  * saved form survive any damage. */
 #include "fs/kinds/tables/ranges.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define APRIL_MS INT64_C(1775001600000)
 enum { DAY_MS = 86400000, MIB = 1 << 20 };
@@ -22,9 +21,8 @@ static void fill(struct ranges *ranges, int64_t start, int64_t end)
     }
 }
 
-static void final_names_do_not_depend_on_the_ends_of_the_log(void **state)
+TEST(final_names_do_not_depend_on_the_ends_of_the_log)
 {
-    (void)state;
     struct ranges whole = {0}, part = {0};
     fill(&whole, 0, 40000);
     for (int64_t start = 1; start < 20000; start += 6999) {
@@ -46,9 +44,8 @@ static void final_names_do_not_depend_on_the_ends_of_the_log(void **state)
     ranges_reset(&part, 0);
 }
 
-static void ranges_are_bounded_if_every_nth_record_is_large(void **state)
+TEST(ranges_are_bounded_if_every_nth_record_is_large)
 {
-    (void)state;
     static const int64_t periods[] = {1, 2, 3, 10, 16, 100};
     for (size_t i = 0; i < sizeof periods / sizeof periods[0]; i++) {
         size_t bytes = 0;
@@ -61,9 +58,8 @@ static void ranges_are_bounded_if_every_nth_record_is_large(void **state)
     }
 }
 
-static void wild_times_do_not_stop_the_daily_ranges(void **state)
+TEST(wild_times_do_not_stop_the_daily_ranges)
 {
-    (void)state;
     const int64_t wild[] = {APRIL_MS + INT64_C(20000) * DAY_MS,
                             APRIL_MS + INT64_C(365) * DAY_MS,
                             APRIL_MS * 1000000,
@@ -84,9 +80,8 @@ static void wild_times_do_not_stop_the_daily_ranges(void **state)
     ranges_reset(&ranges, 0);
 }
 
-static void only_the_lowest_ids_are_kept(void **state)
+TEST(only_the_lowest_ids_are_kept)
 {
-    (void)state;
     struct ranges ranges = {0};
     struct used_tags *tags = &ranges.tags[0];
     for (int32_t i = 0; i < 1009; i++)
@@ -100,9 +95,8 @@ static void only_the_lowest_ids_are_kept(void **state)
     ranges_reset(&ranges, 0);
 }
 
-static void only_whole_ranges_are_loaded(void **state)
+TEST(only_whole_ranges_are_loaded)
 {
-    (void)state;
     struct ranges ranges = {0}, loaded = {0};
     struct text bytes = {0};
     fill(&ranges, 6000, 9000);
@@ -116,9 +110,8 @@ static void only_whole_ranges_are_loaded(void **state)
     ranges_reset(&loaded, 0);
 }
 
-static void a_name_has_one_spelling(void **state)
+TEST(a_name_has_one_spelling)
 {
-    (void)state;
     char text[TABLE_NAME_BYTES], again[TABLE_NAME_BYTES];
     const struct table_name longest = {INT32_MAX - 1, INT64_MAX - 2, INT64_MAX - 1, 10, 11,
                                        TABLE_OLD};
@@ -135,17 +128,4 @@ static void a_name_has_one_spelling(void **state)
             assert_true(name.partition >= 0 && name.first >= 0 && name.last < INT64_MAX);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(final_names_do_not_depend_on_the_ends_of_the_log),
-        cmocka_unit_test(ranges_are_bounded_if_every_nth_record_is_large),
-        cmocka_unit_test(wild_times_do_not_stop_the_daily_ranges),
-        cmocka_unit_test(only_the_lowest_ids_are_kept),
-        cmocka_unit_test(only_whole_ranges_are_loaded),
-        cmocka_unit_test(a_name_has_one_spelling),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

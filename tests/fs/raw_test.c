@@ -8,8 +8,8 @@
 #include "handle/produce_fixture.h"
 #include "partition/deletion.h"
 #include "record/build.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { BYTES_MAX = 1 << 16, READ_BYTES = 4096 };
@@ -68,8 +68,10 @@ static void assert_file(struct kernel *kernel, const char *path, const char *exp
     assert_string_equal(out, expected);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Offsets, timestamps, headers and keys are those of the other; a producer is not. */
-static void a_copy_reads_equal_byte_for_byte(void **state)
+TEST(a_copy_reads_equal_byte_for_byte)
 {
     static const size_t sizes[] = {7, 100, BYTES_MAX};
     static uint8_t saved[BYTES_MAX], again[BYTES_MAX];
@@ -103,7 +105,7 @@ static void a_copy_reads_equal_byte_for_byte(void **state)
 }
 
 /* Batches before a damaged one are stored; a place that is not the log's end is none for a copy. */
-static void what_is_damaged_is_refused(void **state)
+TEST(what_is_damaged_is_refused)
 {
     static uint8_t saved[BYTES_MAX], again[BYTES_MAX];
     struct kernel kernel;
@@ -132,7 +134,7 @@ static void what_is_damaged_is_refused(void **state)
 }
 
 /* To a leader on another node, whose first answer is lost: everything is there once. */
-static void a_leader_elsewhere_takes_a_copy_once(void **state)
+TEST(a_leader_elsewhere_takes_a_copy_once)
 {
     static uint8_t saved[BYTES_MAX], again[BYTES_MAX];
     struct elsewhere e;
@@ -223,7 +225,7 @@ static void trimmed_copies_check(struct broker_fixture *f, struct kernel *kernel
     }
 }
 
-static void a_copy_has_the_log_start_and_nothing_below_it(void **state)
+TEST(a_copy_has_the_log_start_and_nothing_below_it)
 {
     struct kernel kernel;
     fixture_topic(*state, "orders", 1);
@@ -232,7 +234,7 @@ static void a_copy_has_the_log_start_and_nothing_below_it(void **state)
     kernel_umount(&kernel);
 }
 
-static void so_has_a_copy_from_and_to_another_node(void **state)
+TEST(so_has_a_copy_from_and_to_another_node)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -261,23 +263,9 @@ static void assert_gap(int64_t offset, int64_t end, int64_t covered)
     codec_context_done(&context);
 }
 
-static void an_empty_batch_covers_what_is_free(void **state)
+TEST_WITH(an_empty_batch_covers_what_is_free, NULL, NULL)
 {
-    (void)state;
     assert_gap(5, 6, 6);
     assert_gap(0, 1000, 1000);
     assert_gap(7, INT64_C(1) << 40, INT64_C(7) + INT32_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_copy_reads_equal_byte_for_byte),
-        WITH_BROKER(what_is_damaged_is_refused),
-        WITH_BROKER(a_leader_elsewhere_takes_a_copy_once),
-        WITH_BROKER(a_copy_has_the_log_start_and_nothing_below_it),
-        WITH_BROKER(so_has_a_copy_from_and_to_another_node),
-        cmocka_unit_test(an_empty_batch_covers_what_is_free),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

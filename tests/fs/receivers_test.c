@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A request waits for the releases that another thread has read before it. A pipe is the device. */
 #include "fs/kernel/receivers.h"
+#include "tests/test.h"
 
 #include <sched.h>
 #include <semaphore.h>
@@ -9,8 +10,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 struct scene {
     struct receivers all;
@@ -98,9 +97,8 @@ static bool await_as(struct scene *scene, struct device_mark mark)
     return signals > before;
 }
 
-static void a_release_that_nobody_has_seen_is_waited_for(void **state)
+TEST(a_release_that_nobody_has_seen_is_waited_for)
 {
-    (void)state;
     for (int is_release = 0; is_release < 2; is_release++) {
         struct scene scene = {0};
         scene_begin(&scene, stall_with_release);
@@ -110,9 +108,8 @@ static void a_release_that_nobody_has_seen_is_waited_for(void **state)
     }
 }
 
-static void only_a_gap_in_the_numbers_takes_a_signal(void **state)
+TEST(only_a_gap_in_the_numbers_takes_a_signal)
 {
-    (void)state;
     struct scene scene = {0};
     scene_begin(&scene, idle);
     uint64_t request = 2;
@@ -122,13 +119,4 @@ static void only_a_gap_in_the_numbers_takes_a_signal(void **state)
     assert_false(await_as(&scene, (struct device_mark){.request = request + 4}));
     assert_true(await_as(&scene, (struct device_mark){.request = 2, .is_again = true}));
     scene_end(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_release_that_nobody_has_seen_is_waited_for),
-        cmocka_unit_test(only_a_gap_in_the_numbers_takes_a_signal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

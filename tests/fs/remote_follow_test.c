@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Many readers at one point of a partition elsewhere share their requests, but not their fates. */
 #include "elsewhere_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 
@@ -95,7 +95,9 @@ static void followers_open(struct crowd *c, struct broker_fixture *far)
     run_for(c, 300);
 }
 
-static void followers_get_a_record_at_once_from_one_fetch(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(followers_get_a_record_at_once_from_one_fetch)
 {
     struct crowd c;
     followers_open(&c, *state);
@@ -111,7 +113,7 @@ static void followers_get_a_record_at_once_from_one_fetch(void **state)
     crowd_close(&c);
 }
 
-static void idle_followers_cost_a_few_requests(void **state)
+TEST(idle_followers_cost_a_few_requests)
 {
     struct crowd c;
     followers_open(&c, *state);
@@ -122,7 +124,7 @@ static void idle_followers_cost_a_few_requests(void **state)
     crowd_close(&c);
 }
 
-static void followers_notice_a_leader_that_is_away(void **state)
+TEST(followers_notice_a_leader_that_is_away)
 {
     struct crowd c;
     followers_open(&c, *state);
@@ -136,7 +138,7 @@ static void followers_notice_a_leader_that_is_away(void **state)
     crowd_close(&c);
 }
 
-static void an_end_from_before_a_read_is_not_its_end(void **state)
+TEST(an_end_from_before_a_read_is_not_its_end)
 {
     struct crowd c;
     struct program *early = &c.readers[0], *late = &c.readers[1];
@@ -155,7 +157,7 @@ static void an_end_from_before_a_read_is_not_its_end(void **state)
     crowd_close(&c);
 }
 
-static void the_others_go_on_when_the_first_is_interrupted(void **state)
+TEST(the_others_go_on_when_the_first_is_interrupted)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/0");
@@ -169,7 +171,7 @@ static void the_others_go_on_when_the_first_is_interrupted(void **state)
     crowd_close(&c);
 }
 
-static void the_others_go_on_when_the_first_is_refused(void **state)
+TEST(the_others_go_on_when_the_first_is_refused)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/0");
@@ -181,7 +183,7 @@ static void the_others_go_on_when_the_first_is_refused(void **state)
     crowd_close(&c);
 }
 
-static void all_fail_in_time_when_the_leader_is_silent(void **state)
+TEST(all_fail_in_time_when_the_leader_is_silent)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/0");
@@ -209,7 +211,7 @@ static void assert_has_size(struct program *reader, off_t size)
     request_free(reader->request);
 }
 
-static void callers_of_stat_share_a_request_that_is_sent_after_their_start(void **state)
+TEST(callers_of_stat_share_a_request_that_is_sent_after_their_start)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/0");
@@ -229,7 +231,7 @@ static void callers_of_stat_share_a_request_that_is_sent_after_their_start(void 
     crowd_close(&c);
 }
 
-static void callers_of_stat_go_on_when_the_first_is_interrupted(void **state)
+TEST(callers_of_stat_go_on_when_the_first_is_interrupted)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/0");
@@ -246,7 +248,7 @@ static void callers_of_stat_go_on_when_the_first_is_interrupted(void **state)
 }
 
 /* A reader of stored batches changes their bytes, and does so outside the monitor. */
-static void readers_of_stored_batches_share_no_answer(void **state)
+TEST(readers_of_stored_batches_share_no_answer)
 {
     struct crowd c;
     crowd_open(&c, *state, "orders/.raw/0");
@@ -255,21 +257,4 @@ static void readers_of_stored_batches_share_no_answer(void **state)
     for_each_reader(reader, &c) assert_fails(reader, 0);
     assert_in_range(c.e.reads, READERS, 2 * READERS);
     crowd_close(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(followers_get_a_record_at_once_from_one_fetch),
-        WITH_BROKER(idle_followers_cost_a_few_requests),
-        WITH_BROKER(followers_notice_a_leader_that_is_away),
-        WITH_BROKER(an_end_from_before_a_read_is_not_its_end),
-        WITH_BROKER(the_others_go_on_when_the_first_is_interrupted),
-        WITH_BROKER(the_others_go_on_when_the_first_is_refused),
-        WITH_BROKER(all_fail_in_time_when_the_leader_is_silent),
-        WITH_BROKER(callers_of_stat_share_a_request_that_is_sent_after_their_start),
-        WITH_BROKER(callers_of_stat_go_on_when_the_first_is_interrupted),
-        WITH_BROKER(readers_of_stored_batches_share_no_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "log/tier.h"
 #include "partition/deletion.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 
@@ -26,8 +26,10 @@ static void fill(struct elsewhere *e)
     }
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* All of it, in order. */
-static void a_long_file_is_read_whole(void **state)
+TEST(a_long_file_is_read_whole)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -39,7 +41,7 @@ static void a_long_file_is_read_whole(void **state)
 }
 
 /* Answers are lost for a while: the reader waits, and misses nothing. */
-static void lost_answers_are_asked_for_again(void **state)
+TEST(lost_answers_are_asked_for_again)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -64,7 +66,7 @@ static void lost_answers_are_asked_for_again(void **state)
 }
 
 /* Text positions hold for one leader epoch, so the reader looks at the partition again. */
-static void a_read_goes_on_in_a_new_leader_epoch(void **state)
+TEST(a_read_goes_on_in_a_new_leader_epoch)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -91,7 +93,7 @@ static void a_read_goes_on_in_a_new_leader_epoch(void **state)
 }
 
 /* An interrupt ends a read at once, and after timeo it ends by itself. */
-static void a_read_that_waits_is_let_go(void **state)
+TEST(a_read_that_waits_is_let_go)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -121,7 +123,7 @@ static void a_read_that_waits_is_let_go(void **state)
 }
 
 /* A place in the middle, then another before it. */
-static void places_are_read_in_any_order(void **state)
+TEST(places_are_read_in_any_order)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -220,22 +222,22 @@ static void assert_walk_back_is_cheap(struct broker_fixture *far, const char *pa
     seeker_close(&s);
 }
 
-static void a_walk_back_fetches_each_batch_about_once(void **state)
+TEST(a_walk_back_fetches_each_batch_about_once)
 {
     assert_walk_back_is_cheap(*state, "orders/0", NULL);
 }
 
-static void so_does_one_in_a_view(void **state)
+TEST(so_does_one_in_a_view)
 {
     assert_walk_back_is_cheap(*state, "orders/.json/0", NULL);
 }
 
-static void so_does_one_in_compressed_batches(void **state)
+TEST(so_does_one_in_compressed_batches)
 {
     assert_walk_back_is_cheap(*state, "orders/0", "zstd\n");
 }
 
-static void a_few_steps_back_fetch_little(void **state)
+TEST(a_few_steps_back_fetch_little)
 {
     struct seeker s;
     seeker_open(&s, *state, "orders/0", NULL);
@@ -244,7 +246,7 @@ static void a_few_steps_back_fetch_little(void **state)
     seeker_close(&s);
 }
 
-static void a_search_by_halves_fetches_little(void **state)
+TEST(a_search_by_halves_fetches_little)
 {
     struct seeker s;
     seeker_open(&s, *state, "orders/0", NULL);
@@ -258,7 +260,7 @@ static void a_search_by_halves_fetches_little(void **state)
 }
 
 /* The block before a position is only a guess at the next reads. */
-static void a_failure_before_the_position_fails_no_read(void **state)
+TEST(a_failure_before_the_position_fails_no_read)
 {
     struct seeker s;
     seeker_open(&s, *state, "orders/0", NULL);
@@ -274,7 +276,7 @@ static void records_deleted(struct partition_deletion *deletion)
     assert_int_equal(deletion->error, ERROR_NONE);
 }
 
-static void a_walk_back_gets_all_that_retention_has_left(void **state)
+TEST(a_walk_back_gets_all_that_retention_has_left)
 {
     struct seeker s;
     struct broker_fixture *far = *state;
@@ -288,23 +290,4 @@ static void a_walk_back_gets_all_that_retention_has_left(void **state)
     assert_in_range(reached, start, start + STEP - 1);
     assert_int_equal(seeker_read(&s, reached - STEP), ESTALE);
     seeker_close(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_long_file_is_read_whole),
-        WITH_BROKER(lost_answers_are_asked_for_again),
-        WITH_BROKER(a_read_goes_on_in_a_new_leader_epoch),
-        WITH_BROKER(a_read_that_waits_is_let_go),
-        WITH_BROKER(places_are_read_in_any_order),
-        WITH_BROKER(a_walk_back_fetches_each_batch_about_once),
-        WITH_BROKER(so_does_one_in_a_view),
-        WITH_BROKER(so_does_one_in_compressed_batches),
-        WITH_BROKER(a_few_steps_back_fetch_little),
-        WITH_BROKER(a_search_by_halves_fetches_little),
-        WITH_BROKER(a_failure_before_the_position_fails_no_read),
-        WITH_BROKER(a_walk_back_gets_all_that_retention_has_left),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

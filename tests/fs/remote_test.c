@@ -3,8 +3,8 @@
 #include "elsewhere_fixture.h"
 
 #include "fs/sources/rows.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -26,8 +26,10 @@ static off_t size_of(struct elsewhere *e, const char *path)
     return size;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* What the leader stores is the file's size, and a stat soon after another asks nobody. */
-static void sizes_are_the_leaders(void **state)
+TEST(sizes_are_the_leaders)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -47,7 +49,7 @@ static void sizes_are_the_leaders(void **state)
 }
 
 /* The answer to another program's stat(2) is on its way while the write is acknowledged. */
-static void an_answer_from_before_a_write_is_not_fresh(void **state)
+TEST(an_answer_from_before_a_write_is_not_fresh)
 {
     struct elsewhere e;
     fuse_ino_t node;
@@ -84,7 +86,7 @@ static void followers_report(struct timer *timer)
 }
 
 /* The leader is elected again, and learns only from its followers that a record is committed. */
-static void the_size_waits_until_a_new_leader_knows_its_end(void **state)
+TEST(the_size_waits_until_a_new_leader_knows_its_end)
 {
     struct broker_fixture *f = *state;
     struct elsewhere e;
@@ -119,7 +121,7 @@ static struct fuse_req *slow_stat_begin(struct elsewhere *e, fuse_ino_t node)
 }
 
 /* The old epoch's answer brings a later end while the question to the new epoch is under way. */
-static void answers_from_two_epochs_move_no_position(void **state)
+TEST(answers_from_two_epochs_move_no_position)
 {
     struct broker_fixture *f = *state;
     struct elsewhere e;
@@ -157,7 +159,7 @@ static void answers_from_two_epochs_move_no_position(void **state)
 }
 
 /* ls -l of many partitions is one question to a leader, not one each. */
-static void many_partitions_are_one_question(void **state)
+TEST(many_partitions_are_one_question)
 {
     struct elsewhere e;
     char path[32];
@@ -173,7 +175,7 @@ static void many_partitions_are_one_question(void **state)
 
 /* A leader that cannot be reached: ls goes on with what was known. Opening waits and says so, and
  * so does the stat(2) of a program that is not known. */
-static void without_a_leader_the_last_size_stands(void **state)
+TEST(without_a_leader_the_last_size_stands)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -201,7 +203,7 @@ static void without_a_leader_the_last_size_stands(void **state)
 }
 
 /* Views begin and end where the leader finds their places. */
-static void views_are_found_by_the_leader(void **state)
+TEST(views_are_found_by_the_leader)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -225,7 +227,7 @@ static void views_are_found_by_the_leader(void **state)
 }
 
 /* A topic that goes takes what was known of it away. */
-static void a_deleted_topic_is_forgotten(void **state)
+TEST(a_deleted_topic_is_forgotten)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -235,19 +237,4 @@ static void a_deleted_topic_is_forgotten(void **state)
     assert_int_equal(kernel_rmdir(&e.kernel, "orders"), 0);
     assert_true(list_empty(&e.kernel.tree.sources->remotes.topics));
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(sizes_are_the_leaders),
-        WITH_BROKER(an_answer_from_before_a_write_is_not_fresh),
-        WITH_BROKER(the_size_waits_until_a_new_leader_knows_its_end),
-        WITH_BROKER(answers_from_two_epochs_move_no_position),
-        WITH_BROKER(many_partitions_are_one_question),
-        WITH_BROKER(without_a_leader_the_last_size_stands),
-        WITH_BROKER(views_are_found_by_the_leader),
-        WITH_BROKER(a_deleted_topic_is_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

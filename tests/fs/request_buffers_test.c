@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pages of request buffers are resident before a request needs them, and not earlier. */
 #include "fs/kernel/request_buffers.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -19,9 +19,8 @@ static size_t resident_bytes(uint8_t *buffer)
     return bytes;
 }
 
-static void all_pages_are_resident_once_writes_are_expected(void **state)
+TEST(all_pages_are_resident_once_writes_are_expected)
 {
-    (void)state;
     struct request_buffers buffers;
     assert_int_equal(request_buffers_init(&buffers, COUNT + 1), ERROR_NONE);
     uint8_t *taken[COUNT];
@@ -40,20 +39,10 @@ static void all_pages_are_resident_once_writes_are_expected(void **state)
     request_buffers_done(&buffers);
 }
 
-static void a_mount_that_is_not_kept_has_none(void **state)
+TEST(a_mount_that_is_not_kept_has_none)
 {
-    (void)state;
     struct request_buffers buffers = {0};
     request_buffers_expect_writes(&buffers);
     assert_null(request_buffers_take(&buffers));
     request_buffers_done(&buffers);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_pages_are_resident_once_writes_are_expected),
-        cmocka_unit_test(a_mount_that_is_not_kept_has_none),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

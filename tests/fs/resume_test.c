@@ -5,8 +5,8 @@
 
 #include "base/memory.h"
 #include "fs/resume_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,7 +23,9 @@ static void expect_text(struct kernel *kernel, const char *path, const char *tex
     assert_string_equal(got, text);
 }
 
-static void an_unended_line_is_gone_on_with(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(an_unended_line_is_gone_on_with)
 {
     struct kernel kernel;
     fuse_ino_t node;
@@ -43,7 +45,7 @@ static void an_unended_line_is_gone_on_with(void **state)
     end_last(&kernel);
 }
 
-static void a_line_whose_rest_was_refused_stays_no_record(void **state)
+TEST(a_line_whose_rest_was_refused_stays_no_record)
 {
     struct kernel kernel;
     fuse_ino_t node;
@@ -70,7 +72,7 @@ static void a_line_whose_rest_was_refused_stays_no_record(void **state)
 }
 
 /* The answer was lost, not the write. */
-static void a_write_that_is_asked_again_is_not_repeated(void **state)
+TEST(a_write_that_is_asked_again_is_not_repeated)
 {
     struct kernel kernel;
     fuse_ino_t node;
@@ -96,7 +98,7 @@ static void a_write_that_is_asked_again_is_not_repeated(void **state)
 
 /* The program was killed when the records were in the log, and knew no answer yet: their numbers
  * tell. */
-static void a_batch_that_was_stored_is_recognised(void **state)
+TEST(a_batch_that_was_stored_is_recognised)
 {
     struct kernel kernel;
     fuse_ino_t node;
@@ -127,7 +129,7 @@ static void a_batch_that_was_stored_is_recognised(void **state)
 }
 
 /* The store has only the two ends of a long read, and its first records are removed. */
-static void a_read_of_a_whole_topic_that_is_asked_again_tears_no_record(void **state)
+TEST(a_read_of_a_whole_topic_that_is_asked_again_tears_no_record)
 {
     enum { LINE = 1000, COUNT = 200, REMOVED = 100, FIRST_READ = 1500, READ = 64000 };
     struct kernel kernel;
@@ -169,7 +171,7 @@ static void a_read_of_a_whole_topic_that_is_asked_again_tears_no_record(void **s
 }
 
 /* Inodes keep their numbers, and what is there no more says so. */
-static void inodes_are_found_by_their_old_numbers(void **state)
+TEST(inodes_are_found_by_their_old_numbers)
 {
     struct kernel kernel;
     fuse_ino_t orders, gone, again;
@@ -199,7 +201,7 @@ static void inodes_are_found_by_their_old_numbers(void **state)
 }
 
 /* Only the answers were lost. */
-static void what_was_made_and_removed_before_is_no_error(void **state)
+TEST(what_was_made_and_removed_before_is_no_error)
 {
     struct kernel kernel;
     begin_first(&kernel, *state);
@@ -215,7 +217,7 @@ static void what_was_made_and_removed_before_is_no_error(void **state)
 }
 
 /* Without memory the next program does not begin; the one after it finds all there is. */
-static void memory_that_runs_out_loses_nothing(void **state)
+TEST(memory_that_runs_out_loses_nothing)
 {
     struct kernel kernel;
     fuse_ino_t node;
@@ -370,7 +372,7 @@ static void sweep(struct trial *t, const char *name, const char *tail)
 }
 
 /* Each partition gets more batches than its leader remembers. Every third line has no key. */
-static void a_write_is_stored_once_wherever_it_is_cut(void **state)
+TEST(a_write_is_stored_once_wherever_it_is_cut)
 {
     static const char *const names[] = {"1", ".all", ".kv/2", ".kv/all"};
     struct trial t = {.call = CALL_WRITE};
@@ -391,7 +393,7 @@ static void a_write_is_stored_once_wherever_it_is_cut(void **state)
     end_last(&t.kernel);
 }
 
-static void a_tail_is_stored_once_wherever_it_is_cut(void **state)
+TEST(a_tail_is_stored_once_wherever_it_is_cut)
 {
     static const struct {
         const char *name, *tail;
@@ -407,7 +409,7 @@ static void a_tail_is_stored_once_wherever_it_is_cut(void **state)
 }
 
 /* The refused line has left the file's state, so a second run of the call would succeed. */
-static void a_failure_whose_answer_was_lost_is_repeated(void **state)
+TEST(a_failure_whose_answer_was_lost_is_repeated)
 {
     struct trial t = {.call = CALL_FSYNC};
     begin_first(&t.kernel, *state);
@@ -430,7 +432,7 @@ static void a_failure_whose_answer_was_lost_is_repeated(void **state)
 }
 
 /* The store as the release before wrote it: numbers, and no outcomes. */
-static void old_numbers_tell_which_batches_were_acknowledged(void **state)
+TEST(old_numbers_tell_which_batches_were_acknowledged)
 {
     struct kernel kernel;
     struct client_batch batch = {.stage = CLIENT_BATCH_NUMBERED};
@@ -458,7 +460,7 @@ static bool is_durable(struct trial *t, int32_t index)
     return durable;
 }
 
-static void fsync_covers_the_partitions_written_before_a_restart(void **state)
+TEST(fsync_covers_the_partitions_written_before_a_restart)
 {
     struct trial t = {0};
     begin_first(&t.kernel, *state);
@@ -529,7 +531,7 @@ static bool tx_commit_across(struct kernel *kernel, struct broker_fixture *f, en
     return steps < 2;
 }
 
-static void a_commit_takes_effect_once_wherever_the_program_ends(void **state)
+TEST(a_commit_takes_effect_once_wherever_the_program_ends)
 {
     struct kernel kernel;
     char expected[1000] = "";
@@ -550,7 +552,7 @@ static void a_commit_takes_effect_once_wherever_the_program_ends(void **state)
 }
 
 /* The kernel drops an inode and looks its name up again. The look-up is answered first. */
-static void a_late_forget_spares_a_newer_look_up(void **state)
+TEST(a_late_forget_spares_a_newer_look_up)
 {
     struct kernel kernel;
     fuse_ino_t node, again;
@@ -566,26 +568,4 @@ static void a_late_forget_spares_a_newer_look_up(void **state)
     assert_int_equal(kernel_lookup(&kernel, node, "0", &again), 0);
     kernel_forget(&kernel, again);
     end_last(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(an_unended_line_is_gone_on_with),
-        WITH_BROKER(a_line_whose_rest_was_refused_stays_no_record),
-        WITH_BROKER(a_write_that_is_asked_again_is_not_repeated),
-        WITH_BROKER(a_batch_that_was_stored_is_recognised),
-        WITH_BROKER(a_write_is_stored_once_wherever_it_is_cut),
-        WITH_BROKER(a_tail_is_stored_once_wherever_it_is_cut),
-        WITH_BROKER(a_failure_whose_answer_was_lost_is_repeated),
-        WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
-        WITH_BROKER(old_numbers_tell_which_batches_were_acknowledged),
-        WITH_BROKER(a_read_of_a_whole_topic_that_is_asked_again_tears_no_record),
-        WITH_BROKER(inodes_are_found_by_their_old_numbers),
-        WITH_BROKER(a_late_forget_spares_a_newer_look_up),
-        WITH_BROKER(what_was_made_and_removed_before_is_no_error),
-        WITH_BROKER(a_commit_takes_effect_once_wherever_the_program_ends),
-        WITH_BROKER(memory_that_runs_out_loses_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which records meet the conditions of a search. tests/web/search.sh has those with schemas. */
 #include "fs/formats/search.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define BYTES(text) slice_from(text, sizeof(text) - 1)
@@ -29,9 +29,8 @@ static void check(enum search_kind kind, const char *condition, struct slice byt
         fail_msg("%.80s should %sfind its record", condition, is_met ? "" : "not ");
 }
 
-static void text_is_found_as_people_read_it(void **state)
+TEST(text_is_found_as_people_read_it)
 {
-    (void)state;
     check(SEARCH_TEXT, " \"status\": \"failed\"", BYTES("{\"status\":\"FAILED\"}"), true);
     check(SEARCH_TEXT, "{\"a\":[1,2]}", BYTES("{\r\n \"a\" : [ 1, 2 ]\n}"), true);
     check(SEARCH_TEXT, "order-7", BYTES("M\xfcller order-7\xf0"), true);
@@ -46,11 +45,10 @@ static void text_is_found_as_people_read_it(void **state)
     check(SEARCH_TEXT, "null", SLICE_NULL, false);
 }
 
-static void text_is_found_at_every_position(void **state)
+TEST(text_is_found_at_every_position)
 {
     static const char wanted[] = "an-id-of-many-bytes";
     char value[80];
-    (void)state;
     for (size_t length = 1; length < sizeof wanted; length++) {
         const char *tail = wanted + sizeof wanted - 1 - length;
         for (size_t size = length; size <= sizeof value; size++) {
@@ -64,9 +62,8 @@ static void text_is_found_at_every_position(void **state)
     }
 }
 
-static void a_key_is_compared_whole(void **state)
+TEST(a_key_is_compared_whole)
 {
-    (void)state;
     check(SEARCH_KEY, "ann", BYTES("ann"), true);
     check(SEARCH_KEY, "", BYTES(""), true);
     check(SEARCH_KEY, "-2", BYTES("\xff\xff\xff\xff\xff\xff\xff\xfe"), true);
@@ -80,7 +77,7 @@ static void a_key_is_compared_whole(void **state)
     check(SEARCH_KEY, "", SLICE_NULL, false);
 }
 
-static void a_field_is_found_by_its_path(void **state)
+TEST(a_field_is_found_by_its_path)
 {
     static const char *const met[] = {
         "id=9007199254740993", "a.b=x=/",   "a.b=\"x=/\"", "a.c=",   "price=12.5",
@@ -101,7 +98,6 @@ static void a_field_is_found_by_its_path(void **state)
                                     "9007199254740993,\"\\u0061\":{\"b\":\"x=\\/\",\"c\":\"\"},"
                                     "\"price\":12.50,\"items\":[{\"n\":1},[],[{\"n\":2}]],\"tags\":"
                                     "[\"p\",\"q\"],\"k8s.pod\":null}");
-    (void)state;
     for (size_t i = 0; i < sizeof met / sizeof met[0]; i++)
         check(SEARCH_FIELD, met[i], json, true);
     for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
@@ -116,7 +112,7 @@ static enum error judge_field(const char *condition, const char *json)
     return judge(SEARCH_FIELD, condition, (struct record){.value = slice_of(json)});
 }
 
-static void numbers_compare_by_their_value(void **state)
+TEST(numbers_compare_by_their_value)
 {
     static const char *const ascending[][3] = {
         {"-120", "-1.2e2", "-120.0"},
@@ -131,7 +127,6 @@ static void numbers_compare_by_their_value(void **state)
     static const char *const signs[] = {"=", "!=", "<", "<=", ">", " >= "};
     const size_t count = 3 * (sizeof ascending / sizeof ascending[0]);
     char json[128], condition[64];
-    (void)state;
     for (size_t i = 0; i < count * count; i++) {
         size_t a = i / count / 3, b = i % count / 3;
         const bool is_met[] = {a == b, a != b, (a < b), a <= b, (a > b), a >= b};
@@ -147,7 +142,7 @@ static void numbers_compare_by_their_value(void **state)
     }
 }
 
-static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
+TEST(a_comparison_is_met_unmet_unclear_or_refused)
 {
     static const char json[] =
         "{\"total\":\"19.90\",\"zip\":\"007\",\"hex\":\"1e3\",\"day\":\"2026-08-23\","
@@ -168,7 +163,6 @@ static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
          {"n=1 AND zip=007", "n>1 or zip='7'", "q='a' && zip='7'", "n!=1, zip>5", "n==1", "n<>1",
           "1<n<5", "n>", ">1"}},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         for (const char *const *each = rows[i].conditions; *each != NULL; each++) {
             if (judge_field(*each, json) != rows[i].error)
@@ -183,14 +177,13 @@ static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
     assert_int_equal(judge_field("n=1", " { }\n"), ERROR_NOT_FOUND);
 }
 
-static void any_header_of_a_name_counts(void **state)
+TEST(any_header_of_a_name_counts)
 {
     uint8_t bytes[64];
     size_t size = record_header_write(bytes, BYTES("try"), SLICE_NULL);
     size += record_header_write(bytes + size, BYTES("try"), BYTES("\0\0\0\3"));
     size += record_header_write(bytes + size, BYTES("List<T>"), BYTES("a=b"));
     const struct record record = {.headers = slice_from(bytes, size), .header_count = 3};
-    (void)state;
     assert_int_equal(judge(SEARCH_HEADER, "List<T>", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "List<T>=a=b", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "try!=4, n>1", record), ERROR_NOT_FOUND);
@@ -206,11 +199,10 @@ static void any_header_of_a_name_counts(void **state)
 }
 
 /* Quadratic work would outlast the test's limit, and deep recursion its stack. */
-static void repetition_takes_linear_time(void **state)
+TEST(repetition_takes_linear_time)
 {
     static const char *const pieces[] = {"a", "[", "{\"a\":", "\\", " ", "1,", "20", "\""};
     char wanted[SEARCH_CONDITION_BYTES_MAX] = "";
-    (void)state;
     memset(wanted, 'a', sizeof wanted - 1);
     wanted[sizeof wanted / 2] = 'b';
     for (size_t i = 0; i < sizeof pieces / sizeof pieces[0]; i++) {
@@ -225,19 +217,4 @@ static void repetition_takes_linear_time(void **state)
         check(SEARCH_FIELD, "a.a.a=[2]", slice_from(value.bytes, value.size), false);
         text_done(&value);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_is_found_as_people_read_it),
-        cmocka_unit_test(text_is_found_at_every_position),
-        cmocka_unit_test(a_key_is_compared_whole),
-        cmocka_unit_test(a_field_is_found_by_its_path),
-        cmocka_unit_test(numbers_compare_by_their_value),
-        cmocka_unit_test(a_comparison_is_met_unmet_unclear_or_refused),
-        cmocka_unit_test(any_header_of_a_name_counts),
-        cmocka_unit_test(repetition_takes_linear_time),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Places in a partition as people write them. */
 #include "fs/formats/selector.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const int64_t now_ms = 1795435200000; /* 2026-11-23T12:00:00Z */
@@ -16,9 +16,8 @@ static void assert_place(const char *text, enum selector_kind kind, int64_t valu
 }
 
 /* Every form an offset file takes. */
-static void an_offset_file_takes_numbers_words_and_times(void **state)
+TEST(an_offset_file_takes_numbers_words_and_times)
 {
-    (void)state;
     assert_place("0", SELECTOR_OFFSET, 0);
     assert_place("9223372036854775807", SELECTOR_OFFSET, INT64_MAX);
     assert_place("start", SELECTOR_START, 0);
@@ -39,9 +38,8 @@ static void an_offset_file_takes_numbers_words_and_times(void **state)
 }
 
 /* What is not a place is no place: nothing is guessed. */
-static void anything_else_is_refused(void **state)
+TEST(anything_else_is_refused)
 {
-    (void)state;
     static const char *const refused[] = {
         "",
         " 1",
@@ -94,9 +92,8 @@ static void assert_range(const char *text, enum selector_kind from, int64_t from
 }
 
 /* The part of a file name behind '@', in which times need no '@' of their own. */
-static void a_name_holds_a_place_or_a_range(void **state)
+TEST(a_name_holds_a_place_or_a_range)
 {
-    (void)state;
     struct selector from, to;
     bool has_end;
     assert_true(selector_parse_range("-100", now_ms, &from, &to, &has_end));
@@ -121,9 +118,8 @@ static void a_name_holds_a_place_or_a_range(void **state)
     assert_false(selector_parse_range("+1", now_ms, &from, &to, &has_end));
 }
 
-static void times_are_taken_as_programs_print_them(void **state)
+TEST(times_are_taken_as_programs_print_them)
 {
-    (void)state;
     static const char *const times[] = {
         "2026-11-23T17:30:00+05:30", "2026-11-23T07:00-05:00",
         "2026-11-23 12:00:00Z",      "2026-11-23T12:00:00,000000999+00:00",
@@ -141,9 +137,8 @@ static void times_are_taken_as_programs_print_them(void **state)
     assert_place("@1970-01-01T00:00:00+01:00", SELECTOR_TIME, 0);
 }
 
-static void a_number_may_look_like_another_unit(void **state)
+TEST(a_number_may_look_like_another_unit)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"@1763900000", "seconds"},
         {"@1763900000000999", "microseconds"},
@@ -179,9 +174,8 @@ static bool is_like_time(int64_t offset, int64_t clock_ms)
     return selector_offset_is_like_time(&selector, clock_ms, &meant_ms);
 }
 
-static void an_offset_may_look_like_a_recent_time(void **state)
+TEST(an_offset_may_look_like_a_recent_time)
 {
-    (void)state;
     static const int64_t bounds[] = {0, 999999999, 1 << 30, INT32_MAX, 9999999999, INT64_MAX};
     for (int64_t per_second = 1; per_second <= 1000000000; per_second *= 1000)
         assert_true(is_like_time(now_ms / 1000 * per_second, now_ms));
@@ -190,17 +184,4 @@ static void an_offset_may_look_like_a_recent_time(void **state)
     assert_false(is_like_time(2000000000, 2150000000000));
     assert_false(is_like_time(INT32_MAX, 2150000000000));
     assert_false(is_like_time(1500, 0)); /* The machine's clock was never set. */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_offset_file_takes_numbers_words_and_times),
-        cmocka_unit_test(times_are_taken_as_programs_print_them),
-        cmocka_unit_test(anything_else_is_refused),
-        cmocka_unit_test(a_name_holds_a_place_or_a_range),
-        cmocka_unit_test(a_number_may_look_like_another_unit),
-        cmocka_unit_test(an_offset_may_look_like_a_recent_time),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

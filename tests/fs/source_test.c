@@ -6,8 +6,7 @@
 #include "base/memory.h"
 #include "fs/sources/supply.h"
 #include "partition/deletion.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void assert_reads_from_any_offset(struct kernel *kernel)
 {
@@ -32,7 +31,9 @@ static void assert_reads_from_any_offset(struct kernel *kernel)
     }
 }
 
-static void a_replica_gives_the_batches_from_an_offset(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_replica_gives_the_batches_from_an_offset)
 {
     struct kernel kernel;
     fixture_topic(*state, "orders", 1);
@@ -41,7 +42,7 @@ static void a_replica_gives_the_batches_from_an_offset(void **state)
     kernel_umount(&kernel);
 }
 
-static void another_node_gives_the_batches_from_an_offset(void **state)
+TEST(another_node_gives_the_batches_from_an_offset)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -129,7 +130,7 @@ static void assert_supplies(struct broker_fixture *leader, struct kernel *kernel
     reader_end(&reader, kernel);
 }
 
-static void a_leader_here_supplies_a_consumer_without_requests(void **state)
+TEST(a_leader_here_supplies_a_consumer_without_requests)
 {
     struct kernel kernel;
     fixture_topic(*state, "orders", 1);
@@ -138,7 +139,7 @@ static void a_leader_here_supplies_a_consumer_without_requests(void **state)
     kernel_umount(&kernel);
 }
 
-static void another_node_supplies_a_consumer_with_a_fetch_that_waits(void **state)
+TEST(another_node_supplies_a_consumer_with_a_fetch_that_waits)
 {
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
@@ -192,7 +193,7 @@ static int64_t old_records_read(struct broker_fixture *f, enum error expected)
     return count;
 }
 
-static void a_consumer_reads_old_records_once(void **state)
+TEST(a_consumer_reads_old_records_once)
 {
     struct broker_fixture *f = *state;
     uint64_t size = OLD_BATCHES * old_records_make(f);
@@ -210,38 +211,22 @@ static void assert_stops_at_damage(struct broker_fixture *f, uint64_t position_i
                      3 * OLD_RECORDS);
 }
 
-static void a_consumer_stops_at_a_changed_record(void **state)
+TEST(a_consumer_stops_at_a_changed_record)
 {
     assert_stops_at_damage(*state, BATCH_HEADER_BYTES + 20);
 }
 
-static void a_consumer_stops_at_a_changed_offset(void **state)
+TEST(a_consumer_stops_at_a_changed_offset)
 {
     assert_stops_at_damage(*state, BATCH_LENGTH_AT - 1);
 }
 
-static void a_consumer_stops_at_a_changed_epoch(void **state)
+TEST(a_consumer_stops_at_a_changed_epoch)
 {
     assert_stops_at_damage(*state, BATCH_MAGIC_AT - 1);
 }
 
-static void a_consumer_stops_at_a_changed_length(void **state)
+TEST(a_consumer_stops_at_a_changed_length)
 {
     assert_stops_at_damage(*state, BATCH_LENGTH_AT + 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_replica_gives_the_batches_from_an_offset),
-        WITH_BROKER(another_node_gives_the_batches_from_an_offset),
-        WITH_BROKER(a_leader_here_supplies_a_consumer_without_requests),
-        WITH_BROKER(another_node_supplies_a_consumer_with_a_fetch_that_waits),
-        WITH_BROKER(a_consumer_reads_old_records_once),
-        WITH_BROKER(a_consumer_stops_at_a_changed_record),
-        WITH_BROKER(a_consumer_stops_at_a_changed_offset),
-        WITH_BROKER(a_consumer_stops_at_a_changed_epoch),
-        WITH_BROKER(a_consumer_stops_at_a_changed_length),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines of `.tx` as steps, right and wrong ones. */
 #include "fs/kinds/transactions/steps.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 /* One topic: `orders`, of four partitions, with batches of at most 1,000 bytes. */
@@ -47,9 +47,7 @@ static void assert_steps(const struct cutting *cutting, const char *expected)
     char text[400] = "";
     size_t size = 0;
     assert_int_equal(cutting->steps.error, ERROR_NONE);
-    list_for_each(link, &cutting->steps.list)
-    {
-        const struct step *step = container_of(link, struct step, link);
+    list_each(const struct step, step, &cutting->steps.list, link) {
         long long number = step->kind == STEP_BATCH
                                ? load_be32(step->batch->data + BATCH_RECORD_COUNT_AT)
                                : step->offset;
@@ -59,10 +57,9 @@ static void assert_steps(const struct cutting *cutting, const char *expected)
     assert_string_equal(text, expected);
 }
 
-static void records_meet_in_a_batch_a_partition(void **state)
+TEST(records_meet_in_a_batch_a_partition)
 {
     struct cutting c;
-    (void)state;
     begin(&c);
     cut(&c, "{\"topic\":\"orders\",\"partition\":1,\"payload\":\"a\"}\n"
             "{\"topic\":\"orders\",\"payload\":\"without a key: turn 6 of 4\"}\n"
@@ -78,11 +75,10 @@ static void records_meet_in_a_batch_a_partition(void **state)
     end(&c);
 }
 
-static void a_full_batch_is_followed_by_another(void **state)
+TEST(a_full_batch_is_followed_by_another)
 {
     struct cutting c;
     char line[700], text[2100];
-    (void)state;
     begin(&c);
     (void)snprintf(line, sizeof line,
                    "{\"topic\":\"orders\",\"partition\":3,\"payload\":\"%0600d\"}\n", 0);
@@ -92,10 +88,9 @@ static void a_full_batch_is_followed_by_another(void **state)
     end(&c);
 }
 
-static void the_last_offset_of_a_partition_counts(void **state)
+TEST(the_last_offset_of_a_partition_counts)
 {
     struct cutting c;
-    (void)state;
     begin(&c);
     cut(&c, "{\"group\":\"g\",\"topic\":\"orders\",\"partition\":0,\"offset\":4}\n"
             "{\"group\":\"g\",\"topic\":\"orders\",\"partition\":2,\"offset\":1}\n"
@@ -110,10 +105,9 @@ static void the_last_offset_of_a_partition_counts(void **state)
 }
 
 /* What follows the end is the next write's, and a line may come in pieces. */
-static void a_write_ends_with_its_transaction(void **state)
+TEST(a_write_ends_with_its_transaction)
 {
     struct cutting c;
-    (void)state;
     begin(&c);
     cut(&c, "{\"topic\":\"orders\",\"partition\":1,");
     assert_steps(&c, "");
@@ -130,7 +124,7 @@ static void a_write_ends_with_its_transaction(void **state)
     end(&c);
 }
 
-static void wrong_lines_are_refused_with_the_write(void **state)
+TEST(wrong_lines_are_refused_with_the_write)
 {
     static const struct {
         const char *line;
@@ -154,7 +148,6 @@ static void wrong_lines_are_refused_with_the_write(void **state)
     };
     struct cutting c;
     char text[200], large[1100];
-    (void)state;
     begin(&c);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         cut(&c, wrong[i].line);
@@ -176,16 +169,4 @@ static void wrong_lines_are_refused_with_the_write(void **state)
     cut(&c, "{\"topic\":\"orders\",\"partition\":0,\"payload\":\"a\"}\n");
     assert_steps(&c, "B0:1 ");
     end(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_meet_in_a_batch_a_partition),
-        cmocka_unit_test(a_full_batch_is_followed_by_another),
-        cmocka_unit_test(the_last_offset_of_a_partition_counts),
-        cmocka_unit_test(a_write_ends_with_its_transaction),
-        cmocka_unit_test(wrong_lines_are_refused_with_the_write),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which reads fill the block, and what is found in it. */
 #include "fs/kinds/records/text_cache.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { BLOCK = 64, NOWHERE = 1 << 20 };
@@ -32,12 +32,14 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static bool reads(struct fixture *f, uint64_t position, size_t size, uint64_t next)
 {
     return text_cache_wanted(&f->cache, &f->pool, position, size, next, &f->begin, &f->size);
 }
 
-static void a_step_back_takes_what_lies_before_it(void **state)
+TEST(a_step_back_takes_what_lies_before_it)
 {
     struct fixture *f = *state;
     assert_false(reads(f, 1000, 8, NOWHERE)); /* The first read says nothing yet. */
@@ -50,7 +52,7 @@ static void a_step_back_takes_what_lies_before_it(void **state)
     assert_int_equal(f->size, 8);
 }
 
-static void blocks_grow_while_the_direction_stays(void **state)
+TEST(blocks_grow_while_the_direction_stays)
 {
     struct fixture *f = *state;
     static const struct {
@@ -65,7 +67,7 @@ static void blocks_grow_while_the_direction_stays(void **state)
 }
 
 /* A shell's `read` takes too much and goes back to behind the line end. */
-static void a_read_that_overlaps_the_last_takes_what_follows(void **state)
+TEST(a_read_that_overlaps_the_last_takes_what_follows)
 {
     struct fixture *f = *state;
     assert_false(reads(f, 100, 16, NOWHERE));
@@ -74,7 +76,7 @@ static void a_read_that_overlaps_the_last_takes_what_follows(void **state)
     assert_int_equal(f->size, BLOCK);
 }
 
-static void reading_straight_on_and_large_reads_take_nothing(void **state)
+TEST(reading_straight_on_and_large_reads_take_nothing)
 {
     struct fixture *f = *state;
     assert_false(reads(f, 0, 8, 0));
@@ -82,7 +84,7 @@ static void reading_straight_on_and_large_reads_take_nothing(void **state)
     assert_false(reads(f, 4, BLOCK, 16));
 }
 
-static void what_is_kept_is_given_from_the_first_byte_on(void **state)
+TEST(what_is_kept_is_given_from_the_first_byte_on)
 {
     struct fixture *f = *state;
     uint8_t out[16];
@@ -101,7 +103,7 @@ static void what_is_kept_is_given_from_the_first_byte_on(void **state)
 }
 
 /* Without a copy: the caller answers with the block itself. */
-static void the_block_is_given_away_for_just_its_bytes(void **state)
+TEST(the_block_is_given_away_for_just_its_bytes)
 {
     struct fixture *f = *state;
     uint8_t *room = text_cache_room(&f->cache, &f->pool, 100);
@@ -117,7 +119,7 @@ static void the_block_is_given_away_for_just_its_bytes(void **state)
 }
 
 /* Ten thousand files that are read backwards do not take ten thousand blocks. */
-static void only_so_many_files_keep_a_block(void **state)
+TEST(only_so_many_files_keep_a_block)
 {
     struct fixture *f = *state;
     static struct text_cache caches[POOL_BLOCKS_LENT_MAX + 1];
@@ -128,22 +130,4 @@ static void only_so_many_files_keep_a_block(void **state)
     assert_non_null(text_cache_room(&caches[POOL_BLOCKS_LENT_MAX], &f->pool, 0));
     for (int i = 0; i <= POOL_BLOCKS_LENT_MAX; i++)
         text_cache_done(&caches[i], &f->pool);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_step_back_takes_what_lies_before_it, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(blocks_grow_while_the_direction_stays, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_read_that_overlaps_the_last_takes_what_follows, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(reading_straight_on_and_large_reads_take_nothing, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(what_is_kept_is_given_from_the_first_byte_on, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(the_block_is_given_away_for_just_its_bytes, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(only_so_many_files_keep_a_block, set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

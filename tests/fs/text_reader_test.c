@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "record/build.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -145,6 +145,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 /* Reads from `position` in pieces of `size` until the end. Returns the bytes read into `out`. */
 static uint64_t read_all(struct fixture *f, struct text_reader *reader, uint64_t position,
                          size_t size, char *out)
@@ -161,7 +163,7 @@ static uint64_t read_all(struct fixture *f, struct text_reader *reader, uint64_t
 }
 
 /* One byte at a time or all at once: the same bytes. */
-static void the_text_is_the_same_in_pieces_of_any_size(void **state)
+TEST(the_text_is_the_same_in_pieces_of_any_size)
 {
     struct fixture *f = *state;
     static const size_t sizes[] = {1, 7, 100, 4096, 16384, 131072, TEXT_BYTES_MAX};
@@ -177,7 +179,7 @@ static void the_text_is_the_same_in_pieces_of_any_size(void **state)
 }
 
 /* Sequential reading looks a place up once a slice, not once a read. */
-static void sequential_reads_look_nothing_up(void **state)
+TEST(sequential_reads_look_nothing_up)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -190,7 +192,7 @@ static void sequential_reads_look_nothing_up(void **state)
 }
 
 /* pread(2) anywhere. */
-static void any_place_can_be_read(void **state)
+TEST(any_place_can_be_read)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -209,7 +211,7 @@ static void any_place_can_be_read(void **state)
 }
 
 /* Past any end, also the end of numbers. */
-static void positions_beyond_the_end_read_nothing(void **state)
+TEST(positions_beyond_the_end_read_nothing)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -223,7 +225,7 @@ static void positions_beyond_the_end_read_nothing(void **state)
 }
 
 /* Retention removed the head; the reader goes on at the new start, once. */
-static void a_reader_below_the_start_goes_on_at_the_start(void **state)
+TEST(a_reader_below_the_start_goes_on_at_the_start)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -237,7 +239,7 @@ static void a_reader_below_the_start_goes_on_at_the_start(void **state)
 }
 
 /* Positions in the text move up when records before them go: a reader goes on at its record. */
-static void compaction_moves_no_reader(void **state)
+TEST(compaction_moves_no_reader)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -256,7 +258,7 @@ static void compaction_moves_no_reader(void **state)
 }
 
 /* A view ends where it was told to; it begins where position 0 is. */
-static void a_view_has_a_beginning_and_an_end(void **state)
+TEST(a_view_has_a_beginning_and_an_end)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -271,7 +273,7 @@ static void a_view_has_a_beginning_and_an_end(void **state)
 }
 
 /* Any sizes; then any places, with the marks that were left and without; then how large it is. */
-static void a_format_is_read_like_the_text(void **state)
+TEST(a_format_is_read_like_the_text)
 {
     struct fixture *f = *state;
     static const size_t sizes[] = {1, 7, 1000, 16384, TEXT_BYTES_MAX};
@@ -313,7 +315,7 @@ static void a_format_is_read_like_the_text(void **state)
 
 /* Whole batches, whose producers are nobody's; at the end an empty one for offsets without records.
  */
-static void stored_batches_are_read_with_what_is_free_behind_them(void **state)
+TEST(stored_batches_are_read_with_what_is_free_behind_them)
 {
     struct fixture *f = *state;
     static const size_t sizes[] = {1, 1000, TEXT_BYTES_MAX};
@@ -345,7 +347,7 @@ static void stored_batches_are_read_with_what_is_free_behind_them(void **state)
 
 /* What lies before a damaged batch is read, then an error comes: never bytes that were not written.
  */
-static void damage_is_an_error_and_never_data(void **state)
+TEST(damage_is_an_error_and_never_data)
 {
     struct fixture *f = *state;
     struct text_reader reader = {0};
@@ -374,7 +376,7 @@ static void damage_is_an_error_and_never_data(void **state)
 }
 
 /* Each allocation refused in turn: an error, and the next try goes on where it was. */
-static void refused_memory_is_an_error_and_nothing_is_lost(void **state)
+TEST(refused_memory_is_an_error_and_nothing_is_lost)
 {
     struct fixture *f = *state;
     char *out = memory_allocate(TEXT_BYTES_MAX * 2);
@@ -400,26 +402,4 @@ static void refused_memory_is_an_error_and_nothing_is_lost(void **state)
         text_reader_done(&reader, &f->pool);
     }
     memory_free(out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_text_is_the_same_in_pieces_of_any_size, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(sequential_reads_look_nothing_up, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(any_place_can_be_read, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(positions_beyond_the_end_read_nothing, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_reader_below_the_start_goes_on_at_the_start, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(compaction_moves_no_reader, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_view_has_a_beginning_and_an_end, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_format_is_read_like_the_text, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(stored_batches_are_read_with_what_is_free_behind_them,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(damage_is_an_error_and_never_data, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(refused_memory_is_an_error_and_nothing_is_lost, set_up,
-                                        tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A trail has the last bytes that were added, whatever pieces they came in. */
 #include "fs/kinds/records/text_trail.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static uint8_t file[10 * TEXT_TRAIL_BYTES], out[2 * TEXT_TRAIL_BYTES];
 
-static void the_last_bytes_are_kept(void **state)
+TEST(the_last_bytes_are_kept)
 {
-    (void)state;
     struct text_trail trail = {0};
     for (size_t i = 0; i < sizeof file; i++)
         file[i] = (uint8_t)(i % 251);
@@ -24,22 +22,12 @@ static void the_last_bytes_are_kept(void **state)
     text_trail_done(&trail);
 }
 
-static void a_jump_forgets_them(void **state)
+TEST(a_jump_forgets_them)
 {
-    (void)state;
     struct text_trail trail = {0};
     text_trail_add(&trail, 0, file, 100);
     text_trail_add(&trail, 101, file, 100);
     assert_int_equal(text_trail_copy(&trail, 99, out, 5), 0);
     assert_int_equal(text_trail_copy(&trail, 101, out, 5), 5);
     text_trail_done(&trail);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_bytes_are_kept),
-        cmocka_unit_test(a_jump_forgets_them),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

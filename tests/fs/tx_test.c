@@ -4,13 +4,13 @@
 #include "base/memory.h"
 #include "elsewhere_fixture.h"
 #include "group/group.h"
+#include "tests/test.h"
 #include "transaction/transaction.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_produce.h"
 #include "wire/api_txn_offset_commit.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -78,7 +78,9 @@ static void assert_file(struct script *w, const char *path, const char *expected
     assert_string_equal(text, expected);
 }
 
-static void a_commit_shows_all_at_once(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_commit_shows_all_at_once)
 {
     struct script w;
     begin(&w, *state);
@@ -98,7 +100,7 @@ static void a_commit_shows_all_at_once(void **state)
     end(&w);
 }
 
-static void what_is_not_committed_is_never_seen(void **state)
+TEST(what_is_not_committed_is_never_seen)
 {
     struct script w;
     begin(&w, *state);
@@ -114,7 +116,7 @@ static void what_is_not_committed_is_never_seen(void **state)
 }
 
 /* A script that does not look at what its writes say commits no half. */
-static void after_a_wrong_line_all_is_refused_up_to_the_end(void **state)
+TEST(after_a_wrong_line_all_is_refused_up_to_the_end)
 {
     struct script w;
     begin(&w, *state);
@@ -134,7 +136,7 @@ static void after_a_wrong_line_all_is_refused_up_to_the_end(void **state)
 }
 
 /* Each request is carried out and its answer lost, three times over. */
-static void lost_answers_repeat_nothing(void **state)
+TEST(lost_answers_repeat_nothing)
 {
     static const int16_t keys[] = {API_INIT_PRODUCER_ID, API_PRODUCE, API_TXN_OFFSET_COMMIT,
                                    API_END_TXN};
@@ -153,7 +155,7 @@ static void lost_answers_repeat_nothing(void **state)
 }
 
 /* Each step finds nobody until its time is over. */
-static void a_step_that_fails_aborts(void **state)
+TEST(a_step_that_fails_aborts)
 {
     struct script w;
     begin(&w, *state);
@@ -174,7 +176,7 @@ static void a_step_that_fails_aborts(void **state)
     end(&w);
 }
 
-static void a_commit_without_an_answer_may_be_stored(void **state)
+TEST(a_commit_without_an_answer_may_be_stored)
 {
     struct script w;
     static char errors[TEXT_BYTES];
@@ -191,7 +193,7 @@ static void a_commit_without_an_answer_may_be_stored(void **state)
     end(&w);
 }
 
-static void a_transaction_has_a_minute(void **state)
+TEST(a_transaction_has_a_minute)
 {
     struct script w;
     begin(&w, *state);
@@ -207,7 +209,7 @@ static void a_transaction_has_a_minute(void **state)
 }
 
 /* Its writer is killed while the leader does not answer. */
-static void an_interrupted_write_aborts(void **state)
+TEST(an_interrupted_write_aborts)
 {
     struct script w;
     begin(&w, *state);
@@ -248,7 +250,7 @@ static void assert_read(struct script *w, const char *place)
 #define THIRD "\"partition\":0,\"offset\":2,"
 
 /* Records are given until a transaction that was written after them is committed. */
-static void what_was_read_is_committed_with_what_was_written(void **state)
+TEST(what_was_read_is_committed_with_what_was_written)
 {
     struct script w;
     begin(&w, *state);
@@ -280,7 +282,7 @@ static void what_was_read_is_committed_with_what_was_written(void **state)
 }
 
 /* With each allocation refused in turn a transaction is whole, or not there and said to be so. */
-static void without_memory_no_half_is_committed(void **state)
+TEST(without_memory_no_half_is_committed)
 {
     struct script w;
     static char expected[TEXT_BYTES];
@@ -308,7 +310,7 @@ static void count_one(void *context, const struct transaction_view *view)
     ++*(int *)context;
 }
 
-static void files_opened_in_turn_have_one_id(void **state)
+TEST(files_opened_in_turn_have_one_id)
 {
     struct script w;
     int count = 0;
@@ -321,22 +323,4 @@ static void files_opened_in_turn_have_one_id(void **state)
     transaction_each(w.e.far->broker.transactions, count_one, &count);
     assert_int_equal(count, 1);
     end(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_commit_shows_all_at_once),
-        WITH_BROKER(what_is_not_committed_is_never_seen),
-        WITH_BROKER(after_a_wrong_line_all_is_refused_up_to_the_end),
-        WITH_BROKER(lost_answers_repeat_nothing),
-        WITH_BROKER(a_step_that_fails_aborts),
-        WITH_BROKER(a_commit_without_an_answer_may_be_stored),
-        WITH_BROKER(a_transaction_has_a_minute),
-        WITH_BROKER(an_interrupted_write_aborts),
-        WITH_BROKER(what_was_read_is_committed_with_what_was_written),
-        WITH_BROKER(without_memory_no_half_is_committed),
-        WITH_BROKER(files_opened_in_turn_have_one_id),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "fs/formats/value.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error add(struct value *value, off_t position, const char *piece)
 {
@@ -18,9 +17,8 @@ static void assert_holds(const struct value *value, const char *expected)
     assert_true(slice_equals_text(found, expected));
 }
 
-static void pieces_are_one_value(void **state)
+TEST(pieces_are_one_value)
 {
-    (void)state;
     struct value value = {0};
     assert_true(value_is_empty(&value));
     assert_int_equal(add(&value, 0, " 6048"), ERROR_NONE);
@@ -36,7 +34,7 @@ static void pieces_are_one_value(void **state)
     value_done(&value);
 }
 
-static void each_kind_finds_its_value(void **state)
+TEST(each_kind_finds_its_value)
 {
     static const struct {
         enum value_kind kind;
@@ -49,7 +47,6 @@ static void each_kind_finds_its_value(void **state)
         {VALUE_DOCUMENT, "\xef\xbb\xbf\n a\nb", "\n a\nb"},
     };
     struct slice found;
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_null(value_find(slice_of(cases[i].text), cases[i].kind, &found));
         assert_true(slice_equals_text(found, cases[i].value));
@@ -60,9 +57,8 @@ static void each_kind_finds_its_value(void **state)
 }
 
 /* O_APPEND: the kernel's position is that of a file that was larger. */
-static void appended_pieces_have_no_position(void **state)
+TEST(appended_pieces_have_no_position)
 {
-    (void)state;
     struct value value = {0};
     assert_int_equal(value_add(&value, 10, true, slice_of("4")), ERROR_NONE);
     assert_int_equal(value_add(&value, 10, true, slice_of("2")), ERROR_NONE);
@@ -70,9 +66,8 @@ static void appended_pieces_have_no_position(void **state)
     value_done(&value);
 }
 
-static void what_is_written_again_replaces(void **state)
+TEST(what_is_written_again_replaces)
 {
-    (void)state;
     struct value value = {0};
     assert_int_equal(add(&value, 0, "604800000"), ERROR_NONE);
     assert_int_equal(add(&value, 0, "5"), ERROR_NONE);
@@ -83,9 +78,8 @@ static void what_is_written_again_replaces(void **state)
     value_done(&value);
 }
 
-static void what_follows_a_refused_piece_is_refused(void **state)
+TEST(what_follows_a_refused_piece_is_refused)
 {
-    (void)state;
     struct value value = {0};
     static const char large[VALUE_TEXT_BYTES_MAX + 1];
     assert_int_equal(add(&value, 3, "the end of one"), ERROR_INVALID_REQUEST);
@@ -100,9 +94,8 @@ static void what_follows_a_refused_piece_is_refused(void **state)
     value_done(&value);
 }
 
-static void an_interrupted_piece_may_be_written_again(void **state)
+TEST(an_interrupted_piece_may_be_written_again)
 {
-    (void)state;
     struct value value = {0};
     assert_int_equal(add(&value, 0, "4"), ERROR_NONE);
     assert_int_equal(add(&value, 1, "2\n"), ERROR_NONE);
@@ -114,9 +107,8 @@ static void an_interrupted_piece_may_be_written_again(void **state)
     value_done(&value);
 }
 
-static void refused_memory_refuses_the_value(void **state)
+TEST(refused_memory_refuses_the_value)
 {
-    (void)state;
     struct value value = {0};
     memory_fault_arm(0);
     assert_int_equal(add(&value, 0, "5"), ERROR_OUT_OF_MEMORY);
@@ -127,9 +119,8 @@ static void refused_memory_refuses_the_value(void **state)
     value_done(&value);
 }
 
-static void a_schema_in_lines_is_checked_at_its_end_and_seldom_before(void **state)
+TEST(a_schema_in_lines_is_checked_at_its_end_and_seldom_before)
 {
-    (void)state;
     struct value value = {.bytes_max = 1 << 20};
     for (int round = 0; round < 2; round++) {
         size_t checked = 0;
@@ -144,19 +135,4 @@ static void a_schema_in_lines_is_checked_at_its_end_and_seldom_before(void **sta
         assert_true(value_schema_is_due(&value));
     }
     value_done(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_are_one_value),
-        cmocka_unit_test(a_schema_in_lines_is_checked_at_its_end_and_seldom_before),
-        cmocka_unit_test(each_kind_finds_its_value),
-        cmocka_unit_test(appended_pieces_have_no_position),
-        cmocka_unit_test(what_is_written_again_replaces),
-        cmocka_unit_test(what_follows_a_refused_piece_is_refused),
-        cmocka_unit_test(an_interrupted_piece_may_be_written_again),
-        cmocka_unit_test(refused_memory_refuses_the_value),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

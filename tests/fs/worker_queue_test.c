@@ -4,8 +4,8 @@
 #include "fs/kernel_fixture.h"
 #include "group/group.h"
 #include "share/member_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <stdio.h>
 
@@ -51,7 +51,9 @@ static bool starts_at(struct kernel *kernel, long offset)
            strcmp(shown, expected) == 0;
 }
 
-static void no_record_is_lost_for_lack_of_memory(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST(no_record_is_lost_for_lack_of_memory)
 {
     struct share_rig *rig = *state;
     struct kernel kernel;
@@ -78,10 +80,4 @@ static void no_record_is_lost_for_lack_of_memory(void **state)
         assert_true(starts_at(&kernel, offset + 1));
     }
     kernel_umount(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {WITH_SHARES(no_record_is_lost_for_lack_of_memory)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

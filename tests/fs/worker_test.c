@@ -3,10 +3,10 @@
 #include "client/member.h"
 #include "elsewhere_fixture.h"
 #include "fs/kinds/work/worker.h"
+#include "tests/test.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_sync_group.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 
 enum { MEMBERS = 4, RECORDS = 1000, LINE_BYTES = 256, STEP_MS = 20 };
@@ -61,10 +61,12 @@ static void all_read(struct elsewhere *e, struct member *members, int count, int
     }
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* While the members share the partitions out anew, commits are tried every 50 ms. Then comes
  * another question to the coordinator, where the group is, and its answer takes longer than that.
  */
-static void a_slow_coordinator_is_asked_one_thing_at_a_time(void **state)
+TEST(a_slow_coordinator_is_asked_one_thing_at_a_time)
 {
     struct elsewhere e;
     struct member members[MEMBERS];
@@ -90,7 +92,7 @@ static void a_slow_coordinator_is_asked_one_thing_at_a_time(void **state)
 
 /* The answer that says which partitions it has is lost, so it has to ask again. A commit that is
  * refused just then is no reason to stay without them. */
-static void a_doubt_does_not_keep_it_from_joining(void **state)
+TEST(a_doubt_does_not_keep_it_from_joining)
 {
     struct elsewhere e;
     struct member member;
@@ -156,7 +158,7 @@ static struct client_membership live(struct elsewhere *e, struct life *life,
 
 /* Another member may have had the partition in that generation, and `take` would repeat a record.
  */
-static void a_resumed_member_notices_a_missed_generation(void **state)
+TEST(a_resumed_member_notices_a_missed_generation)
 {
     struct elsewhere e;
     struct life first, next;
@@ -181,14 +183,4 @@ static void a_resumed_member_notices_a_missed_generation(void **state)
     (void)live(&e, &next, (struct client_membership){kept.id, 0});
     assert_true(next.continues);
     elsewhere_end(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_slow_coordinator_is_asked_one_thing_at_a_time),
-        WITH_BROKER(a_doubt_does_not_keep_it_from_joining),
-        WITH_BROKER(a_resumed_member_notices_a_missed_generation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/resume_fixture.h"
+#include "tests/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -101,7 +102,9 @@ static void setting_put(struct kernel *kernel, const char *path, const char *val
     writer_release(&writer);
 }
 
-static void small_writes_share_a_batch(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(small_writes_share_a_batch)
 {
     struct kernel kernel;
     struct batch_header header;
@@ -124,7 +127,7 @@ static void small_writes_share_a_batch(void **state)
     end_last(&kernel);
 }
 
-static void records_keep_their_keys_headers_and_times(void **state)
+TEST(records_keep_their_keys_headers_and_times)
 {
     static const char *const lines[] = {
         "{\"payload\":\"a\",\"ts\":5000}\n",
@@ -150,7 +153,7 @@ static void records_keep_their_keys_headers_and_times(void **state)
     end_last(&kernel);
 }
 
-static void only_those_who_ask_are_buffered(void **state)
+TEST(only_those_who_ask_are_buffered)
 {
     static const struct {
         const char *options, *path;
@@ -181,7 +184,7 @@ static void only_those_who_ask_are_buffered(void **state)
     }
 }
 
-static void a_failure_is_reported_by_every_later_call_and_leaves_no_gap(void **state)
+TEST(a_failure_is_reported_by_every_later_call_and_leaves_no_gap)
 {
     struct kernel kernel;
     struct broker_fixture *f = *state;
@@ -222,7 +225,7 @@ static uint64_t bytes_buffered(const struct kernel *kernel)
     return kernel->tree.kinds->write_behinds.bytes;
 }
 
-static void a_file_buffers_a_bounded_amount_whatever_signals_come(void **state)
+TEST(a_file_buffers_a_bounded_amount_whatever_signals_come)
 {
     struct kernel kernel;
     struct fuse_req *request;
@@ -249,7 +252,7 @@ static void a_file_buffers_a_bounded_amount_whatever_signals_come(void **state)
     end_last(&kernel);
 }
 
-static void a_mount_buffers_a_bounded_amount(void **state)
+TEST(a_mount_buffers_a_bounded_amount)
 {
     struct kernel kernel;
     struct fuse_req *request;
@@ -268,7 +271,7 @@ static void a_mount_buffers_a_bounded_amount(void **state)
 }
 
 /* The close of a killed writer does not wait. */
-static void the_next_writer_comes_behind_a_file_that_was_released(void **state)
+TEST(the_next_writer_comes_behind_a_file_that_was_released)
 {
     struct kernel kernel;
     begin_first(&kernel, *state);
@@ -302,7 +305,7 @@ static void expect_numbers(struct kernel *kernel, int count)
 }
 
 /* Each round has more batches than a leader remembers. */
-static void a_crash_at_any_step_stores_each_record_once(void **state)
+TEST(a_crash_at_any_step_stores_each_record_once)
 {
     struct kernel kernel;
     struct broker_fixture *f = *state;
@@ -332,7 +335,7 @@ static void a_crash_at_any_step_stores_each_record_once(void **state)
     end_last(&kernel);
 }
 
-static void a_round_may_outlast_timeo_while_it_makes_progress(void **state)
+TEST(a_round_may_outlast_timeo_while_it_makes_progress)
 {
     struct kernel kernel;
     struct broker_fixture *f = *state;
@@ -353,7 +356,7 @@ static void a_round_may_outlast_timeo_while_it_makes_progress(void **state)
 }
 
 /* The store drops a value for which it has no memory. */
-static void records_that_the_store_has_lost_fail_the_writer(void **state)
+TEST(records_that_the_store_has_lost_fail_the_writer)
 {
     struct kernel kernel;
     begin_first(&kernel, *state);
@@ -376,7 +379,7 @@ static void records_that_the_store_has_lost_fail_the_writer(void **state)
     end_last(&kernel);
 }
 
-static void a_topic_that_is_deleted_in_a_restart_fails_the_close(void **state)
+TEST(a_topic_that_is_deleted_in_a_restart_fails_the_close)
 {
     struct kernel kernel;
     begin_first(&kernel, *state);
@@ -390,7 +393,7 @@ static void a_topic_that_is_deleted_in_a_restart_fails_the_close(void **state)
     end_last(&kernel);
 }
 
-static void without_memory_a_call_fails_or_all_is_stored(void **state)
+TEST(without_memory_a_call_fails_or_all_is_stored)
 {
     struct kernel kernel;
     bool has_failed = true;
@@ -412,23 +415,4 @@ static void without_memory_a_call_fails_or_all_is_stored(void **state)
         assert_memory_equal(added, "a\nb\n", error == 0 ? 5 : strlen(added));
     }
     end_last(&kernel);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(small_writes_share_a_batch),
-        WITH_BROKER(records_keep_their_keys_headers_and_times),
-        WITH_BROKER(only_those_who_ask_are_buffered),
-        WITH_BROKER(a_failure_is_reported_by_every_later_call_and_leaves_no_gap),
-        WITH_BROKER(a_file_buffers_a_bounded_amount_whatever_signals_come),
-        WITH_BROKER(a_mount_buffers_a_bounded_amount),
-        WITH_BROKER(the_next_writer_comes_behind_a_file_that_was_released),
-        WITH_BROKER(a_crash_at_any_step_stores_each_record_once),
-        WITH_BROKER(a_round_may_outlast_timeo_while_it_makes_progress),
-        WITH_BROKER(records_that_the_store_has_lost_fail_the_writer),
-        WITH_BROKER(a_topic_that_is_deleted_in_a_restart_fails_the_close),
-        WITH_BROKER(without_memory_a_call_fails_or_all_is_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

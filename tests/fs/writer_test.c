@@ -3,8 +3,8 @@
 #include "fs/process/writer.h"
 
 #include "fs/process/proc.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +13,8 @@
 #include <unistd.h>
 
 /* The ninth field is the flags, whatever the program is called. */
-static void the_flags_are_found_behind_any_name(void **state)
+TEST(the_flags_are_found_behind_any_name)
 {
-    (void)state;
     assert_true(writer_stat_killed("12 (cat) Z 1 12 12 0 -1 1024 5 0"));
     assert_true(writer_stat_killed("12 (a) b) (c) Z 1 12 12 0 -1 4195332 5 0"));
     assert_false(writer_stat_killed("12 (cat) R 1 12 12 0 -1 4194304 5 0"));
@@ -23,9 +22,8 @@ static void the_flags_are_found_behind_any_name(void **state)
     assert_false(writer_stat_killed(""));
 }
 
-static void a_file_open_for_writing_is_found(void **state)
+TEST(a_file_open_for_writing_is_found)
 {
-    (void)state;
     assert_true(proc_fdinfo_writes("pos:\t0\nflags:\t0100001\nmnt_id:\t3\nino:\t77\n", 77));
     assert_false(proc_fdinfo_writes("pos:\t0\nflags:\t0100000\nmnt_id:\t3\nino:\t77\n", 77));
     assert_false(proc_fdinfo_writes("pos:\t0\nflags:\t02\nmnt_id:\t3\nino:\t777\n", 77));
@@ -50,9 +48,8 @@ static void a_file_open_for_writing_is_found(void **state)
 
 /* Bit n - 1 is signal n: 0x4000 SIGTERM, 0x2000 SIGALRM, 0x10000 SIGCHLD, 2 SIGINT, 0x100 SIGKILL,
  * 0x400000 SIGURG, 0x80000 SIGTSTP. */
-static void only_signals_that_end_it_stop_a_writer(void **state)
+TEST(only_signals_that_end_it_stop_a_writer)
 {
-    (void)state;
     static const struct {
         const char *status;
         bool is_stopped;
@@ -77,9 +74,8 @@ static void only_signals_that_end_it_stop_a_writer(void **state)
     assert_true(writer_is_stopped(0));
 }
 
-static void a_writer_is_described_by_its_program(void **state)
+TEST(a_writer_is_described_by_its_program)
 {
-    (void)state;
     char text[WRITER_TEXT_BYTES], wanted[WRITER_TEXT_BYTES];
     (void)snprintf(wanted, sizeof wanted, "uid 7, pid %d (writer_test)", (int)getpid());
     assert_string_equal(writer_describe(getpid(), 7, text), wanted);
@@ -105,9 +101,8 @@ static void await_end(pid_t child)
     assert_int_equal(waitid(P_PID, (id_t)child, &info, WEXITED | WNOWAIT), 0);
 }
 
-static void a_killed_process_is_told_from_one_that_ended(void **state)
+TEST(a_killed_process_is_told_from_one_that_ended)
 {
-    (void)state;
     pid_t killed = start_child(true);
     assert_true(writer_is_well(killed));
     assert_int_equal(kill(killed, SIGKILL), 0);
@@ -120,16 +115,4 @@ static void a_killed_process_is_told_from_one_that_ended(void **state)
     await_end(ended);
     assert_true(writer_is_well(ended));
     (void)waitpid(ended, NULL, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_flags_are_found_behind_any_name),
-        cmocka_unit_test(a_file_open_for_writing_is_found),
-        cmocka_unit_test(only_signals_that_end_it_stop_a_writer),
-        cmocka_unit_test(a_writer_is_described_by_its_program),
-        cmocka_unit_test(a_killed_process_is_told_from_one_that_ended),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

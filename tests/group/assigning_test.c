@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "group/epochs/epochs.h"
+#include "tests/test.h"
 
 enum { PARTITIONS = 200, RUN_MS = 200 };
 
@@ -43,7 +44,9 @@ static void start_leave(struct consumer *leaver, const struct consumer *member, 
     consumer_start(leaver);
 }
 
-static void the_result_is_stored_and_the_member_comes_back_soon(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(the_result_is_stored_and_the_member_comes_back_soon)
 {
     struct consumer pair[2];
     pair_begin(*state, pair);
@@ -58,7 +61,7 @@ static void the_result_is_stored_and_the_member_comes_back_soon(void **state)
     pair_done(pair);
 }
 
-static void a_group_that_always_changes_gets_assignments(void **state)
+TEST(a_group_that_always_changes_gets_assignments)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -80,7 +83,7 @@ static void a_group_that_always_changes_gets_assignments(void **state)
 }
 
 /* That raises no epoch, so no later assignment would make up for it. */
-static void a_static_successor_gets_its_predecessors_result(void **state)
+TEST(a_static_successor_gets_its_predecessors_result)
 {
     struct consumer pair[2], leaver;
     pair_begin(*state, pair);
@@ -92,7 +95,7 @@ static void a_static_successor_gets_its_predecessors_result(void **state)
     pair_done(pair);
 }
 
-static void a_deleted_topic_is_not_given_out(void **state)
+TEST(a_deleted_topic_is_not_given_out)
 {
     struct consumer pair[2];
     pair_begin(*state, pair);
@@ -103,7 +106,7 @@ static void a_deleted_topic_is_not_given_out(void **state)
     pair_done(pair);
 }
 
-static void a_deleted_group_stays_deleted(void **state)
+TEST(a_deleted_group_stays_deleted)
 {
     struct node *node = *state;
     struct consumer pair[2], leaver;
@@ -116,7 +119,7 @@ static void a_deleted_group_stays_deleted(void **state)
     pair_done(pair);
 }
 
-static void the_coordinator_resigns_or_stops_meanwhile(void **state)
+TEST(the_coordinator_resigns_or_stops_meanwhile)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -133,7 +136,7 @@ static void the_coordinator_resigns_or_stops_meanwhile(void **state)
     pair_done(pair);
 }
 
-static void each_refused_allocation_only_delays_it(void **state)
+TEST(each_refused_allocation_only_delays_it)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -155,7 +158,7 @@ static void each_refused_allocation_only_delays_it(void **state)
     pair_done(pair);
 }
 
-static void tasks_are_assigned_outside_too(void **state)
+TEST(tasks_are_assigned_outside_too)
 {
     struct node *node = *state;
     struct stream_thread threads[2];
@@ -175,19 +178,4 @@ static void tasks_are_assigned_outside_too(void **state)
     }
     thread_done(&threads[0]);
     thread_done(&threads[1]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_result_is_stored_and_the_member_comes_back_soon),
-        WITH_NODE(a_group_that_always_changes_gets_assignments),
-        WITH_NODE(a_static_successor_gets_its_predecessors_result),
-        WITH_NODE(a_deleted_topic_is_not_given_out),
-        WITH_NODE(a_deleted_group_stays_deleted),
-        WITH_NODE(the_coordinator_resigns_or_stops_meanwhile),
-        WITH_NODE(each_refused_allocation_only_delays_it),
-        WITH_NODE(tasks_are_assigned_outside_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

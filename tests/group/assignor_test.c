@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The assignors of consumer groups. Small seeded cases are compared with an exhaustive search. */
 #include "group/consumer/consumer.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 struct world {
     struct assignor_input input;
@@ -157,9 +156,8 @@ static void make_small_case(struct world *world, uint64_t seed)
     }
 }
 
-static void uniform_is_as_even_and_as_sticky_as_any_assignment(void **state)
+TEST(uniform_is_as_even_and_as_sticky_as_any_assignment)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3000; seed++) {
         struct world world;
         struct score best = {.squares = UINT64_MAX};
@@ -174,9 +172,8 @@ static void uniform_is_as_even_and_as_sticky_as_any_assignment(void **state)
 }
 
 /* The evenness of an optimal result does not depend on where it started. */
-static void uniform_settles_at_once_with_any_subscriptions(void **state)
+TEST(uniform_settles_at_once_with_any_subscriptions)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 200; seed++) {
         struct world world = {.random = seed};
         uint32_t members = 2 + below(&world, 40), topics = 1 + below(&world, 30), total = 0;
@@ -196,9 +193,8 @@ static void uniform_settles_at_once_with_any_subscriptions(void **state)
 }
 
 /* KAFKA-18688. */
-static void any_member_keeps_the_odd_partition(void **state)
+TEST(any_member_keeps_the_odd_partition)
 {
-    (void)state;
     for (uint32_t odd = 0; odd < 3; odd++) {
         struct world world = {0};
         world_init(&world, 3, 1, 4);
@@ -211,9 +207,8 @@ static void any_member_keeps_the_odd_partition(void **state)
     }
 }
 
-static void a_partition_in_two_previous_targets_gets_one_owner(void **state)
+TEST(a_partition_in_two_previous_targets_gets_one_owner)
 {
-    (void)state;
     struct world world = {0};
     world_init(&world, 2, 1, 2);
     subscribe_all(&world, 100);
@@ -224,9 +219,8 @@ static void a_partition_in_two_previous_targets_gets_one_owner(void **state)
     world_done(&world);
 }
 
-static void uniform_spreads_each_topic_over_the_members(void **state)
+TEST(uniform_spreads_each_topic_over_the_members)
 {
-    (void)state;
     struct world world = {0};
     world_init(&world, 2, 3, 4);
     subscribe(&world, 0, 0, 3, 100);
@@ -239,9 +233,8 @@ static void uniform_spreads_each_topic_over_the_members(void **state)
 }
 
 /* An even result shows that the bound on work was not reached. */
-static void uniform_balances_large_groups(void **state)
+TEST(uniform_balances_large_groups)
 {
-    (void)state;
     static const uint32_t shapes[][4] = {/* Members, topics, partitions, percent subscribed. */
                                          {10000, 10, 10000, 100},
                                          {10000, 10, 10000, 50},
@@ -267,9 +260,8 @@ static void uniform_balances_large_groups(void **state)
 }
 
 /* Each member shares one topic with the next, so paths are as long as the group. */
-static void uniform_ends_with_a_valid_result_on_a_long_chain(void **state)
+TEST(uniform_ends_with_a_valid_result_on_a_long_chain)
 {
-    (void)state;
     struct world world = {0};
     world_init(&world, 5000, 5000, 1);
     for (uint32_t i = 0; i < 5000; i++) {
@@ -280,9 +272,8 @@ static void uniform_ends_with_a_valid_result_on_a_long_chain(void **state)
     world_done(&world);
 }
 
-static void range_lines_topics_up_with_static_members_first(void **state)
+TEST(range_lines_topics_up_with_static_members_first)
 {
-    (void)state;
     static const int32_t runs[4][2] = {{5, 2}, {7, 2}, {3, 2}, {0, 3}};
     struct world world = {0};
     world_init(&world, 4, 2, 9);
@@ -299,9 +290,8 @@ static void range_lines_topics_up_with_static_members_first(void **state)
     world_done(&world);
 }
 
-static void assignors_report_each_refused_allocation(void **state)
+TEST(assignors_report_each_refused_allocation)
 {
-    (void)state;
     group_assignor *assignors[] = {consumer_assign_uniform, consumer_assign_range};
     for (size_t i = 0; i < 2; i++) {
         bool refused = true;
@@ -317,20 +307,4 @@ static void assignors_report_each_refused_allocation(void **state)
             world_done(&world);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(uniform_is_as_even_and_as_sticky_as_any_assignment),
-        cmocka_unit_test(uniform_settles_at_once_with_any_subscriptions),
-        cmocka_unit_test(any_member_keeps_the_odd_partition),
-        cmocka_unit_test(a_partition_in_two_previous_targets_gets_one_owner),
-        cmocka_unit_test(uniform_spreads_each_topic_over_the_members),
-        cmocka_unit_test(uniform_balances_large_groups),
-        cmocka_unit_test(uniform_ends_with_a_valid_result_on_a_long_chain),
-        cmocka_unit_test(range_lines_topics_up_with_static_members_first),
-        cmocka_unit_test(assignors_report_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "group/consumer/consumer.h"
 #include "group/consumer/matching.h"
 #include "group/consumer_fixture.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -16,7 +17,7 @@ static int setup(void **state)
     return result;
 }
 
-#define WITH_TOPICS(name) cmocka_unit_test_setup_teardown(name, setup, node_teardown)
+FIXTURE(setup, node_teardown);
 
 static void regex_init(struct consumer *consumer, struct node *node, const char *id,
                        const char *pattern)
@@ -32,7 +33,7 @@ static uint32_t settled_count(struct consumer *consumer)
     return consumer->assigned.count;
 }
 
-static void a_pattern_matches_whole_names_and_follows_the_topics(void **state)
+TEST(a_pattern_matches_whole_names_and_follows_the_topics)
 {
     struct node *node = *state;
     struct consumer consumer;
@@ -62,7 +63,7 @@ static void a_pattern_matches_whole_names_and_follows_the_topics(void **state)
     consumer_done(&consumer);
 }
 
-static void a_result_survives_a_failover_and_goes_with_its_last_member(void **state)
+TEST(a_result_survives_a_failover_and_goes_with_its_last_member)
 {
     struct node *node = *state;
     struct consumer consumers[2];
@@ -87,7 +88,7 @@ static void a_result_survives_a_failover_and_goes_with_its_last_member(void **st
     consumer_done(&consumers[1]);
 }
 
-static void only_a_subscribers_rights_count_and_they_are_checked_again(void **state)
+TEST(only_a_subscribers_rights_count_and_they_are_checked_again)
 {
     struct node *node = *state;
     struct consumer consumers[2];
@@ -107,7 +108,7 @@ static void only_a_subscribers_rights_count_and_they_are_checked_again(void **st
     consumer_done(&consumers[1]);
 }
 
-static void syntax_beyond_re2_is_refused_and_changes_nothing(void **state)
+TEST(syntax_beyond_re2_is_refused_and_changes_nothing)
 {
     static const char *const patterns[] = {"(",   "[",    "(a)\\1",    "(?=a)a",  "(?>a)",
                                            "a*+", "(?R)", "(*ACCEPT)", "a{1001}", "(?(1)a)"};
@@ -127,7 +128,7 @@ static void syntax_beyond_re2_is_refused_and_changes_nothing(void **state)
     consumer_done(&consumer);
 }
 
-static void a_costly_pattern_gets_a_verdict_or_an_error(void **state)
+TEST(a_costly_pattern_gets_a_verdict_or_an_error)
 {
     static char long_name[250];
     struct node *node = *state;
@@ -148,7 +149,7 @@ static void a_costly_pattern_gets_a_verdict_or_an_error(void **state)
     consumer_done(&consumer);
 }
 
-static void a_group_has_at_most_256_patterns(void **state)
+TEST(a_group_has_at_most_256_patterns)
 {
     struct node *node = *state;
     struct consumer consumer;
@@ -170,7 +171,7 @@ static void a_group_has_at_most_256_patterns(void **state)
 }
 
 /* The sanitizers' builds see what the work would touch afterwards. */
-static void the_group_may_go_while_its_patterns_are_matched(void **state)
+TEST(the_group_may_go_while_its_patterns_are_matched)
 {
     struct node *node = *state;
     for (int way = 0; way < 2; way++) {
@@ -232,7 +233,7 @@ static int events_until_result(struct node *node, struct matching *matching)
     return events;
 }
 
-static void names_are_matched_in_turns_and_only_once(void **state)
+TEST(names_are_matched_in_turns_and_only_once)
 {
     struct node *node = *state;
     struct matching *matching = matching_new(node->coordinator, slice_of(".*7"));
@@ -247,7 +248,7 @@ static void names_are_matched_in_turns_and_only_once(void **state)
     assert_null(node->coordinator->matcher);
 }
 
-static void a_result_too_large_for_a_record_is_refused(void **state)
+TEST(a_result_too_large_for_a_record_is_refused)
 {
     struct consumer consumer;
     use_many(*state, 6000);
@@ -258,7 +259,7 @@ static void a_result_too_large_for_a_record_is_refused(void **state)
     consumer_done(&consumer);
 }
 
-static void patterns_survive_each_refused_allocation(void **state)
+TEST(patterns_survive_each_refused_allocation)
 {
     bool refused = true;
     for (long granted = 0; refused; granted++) {
@@ -279,21 +280,4 @@ static void patterns_survive_each_refused_allocation(void **state)
         assert_int_equal(settled_count(&consumer), 5);
         consumer_done(&consumer);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_TOPICS(a_pattern_matches_whole_names_and_follows_the_topics),
-        WITH_TOPICS(a_result_survives_a_failover_and_goes_with_its_last_member),
-        WITH_TOPICS(only_a_subscribers_rights_count_and_they_are_checked_again),
-        WITH_TOPICS(syntax_beyond_re2_is_refused_and_changes_nothing),
-        WITH_TOPICS(a_costly_pattern_gets_a_verdict_or_an_error),
-        WITH_TOPICS(a_group_has_at_most_256_patterns),
-        WITH_TOPICS(the_group_may_go_while_its_patterns_are_matched),
-        WITH_TOPICS(names_are_matched_in_turns_and_only_once),
-        WITH_TOPICS(a_result_too_large_for_a_record_is_refused),
-        WITH_TOPICS(patterns_survive_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "group/consumer_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 enum { RELOAD_MS = 200 };
 
@@ -56,17 +57,19 @@ static void hand_over(struct node *node, bool restarts)
     pair_done(pair);
 }
 
-static void a_partition_moves_only_after_it_is_revoked(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_partition_moves_only_after_it_is_revoked)
 {
     hand_over(*state, false);
 }
 
-static void every_step_of_a_move_survives_a_crash(void **state)
+TEST(every_step_of_a_move_survives_a_crash)
 {
     hand_over(*state, true);
 }
 
-static void an_assignment_is_repeated_until_it_is_confirmed(void **state)
+TEST(an_assignment_is_repeated_until_it_is_confirmed)
 {
     struct consumer pair[2];
     struct consumer *a = &pair[0];
@@ -85,7 +88,7 @@ static void an_assignment_is_repeated_until_it_is_confirmed(void **state)
     pair_done(pair);
 }
 
-static void only_the_previous_epoch_is_forgiven(void **state)
+TEST(only_the_previous_epoch_is_forgiven)
 {
     struct consumer pair[2];
     join_pair(*state, pair);
@@ -107,7 +110,7 @@ static void only_the_previous_epoch_is_forgiven(void **state)
     pair_done(pair);
 }
 
-static void silent_and_slow_members_are_removed(void **state)
+TEST(silent_and_slow_members_are_removed)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -128,7 +131,7 @@ static void silent_and_slow_members_are_removed(void **state)
     pair_done(pair);
 }
 
-static void the_group_follows_topics_and_subscriptions(void **state)
+TEST(the_group_follows_topics_and_subscriptions)
 {
     struct node *node = *state;
     struct consumer a;
@@ -158,7 +161,7 @@ static void the_group_follows_topics_and_subscriptions(void **state)
     consumer_done(&a);
 }
 
-static void a_static_member_is_succeeded_without_a_rebalance(void **state)
+TEST(a_static_member_is_succeeded_without_a_rebalance)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -191,7 +194,7 @@ static void a_static_member_is_succeeded_without_a_rebalance(void **state)
     pair_done(pair);
 }
 
-static void offsets_are_fenced_by_the_epoch_of_each_partition(void **state)
+TEST(offsets_are_fenced_by_the_epoch_of_each_partition)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -223,7 +226,7 @@ static void offsets_are_fenced_by_the_epoch_of_each_partition(void **state)
     pair_done(pair);
 }
 
-static void an_empty_group_keeps_its_offsets_and_then_expires(void **state)
+TEST(an_empty_group_keeps_its_offsets_and_then_expires)
 {
     struct node *node = *state;
     struct consumer a;
@@ -244,7 +247,7 @@ static void an_empty_group_keeps_its_offsets_and_then_expires(void **state)
     consumer_done(&a);
 }
 
-static void a_refused_join_leaves_nothing(void **state)
+TEST(a_refused_join_leaves_nothing)
 {
     struct node *node = *state;
     struct consumer a;
@@ -272,7 +275,7 @@ static void a_refused_join_leaves_nothing(void **state)
 }
 
 /* KAFKA-20845: memory and the log must agree after a write that failed. */
-static void answers_wait_for_the_log_and_a_failed_write_is_forgotten(void **state)
+TEST(answers_wait_for_the_log_and_a_failed_write_is_forgotten)
 {
     struct node *node = *state;
     struct consumer pair[2];
@@ -295,7 +298,7 @@ static void answers_wait_for_the_log_and_a_failed_write_is_forgotten(void **stat
     pair_done(pair);
 }
 
-static void no_refused_allocation_breaks_the_group(void **state)
+TEST(no_refused_allocation_breaks_the_group)
 {
     struct node *node = *state;
     bool fired = true;
@@ -323,23 +326,4 @@ static void no_refused_allocation_breaks_the_group(void **state)
         consumer_done(&c);
         pair_done(pair);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_partition_moves_only_after_it_is_revoked),
-        WITH_NODE(every_step_of_a_move_survives_a_crash),
-        WITH_NODE(an_assignment_is_repeated_until_it_is_confirmed),
-        WITH_NODE(only_the_previous_epoch_is_forgiven),
-        WITH_NODE(silent_and_slow_members_are_removed),
-        WITH_NODE(the_group_follows_topics_and_subscriptions),
-        WITH_NODE(a_static_member_is_succeeded_without_a_rebalance),
-        WITH_NODE(offsets_are_fenced_by_the_epoch_of_each_partition),
-        WITH_NODE(an_empty_group_keeps_its_offsets_and_then_expires),
-        WITH_NODE(a_refused_join_leaves_nothing),
-        WITH_NODE(answers_wait_for_the_log_and_a_failed_write_is_forgotten),
-        WITH_NODE(no_refused_allocation_breaks_the_group),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

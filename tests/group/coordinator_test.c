@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What this node coordinates, and when it does not. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* Without the offsets topic the first use asks for it; nobody coordinates until it is there. */
-static void the_first_use_makes_the_offsets_topic(void **state)
+TEST(the_first_use_makes_the_offsets_topic)
 {
     struct node *node = *state;
     node_stop(node, true);
@@ -20,7 +23,7 @@ static void the_first_use_makes_the_offsets_topic(void **state)
 }
 
 /* Leadership goes while a member waits: it is told, nothing is answered here, until it is back. */
-static void a_resigned_coordinator_sends_its_clients_away(void **state)
+TEST(a_resigned_coordinator_sends_its_clients_away)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -71,7 +74,7 @@ static void count(void *context, const struct group_view *group)
 
 /* What was committed a moment ago belongs to the next coordinator: a group left here would be
  * listed by both, for ever. */
-static void a_resigned_coordinator_keeps_no_group(void **state)
+TEST(a_resigned_coordinator_keeps_no_group)
 {
     struct node *node = *state;
     int32_t partition = group_partition_of(group_name(), OFFSETS_PARTITIONS, GROUP_RULE_OLD);
@@ -97,7 +100,7 @@ static void a_resigned_coordinator_keeps_no_group(void **state)
 }
 
 /* Kafka: Utils.abs("...".hashCode()) % partitions; the hashes are Java's. */
-static void a_group_is_where_java_hashes_it(void **state)
+TEST_WITH(a_group_is_where_java_hashes_it, NULL, NULL)
 {
     static const struct {
         const char *id;
@@ -114,7 +117,6 @@ static void a_group_is_where_java_hashes_it(void **state)
         {"\xf0\x9f\x98\x80", 1772899},
         {"polygenelubricants", 0}, /* Integer.MIN_VALUE, whose abs is 0. */
     };
-    (void)state;
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
         struct slice id = slice_of(samples[i].id);
         assert_int_equal(group_partition_of(id, 50, GROUP_RULE_KAFKA), samples[i].hash % 50);
@@ -126,13 +128,12 @@ static void a_group_is_where_java_hashes_it(void **state)
 
 /* Where a hash is negative the first releases had another partition, as seen beside Apache Kafka:
  * two partitions exchange such groups. */
-static void negative_hashes_move(void **state)
+TEST_WITH(negative_hashes_move, NULL, NULL)
 {
     static const struct {
         const char *id;
         int32_t kafka, old;
     } samples[] = {{"billing", 9, 39}, {"my-group", 12, 36}};
-    (void)state;
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
         struct slice id = slice_of(samples[i].id);
         assert_int_equal(group_partition_of(id, 50, GROUP_RULE_KAFKA), samples[i].kafka);
@@ -145,7 +146,7 @@ static void negative_hashes_move(void **state)
 
 /* Invariant 16: whoever lost its lease may have been replaced, by one that knows of newer commits.
  */
-static void without_the_lease_this_node_coordinates_nothing(void **state)
+TEST(without_the_lease_this_node_coordinates_nothing)
 {
     struct node *node = *state;
     struct group_offset found;
@@ -156,17 +157,4 @@ static void without_the_lease_this_node_coordinates_nothing(void **state)
                  ERROR_NOT_COORDINATOR);
     partition_table_lease(node->table, true);
     assert_int_equal(committed(node, "orders"), 42);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_first_use_makes_the_offsets_topic),
-        WITH_NODE(a_resigned_coordinator_sends_its_clients_away),
-        WITH_NODE(a_resigned_coordinator_keeps_no_group),
-        cmocka_unit_test(a_group_is_where_java_hashes_it),
-        cmocka_unit_test(negative_hashes_move),
-        WITH_NODE(without_the_lease_this_node_coordinates_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,12 @@
 #include "group/logs.h"
 #include "group/state.h"
 #include "group/streams_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* An offset nobody ever joined for ages from its commit. */
-static void offsets_of_no_members_end_by_retention(void **state)
+TEST(offsets_of_no_members_end_by_retention)
 {
     struct node *node = *state;
     assert_error(commit(node, NULL, 7, ""), ERROR_NONE);
@@ -21,7 +24,7 @@ static void offsets_of_no_members_end_by_retention(void **state)
 }
 
 /* A group that was joined ages from when its last member went, and then goes itself. */
-static void a_group_ends_a_retention_after_its_last_member(void **state)
+TEST(a_group_ends_a_retention_after_its_last_member)
 {
     struct node *node = *state;
     struct joiner member;
@@ -64,7 +67,7 @@ static int64_t left_with_subscription(struct node *node, struct slice subscripti
 }
 
 /* Members that read another topic now (KIP-211): the offset goes, the group stays. */
-static void offsets_nobody_subscribes_to_end_by_retention(void **state)
+TEST(offsets_nobody_subscribes_to_end_by_retention)
 {
     static const char subscription[] = "\0\0\0\0\0\1\0\5other\xff\xff\xff\xff";
     struct node *node = *state;
@@ -76,7 +79,7 @@ static void offsets_nobody_subscribes_to_end_by_retention(void **state)
 }
 
 /* Members that read the topic keep its offset, however old. */
-static void offsets_somebody_subscribes_to_stay(void **state)
+TEST(offsets_somebody_subscribes_to_stay)
 {
     static const char subscription[] = "\0\0\0\0\0\1\0\6orders\xff\xff\xff\xff";
     assert_int_equal(
@@ -84,13 +87,13 @@ static void offsets_somebody_subscribes_to_stay(void **state)
 }
 
 /* A subscription that cannot be read might be to anything: nothing goes. */
-static void unreadable_subscriptions_keep_offsets(void **state)
+TEST(unreadable_subscriptions_keep_offsets)
 {
     assert_int_equal(left_with_subscription(*state, slice_of("what?")), 7);
 }
 
 /* An empty group without offsets has nothing to keep: the next round of expiry takes it. */
-static void an_empty_group_without_offsets_goes(void **state)
+TEST(an_empty_group_without_offsets_goes)
 {
     struct node *node = *state;
     struct joiner member;
@@ -106,7 +109,7 @@ static void an_empty_group_without_offsets_goes(void **state)
 }
 
 /* A deleted topic's offsets go, of members' groups too, and do not come back. */
-static void a_deleted_topic_is_forgotten(void **state)
+TEST(a_deleted_topic_is_forgotten)
 {
     struct node *node = *state;
     struct joiner member;
@@ -128,7 +131,7 @@ static void a_deleted_topic_is_forgotten(void **state)
 
 /* A group whose only topic was deleted is still found, empty, until the next look for expired
  * offsets; deleting it is no error. */
-static void a_group_outlives_its_last_topic(void **state)
+TEST(a_group_outlives_its_last_topic)
 {
     struct node *node = *state;
     assert_error(commit(node, NULL, 7, ""), ERROR_NONE);
@@ -146,7 +149,7 @@ static void a_group_outlives_its_last_topic(void **state)
 }
 
 /* The same for a group that had members. */
-static void a_group_without_members_outlives_its_last_topic(void **state)
+TEST(a_group_without_members_outlives_its_last_topic)
 {
     struct node *node = *state;
     struct joiner member;
@@ -163,7 +166,7 @@ static void a_group_without_members_outlives_its_last_topic(void **state)
 }
 
 /* Expiry comes when a group was read, but not yet to its end: it is not taken for empty. */
-static void expiry_while_loading_takes_nothing(void **state)
+TEST(expiry_while_loading_takes_nothing)
 {
     struct node *node = *state;
     struct joiner member;
@@ -285,7 +288,7 @@ static void commit_then_expire(struct node *node, bool is_transactional)
     assert_stored(node, "orders", NEW_OFFSET);
 }
 
-static void expiry_spares_an_offset_that_is_being_committed(void **state)
+TEST(expiry_spares_an_offset_that_is_being_committed)
 {
     for_each_kind(*state, commit_then_expire);
 }
@@ -300,7 +303,7 @@ static void expire_then_commit(struct node *node, bool is_transactional)
     assert_stored(node, "orders", NEW_OFFSET);
 }
 
-static void a_commit_behind_the_tombstone_stays(void **state)
+TEST(a_commit_behind_the_tombstone_stays)
 {
     for_each_kind(*state, expire_then_commit);
 }
@@ -317,13 +320,13 @@ static void commit_another_then_expire(struct node *node, bool is_transactional)
 }
 
 /* A busy group always has a commit under way. */
-static void a_commit_does_not_keep_other_offsets(void **state)
+TEST(a_commit_does_not_keep_other_offsets)
 {
     for_each_kind(*state, commit_another_then_expire);
 }
 
 /* The tombstone would wait for the member's records, and a transaction's offsets would not. */
-static void expiry_waits_for_a_change_of_members(void **state)
+TEST(expiry_waits_for_a_change_of_members)
 {
     struct node *node = *state;
     struct consumer consumer;
@@ -352,7 +355,7 @@ static void commit_then_delete_topic(struct node *node, bool is_transactional)
 }
 
 /* Otherwise a new topic of that name would begin with the old one's offset. */
-static void a_deleted_topic_loses_the_commits_under_way(void **state)
+TEST(a_deleted_topic_loses_the_commits_under_way)
 {
     for_each_kind(*state, commit_then_delete_topic);
 }
@@ -377,7 +380,7 @@ static void make_others(struct node *node)
     node->coordinator->options.executor->turn_size_max = 1;
 }
 
-static void a_topic_that_nobody_reads_costs_nothing(void **state)
+TEST(a_topic_that_nobody_reads_costs_nothing)
 {
     struct node *node = *state;
     make_others(node);
@@ -387,7 +390,7 @@ static void a_topic_that_nobody_reads_costs_nothing(void **state)
     memory_fault_arm(-1);
 }
 
-static void a_late_tombstone_spares_the_new_topics_offset(void **state)
+TEST(a_late_tombstone_spares_the_new_topics_offset)
 {
     struct node *node = *state;
     struct late_commit late;
@@ -401,7 +404,7 @@ static void a_late_tombstone_spares_the_new_topics_offset(void **state)
     assert_stored(node, "orders", NEW_OFFSET);
 }
 
-static void a_transaction_does_not_overtake_the_tombstone(void **state)
+TEST(a_transaction_does_not_overtake_the_tombstone)
 {
     struct node *node = *state;
     struct consumer consumer;
@@ -420,7 +423,7 @@ static void a_transaction_does_not_overtake_the_tombstone(void **state)
     consumer_done(&consumer);
 }
 
-static void expiry_goes_on_after_a_partition_has_moved(void **state)
+TEST(expiry_goes_on_after_a_partition_has_moved)
 {
     struct node *node = *state;
     make_others(node);
@@ -434,7 +437,7 @@ static void expiry_goes_on_after_a_partition_has_moved(void **state)
     assert_null(node->coordinator->topics);
 }
 
-static void a_node_stops_between_two_turns(void **state)
+TEST(a_node_stops_between_two_turns)
 {
     struct node *node = *state;
     make_others(node);
@@ -486,41 +489,12 @@ static void assert_expiry_reports(struct node *node, uint32_t partitions, const 
     assert_non_null(strstr(listener.detail, expected));
 }
 
-static void expiry_reports_the_offsets(void **state)
+TEST(expiry_reports_the_offsets)
 {
     assert_expiry_reports(*state, 2, "Z count=3 offsets=\"orders 0:1000000 1:1000001 mails 0:5\"");
 }
 
-static void a_long_report_ends_with_a_whole_offset(void **state)
+TEST(a_long_report_ends_with_a_whole_offset)
 {
     assert_expiry_reports(*state, 100, " 20:1000020 21:1000021 ...\"");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(offsets_of_no_members_end_by_retention),
-        WITH_NODE(a_group_ends_a_retention_after_its_last_member),
-        WITH_NODE(offsets_nobody_subscribes_to_end_by_retention),
-        WITH_NODE(offsets_somebody_subscribes_to_stay),
-        WITH_NODE(unreadable_subscriptions_keep_offsets),
-        WITH_NODE(an_empty_group_without_offsets_goes),
-        WITH_NODE(a_deleted_topic_is_forgotten),
-        WITH_NODE(a_group_outlives_its_last_topic),
-        WITH_NODE(a_group_without_members_outlives_its_last_topic),
-        WITH_NODE(expiry_while_loading_takes_nothing),
-        WITH_NODE(expiry_spares_an_offset_that_is_being_committed),
-        WITH_NODE(a_commit_behind_the_tombstone_stays),
-        WITH_NODE(a_commit_does_not_keep_other_offsets),
-        WITH_NODE(expiry_waits_for_a_change_of_members),
-        WITH_NODE(a_deleted_topic_loses_the_commits_under_way),
-        WITH_NODE(a_topic_that_nobody_reads_costs_nothing),
-        WITH_NODE(a_late_tombstone_spares_the_new_topics_offset),
-        WITH_NODE(a_transaction_does_not_overtake_the_tombstone),
-        WITH_NODE(expiry_goes_on_after_a_partition_has_moved),
-        WITH_NODE(a_node_stops_between_two_turns),
-        WITH_NODE(expiry_reports_the_offsets),
-        WITH_NODE(a_long_report_ends_with_a_whole_offset),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

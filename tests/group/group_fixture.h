@@ -39,10 +39,9 @@ struct node {
 /* Makes or resizes the topic, and with 0 partitions deletes it. `name` is borrowed. */
 struct uuid node_set_topic(struct node *node, const char *name, uint32_t partition_count);
 
-/* For cmocka_unit_test_setup_teardown: *state is a node that leads all of __consumer_offsets. */
+/* For FIXTURE: *state is a node that leads all of __consumer_offsets. */
 int node_setup(void **state);
 int node_teardown(void **state);
-#define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, node_setup, node_teardown)
 
 /* Makes the partitions and leads them, without waiting for the loading. */
 void node_lead(struct node *node);

@@ -3,6 +3,7 @@
 #include "group/group_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 /* Of four partitions: 3 by the old rule, 1 by Kafka's. */
 static const char moving[] = "billing";
@@ -64,8 +65,10 @@ static int32_t home_of(const char *group)
     return group_partition_of(slice_of(group), OFFSETS_PARTITIONS, GROUP_RULE_KAFKA);
 }
 
+FIXTURE(node_setup, node_teardown);
+
 /* The new place does not answer for a group before it has what the old one stored. */
-static void a_group_is_taken_over(void **state)
+TEST(a_group_is_taken_over)
 {
     struct node *node = *state;
     struct group_leaving group;
@@ -97,7 +100,7 @@ static void a_group_is_taken_over(void **state)
 }
 
 /* When all have moved, what is stored in the old place is not believed, and expires. */
-static void left_overs_expire(void **state)
+TEST(left_overs_expire)
 {
     struct node *node = *state;
     struct group_leaving group;
@@ -121,7 +124,7 @@ static void left_overs_expire(void **state)
 }
 
 /* A commit that is being written by the old rule is found, or was never promised. */
-static void a_change_waits_for_what_is_being_written(void **state)
+TEST(a_change_waits_for_what_is_being_written)
 {
     struct node *node = *state;
     struct group_leaving group;
@@ -149,7 +152,7 @@ static void a_change_waits_for_what_is_being_written(void **state)
 
 /* A group whose place is the same goes on at once; so does one that was never stored, when its
  * partition is complete. */
-static void others_go_on(void **state)
+TEST(others_go_on)
 {
     struct node *node = *state;
     int64_t offset;
@@ -170,7 +173,7 @@ static void others_go_on(void **state)
 }
 
 /* Before a node has changed over itself it does not say that nothing is left. */
-static void the_old_rule_hands_nothing_over(void **state)
+TEST(the_old_rule_hands_nothing_over)
 {
     struct node *node = *state;
     struct group_leaving group;
@@ -183,16 +186,4 @@ static void the_old_rule_hands_nothing_over(void **state)
     group_coordinator_resigned(node->coordinator, 0);
     assert_error(list(node, 0, "", &group, &arena, &count), ERROR_NOT_COORDINATOR);
     arena_done(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_group_is_taken_over),
-        WITH_NODE(left_overs_expire),
-        WITH_NODE(a_change_waits_for_what_is_being_written),
-        WITH_NODE(others_go_on),
-        WITH_NODE(the_old_rule_hands_nothing_over),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

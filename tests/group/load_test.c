@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking groups up from __consumer_offsets after a stop and a crash. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
 
 /* A stable group with an offset, then `again`; all must be as it was, and go on. */
 static void survives(struct node *node, void (*again)(struct node *node))
@@ -25,18 +26,20 @@ static void survives(struct node *node, void (*again)(struct node *node))
     joiner_done(&member);
 }
 
-static void a_clean_stop_keeps_members_and_offsets(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_clean_stop_keeps_members_and_offsets)
 {
     survives(*state, node_restart);
 }
 
-static void a_crash_keeps_members_and_offsets(void **state)
+TEST(a_crash_keeps_members_and_offsets)
 {
     survives(*state, node_crash);
 }
 
 /* A group that was made and never used is there again, and gone for good once it is deleted. */
-static void a_made_group_survives(void **state)
+TEST(a_made_group_survives)
 {
     struct node *node = *state;
     assert_error(commit_nothing(node), ERROR_NONE);
@@ -51,7 +54,7 @@ static void a_made_group_survives(void **state)
 }
 
 /* Until its partition is read a group is neither joined nor committed to. */
-static void a_loading_group_asks_for_patience(void **state)
+TEST(a_loading_group_asks_for_patience)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -71,15 +74,4 @@ static void a_loading_group_asks_for_patience(void **state)
     assert_error(group_coordinator_check(node->coordinator, group_name()), ERROR_NONE);
     assert_int_equal(committed(node, "orders"), 7);
     joiner_done(&joiner);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_clean_stop_keeps_members_and_offsets),
-        WITH_NODE(a_crash_keeps_members_and_offsets),
-        WITH_NODE(a_made_group_survives),
-        WITH_NODE(a_loading_group_asks_for_patience),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Static members that return, and sessions that end. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* One falls silent: its session ends, and the other, who beats on, is told to rebalance. */
-static void after_a_session_ends_the_rest_rebalances(void **state)
+TEST(after_a_session_ends_the_rest_rebalances)
 {
     struct node *node = *state;
     struct joiner first;
@@ -23,7 +26,7 @@ static void after_a_session_ends_the_rest_rebalances(void **state)
 }
 
 /* A static follower comes back: no rebalance, its assignment waits, the old id is fenced. */
-static void a_static_follower_returns_without_a_rebalance(void **state)
+TEST(a_static_follower_returns_without_a_rebalance)
 {
     struct node *node = *state;
     struct joiner first;
@@ -79,18 +82,18 @@ static void static_leader_returns(struct node *node, bool supports_skipping)
     joiner_done(&back);
 }
 
-static void a_static_leader_returns_and_skips_the_assignment(void **state)
+TEST(a_static_leader_returns_and_skips_the_assignment)
 {
     static_leader_returns(*state, true);
 }
 
-static void a_static_leader_of_an_old_client_returns_as_a_follower(void **state)
+TEST(a_static_leader_of_an_old_client_returns_as_a_follower)
 {
     static_leader_returns(*state, false);
 }
 
 /* A static member that returns with another subscription does make a rebalance. */
-static void a_static_member_with_new_protocols_rebalances(void **state)
+TEST(a_static_member_with_new_protocols_rebalances)
 {
     struct node *node = *state;
     struct joiner member;
@@ -108,7 +111,7 @@ static void a_static_member_with_new_protocols_rebalances(void **state)
 }
 
 /* Else the next coordinator would know the old id alone, and fence whoever has the new one. */
-static void a_static_member_returns_when_that_is_stored(void **state)
+TEST(a_static_member_returns_when_that_is_stored)
 {
     struct node *node = *state;
     struct joiner member;
@@ -137,17 +140,4 @@ static void a_static_member_returns_when_that_is_stored(void **state)
     assert_error(heartbeat(node, &member), ERROR_FENCED_INSTANCE_ID);
     joiner_done(&back);
     joiner_done(&member);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(after_a_session_ends_the_rest_rebalances),
-        WITH_NODE(a_static_follower_returns_without_a_rebalance),
-        WITH_NODE(a_static_leader_returns_and_skips_the_assignment),
-        WITH_NODE(a_static_leader_of_an_old_client_returns_as_a_follower),
-        WITH_NODE(a_static_member_with_new_protocols_rebalances),
-        WITH_NODE(a_static_member_returns_when_that_is_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Joining, heartbeats and connections that go: what each client is told. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* KIP-394: an id is handed out, holds a place, and is forgotten when nobody joins with it. */
-static void an_id_handed_out_is_joined_with_or_expires(void **state)
+TEST(an_id_handed_out_is_joined_with_or_expires)
 {
     struct node *node = *state;
     struct joiner asking;
@@ -31,7 +34,7 @@ static void an_id_handed_out_is_joined_with_or_expires(void **state)
 }
 
 /* Heartbeats while completing and stable are well, while preparing they call to rejoin. */
-static void heartbeats_tell_the_state(void **state)
+TEST(heartbeats_tell_the_state)
 {
     struct node *node = *state;
     struct joiner first;
@@ -53,7 +56,7 @@ static void heartbeats_tell_the_state(void **state)
 }
 
 /* Neither strangers nor members of another generation get in. */
-static void strangers_and_other_generations_are_refused(void **state)
+TEST(strangers_and_other_generations_are_refused)
 {
     struct node *node = *state;
     struct joiner member;
@@ -83,7 +86,7 @@ static void strangers_and_other_generations_are_refused(void **state)
 }
 
 /* A member that shares no protocol with the others, or is of another type, is refused. */
-static void a_join_without_a_common_protocol_is_refused(void **state)
+TEST(a_join_without_a_common_protocol_is_refused)
 {
     struct node *node = *state;
     struct joiner member;
@@ -106,7 +109,7 @@ static void a_join_without_a_common_protocol_is_refused(void **state)
 }
 
 /* group.max.size members are in; one more is not. */
-static void a_full_group_takes_nobody(void **state)
+TEST(a_full_group_takes_nobody)
 {
     struct node *node = *state;
     struct joiner joiners[GROUP_MAX_SIZE + 1];
@@ -124,7 +127,7 @@ static void a_full_group_takes_nobody(void **state)
 }
 
 /* Session timeouts outside of the configured bounds, and a group without a name. */
-static void bad_session_timeouts_and_no_name_are_refused(void **state)
+TEST(bad_session_timeouts_and_no_name_are_refused)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -142,7 +145,7 @@ static void bad_session_timeouts_and_no_name_are_refused(void **state)
 }
 
 /* A new member whose connection goes while it waits is forgotten. */
-static void a_cancelled_first_join_leaves_no_member(void **state)
+TEST(a_cancelled_first_join_leaves_no_member)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -158,7 +161,7 @@ static void a_cancelled_first_join_leaves_no_member(void **state)
 }
 
 /* An old member whose connection goes while it waits has its session to come back. */
-static void a_cancelled_rejoin_keeps_the_member_for_its_session(void **state)
+TEST(a_cancelled_rejoin_keeps_the_member_for_its_session)
 {
     struct node *node = *state;
     struct joiner first;
@@ -178,19 +181,4 @@ static void a_cancelled_rejoin_keeps_the_member_for_its_session(void **state)
     joiner_done(&first);
     joiner_done(&second);
     joiner_done(&again);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(an_id_handed_out_is_joined_with_or_expires),
-        WITH_NODE(heartbeats_tell_the_state),
-        WITH_NODE(strangers_and_other_generations_are_refused),
-        WITH_NODE(a_join_without_a_common_protocol_is_refused),
-        WITH_NODE(a_full_group_takes_nobody),
-        WITH_NODE(bad_session_timeouts_and_no_name_are_refused),
-        WITH_NODE(a_cancelled_first_join_leaves_no_member),
-        WITH_NODE(a_cancelled_rejoin_keeps_the_member_for_its_session),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "group/classic_fixture.h"
 #include "group/consumer_fixture.h"
+#include "tests/test.h"
 
 enum { CLASSICS = GROUP_MAX_SIZE, CONSUMERS = 2, CROWD = CLASSICS + CONSUMERS };
 
@@ -91,7 +92,9 @@ static void crowd_end(struct crowd *crowd)
     assert_error(delete_group(crowd->node), ERROR_NONE);
 }
 
-static void a_partition_has_one_owner_while_both_kinds_come_and_go(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_partition_has_one_owner_while_both_kinds_come_and_go)
 {
     for (uint64_t seed = 1; seed <= 100; seed++) {
         assert_int_equal(node_teardown(state), 0);
@@ -111,7 +114,7 @@ static void a_partition_has_one_owner_while_both_kinds_come_and_go(void **state)
     }
 }
 
-static void migration_survives_each_refused_allocation(void **state)
+TEST(migration_survives_each_refused_allocation)
 {
     static const int steps[] = {CLASSICS, 0, 1, 0, 1, 0, 1, 2, 2, 2, CLASSICS};
     bool refused = true;
@@ -129,13 +132,4 @@ static void migration_survives_each_refused_allocation(void **state)
         memory_fault_arm(-1);
         crowd_end(&crowd);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_partition_has_one_owner_while_both_kinds_come_and_go),
-        WITH_NODE(migration_survives_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

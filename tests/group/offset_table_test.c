@@ -4,6 +4,7 @@
 #include "group/group_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 static bool is_pending(struct node *node)
 {
@@ -22,7 +23,9 @@ static void as_it_is(struct node *node)
 static void (*const between[])(struct node *) = {as_it_is, node_restart, node_crash};
 enum { BETWEEN_COUNT = sizeof between / sizeof *between };
 
-static void a_committed_transaction_shows_its_offset(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_committed_transaction_shows_its_offset)
 {
     struct node *node = *state;
     for (int64_t i = 0; i < BETWEEN_COUNT; i++) {
@@ -40,7 +43,7 @@ static void a_committed_transaction_shows_its_offset(void **state)
     }
 }
 
-static void an_aborted_transaction_leaves_nothing(void **state)
+TEST(an_aborted_transaction_leaves_nothing)
 {
     struct node *node = *state;
     for (int64_t i = 0; i < BETWEEN_COUNT; i++) {
@@ -60,7 +63,7 @@ static void an_aborted_transaction_leaves_nothing(void **state)
 
 /* Two producers and a plain commit have the same partition: whose record is the newest in the log
  * wins, whenever its marker comes. */
-static void the_newest_record_in_the_log_wins(void **state)
+TEST(the_newest_record_in_the_log_wins)
 {
     struct node *node = *state;
     for (int64_t i = 0; i < BETWEEN_COUNT; i++) {
@@ -83,7 +86,7 @@ static void the_newest_record_in_the_log_wins(void **state)
 }
 
 /* A removed offset takes pending ones along (Kafka: a tombstone does). */
-static void removing_an_offset_removes_pending_ones(void **state)
+TEST(removing_an_offset_removes_pending_ones)
 {
     struct node *node = *state;
     for (int i = 0; i < BETWEEN_COUNT; i++) {
@@ -98,7 +101,7 @@ static void removing_an_offset_removes_pending_ones(void **state)
 
 /* Retention leaves an offset alone that a transaction is about to replace, and the group with it.
  */
-static void pending_offsets_do_not_expire(void **state)
+TEST(pending_offsets_do_not_expire)
 {
     struct node *node = *state;
     assert_error(commit(node, NULL, 7, ""), ERROR_NONE);
@@ -113,7 +116,7 @@ static void pending_offsets_do_not_expire(void **state)
 
 /* Members are fenced as with a plain commit, but commit while a rebalance goes on: only the
  * generation counts. Old clients name none. */
-static void only_this_generation_commits_in_a_transaction(void **state)
+TEST(only_this_generation_commits_in_a_transaction)
 {
     struct node *node = *state;
     struct joiner member;
@@ -132,10 +135,9 @@ static void only_this_generation_commits_in_a_transaction(void **state)
 }
 
 /* Each allocation is refused once; what was answered well is there after the marker. */
-static void each_refused_allocation_is_survived(void **state)
+TEST_WITH(each_refused_allocation_is_survived, NULL, NULL)
 {
     bool fired = true;
-    (void)state;
     for (long countdown = 0; fired; countdown++) {
         void *node;
         assert_int_equal(node_setup(&node), 0);
@@ -151,18 +153,4 @@ static void each_refused_allocation_is_survived(void **state)
         assert_int_equal(node_teardown(&node), 0);
         assert_true(countdown < 10000);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_committed_transaction_shows_its_offset),
-        WITH_NODE(an_aborted_transaction_leaves_nothing),
-        WITH_NODE(the_newest_record_in_the_log_wins),
-        WITH_NODE(removing_an_offset_removes_pending_ones),
-        WITH_NODE(pending_offsets_do_not_expire),
-        WITH_NODE(only_this_generation_commits_in_a_transaction),
-        cmocka_unit_test(each_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

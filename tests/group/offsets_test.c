@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Committing, reading and removing offsets, and deleting groups. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* A consumer that assigns itself commits without a membership; nothing else is there. */
-static void a_commit_outside_of_a_group_is_kept(void **state)
+TEST(a_commit_outside_of_a_group_is_kept)
 {
     struct node *node = *state;
     struct group_offset found;
@@ -19,7 +22,7 @@ static void a_commit_outside_of_a_group_is_kept(void **state)
 }
 
 /* A commit of nothing makes the group; it stays when its offsets go, until it is deleted. */
-static void a_commit_of_nothing_makes_a_group(void **state)
+TEST(a_commit_of_nothing_makes_a_group)
 {
     struct node *node = *state;
     struct group_view view;
@@ -33,7 +36,7 @@ static void a_commit_of_nothing_makes_a_group(void **state)
 }
 
 /* Members commit; strangers beside them and other generations do not. */
-static void only_members_of_this_generation_commit(void **state)
+TEST(only_members_of_this_generation_commit)
 {
     struct node *node = *state;
     struct joiner member;
@@ -54,7 +57,7 @@ static void only_members_of_this_generation_commit(void **state)
 }
 
 /* A generation in a group that nobody ever joined is not one. */
-static void a_commit_with_a_generation_of_no_group_is_refused(void **state)
+TEST(a_commit_with_a_generation_of_no_group_is_refused)
 {
     struct node *node = *state;
     struct joiner stranger;
@@ -67,7 +70,7 @@ static void a_commit_with_a_generation_of_no_group_is_refused(void **state)
 }
 
 /* Metadata longer than offset.metadata.max.bytes is refused, the longest allowed is not. */
-static void metadata_too_large_is_refused(void **state)
+TEST(metadata_too_large_is_refused)
 {
     struct node *node = *state;
     assert_error(commit(node, NULL, 1, "0123456789abcdefg"), ERROR_OFFSET_METADATA_TOO_LARGE);
@@ -77,7 +80,7 @@ static void metadata_too_large_is_refused(void **state)
 }
 
 /* Between joining and the leader's assignment nobody owns anything to commit. */
-static void a_commit_while_completing_is_told_to_rebalance(void **state)
+TEST(a_commit_while_completing_is_told_to_rebalance)
 {
     struct node *node = *state;
     struct joiner member;
@@ -90,7 +93,7 @@ static void a_commit_while_completing_is_told_to_rebalance(void **state)
 }
 
 /* OffsetDelete: not what a member subscribes to, but what none does, and all when it is empty. */
-static void offsets_of_a_subscribed_topic_are_not_removed(void **state)
+TEST(offsets_of_a_subscribed_topic_are_not_removed)
 {
     struct node *node = *state;
     /* ConsumerProtocolSubscription version 0: topics ["orders"], no user data. */
@@ -123,7 +126,7 @@ static void count(void *context, const struct group_view *group)
 
 /* Clients that were given no group commit to one without a name (Kafka:
  * GroupCoordinatorService.commitOffsets). It is one group, whoever commits how often. */
-static void a_group_needs_no_name(void **state)
+TEST(a_group_needs_no_name)
 {
     struct node *node = *state;
     for (int64_t offset = 7; offset < 10; offset++) {
@@ -151,7 +154,7 @@ static void a_group_needs_no_name(void **state)
 }
 
 /* A client that counts the zero behind its group id has a group of its own, in the log too. */
-static void a_zero_in_a_name_counts(void **state)
+TEST(a_zero_in_a_name_counts)
 {
     struct node *node = *state;
     static const char name[] = "readers";
@@ -177,7 +180,7 @@ static void a_zero_in_a_name_counts(void **state)
 }
 
 /* DeleteGroups: unknown and with members refused; an empty one goes, and stays gone. */
-static void only_an_empty_group_is_deleted(void **state)
+TEST(only_an_empty_group_is_deleted)
 {
     struct node *node = *state;
     struct joiner member;
@@ -204,7 +207,7 @@ static void deleted(struct group_delete *deletion)
 
 /* The deletion removes a commit that came before it and is still under way. It leaves a commit and
  * a member that come behind it. A restart changes nothing of that. */
-static void a_deletion_leaves_what_the_log_has(void **state)
+TEST(a_deletion_leaves_what_the_log_has)
 {
     struct node *node = *state;
     struct joiner member;
@@ -233,22 +236,4 @@ static void a_deletion_leaves_what_the_log_has(void **state)
         node_restart(node);
     }
     joiner_done(&member);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_commit_outside_of_a_group_is_kept),
-        WITH_NODE(a_commit_of_nothing_makes_a_group),
-        WITH_NODE(only_members_of_this_generation_commit),
-        WITH_NODE(a_commit_with_a_generation_of_no_group_is_refused),
-        WITH_NODE(metadata_too_large_is_refused),
-        WITH_NODE(a_commit_while_completing_is_told_to_rebalance),
-        WITH_NODE(offsets_of_a_subscribed_topic_are_not_removed),
-        WITH_NODE(a_group_needs_no_name),
-        WITH_NODE(a_zero_in_a_name_counts),
-        WITH_NODE(only_an_empty_group_is_deleted),
-        WITH_NODE(a_deletion_leaves_what_the_log_has),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

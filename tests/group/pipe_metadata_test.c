@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The metadata of a pipe's offsets: released forms, foreign text, and the sum of a group. */
 #include "group/pipe_metadata.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 #define HEAD "pipe dead=0 ruled_out=0 state=0 partitions=1 program=1"
 
@@ -16,11 +15,10 @@ static struct pipe_metadata read_own(const char *text)
     return metadata;
 }
 
-static void released_forms_have_unknown_totals(void **state)
+TEST(released_forms_have_unknown_totals)
 {
     static const char merged[] = HEAD " shape=7c watermark=-5 seen=3 last=9@2 options=in --by all";
     char room[PIPE_METADATA_BYTES];
-    (void)state;
     assert_true(read_own("pipe dead=1 ruled_out=0 state=1 partitions=3").totals.is_partial);
     struct pipe_metadata metadata = read_own(merged);
     assert_true(metadata.totals.is_partial && metadata.roles.time_ms == 0);
@@ -28,10 +26,9 @@ static void released_forms_have_unknown_totals(void **state)
     assert_true(slice_equals_text(pipe_metadata_write(&metadata, PIPE_DETAIL_LEAST, room), merged));
 }
 
-static void foreign_words_do_no_harm(void **state)
+TEST(foreign_words_do_no_harm)
 {
     struct pipe_metadata metadata;
-    (void)state;
     assert_false(pipe_metadata_read(slice_of(PIPE_RESET_METADATA), 5, &metadata));
     assert_false(pipe_metadata_read(SLICE_NULL, 5, &metadata));
     assert_int_equal(read_own(HEAD " at=1 in=a out=\033[2J").roles.time_ms, 0);
@@ -40,11 +37,10 @@ static void foreign_words_do_no_harm(void **state)
     assert_int_equal(read_own(HEAD " options=a failed=late").failure.cause, PIPE_CAUSE_NONE);
 }
 
-static void names_that_do_not_fit_are_left_out(void **state)
+TEST(names_that_do_not_fit_are_left_out)
 {
     char room[PIPE_METADATA_BYTES], names[PIPE_METADATA_BYTES];
     struct pipe_metadata metadata = {.totals.dead = 3, .roles.time_ms = 1};
-    (void)state;
     metadata.roles.lists[PIPE_ROLE_INPUT] =
         slice_from(memset(names, 'a', sizeof names), sizeof names);
     (void)pipe_metadata_write(&metadata, PIPE_DETAIL_ALL, room);
@@ -52,14 +48,13 @@ static void names_that_do_not_fit_are_left_out(void **state)
     assert_null(strstr(room, " at="));
 }
 
-static void a_former_input_keeps_its_counts_but_not_its_failure(void **state)
+TEST(a_former_input_keeps_its_counts_but_not_its_failure)
 {
     const char *const topics[] = {"eu", "us"};
     const char *const texts[] = {HEAD
                                  " letters=2 late=1 failed=record offset=4 at=1 in=eu,us out=a",
                                  HEAD " letters=1 late=0 at=2 in=us out=b"};
     struct pipe_summary summary = {0};
-    (void)state;
     for (size_t i = 0; i < 2; i++)
         pipe_summary_begin(&summary, slice_of(texts[i]));
     for (size_t i = 0; i < 2; i++)
@@ -69,22 +64,9 @@ static void a_former_input_keeps_its_counts_but_not_its_failure(void **state)
     assert_true(slice_equals_text(summary.roles.lists[PIPE_ROLE_OUTPUT], "b"));
 }
 
-static void a_name_is_one_word_for_the_shell(void **state)
+TEST(a_name_is_one_word_for_the_shell)
 {
     char room[PIPE_WORD_BYTES];
-    (void)state;
     assert_string_equal(pipe_shell_word(slice_of("eu,us:all.1"), room), "eu,us:all.1");
     assert_string_equal(pipe_shell_word(slice_of("a $b'\n"), room), "$'a $b\\x27\\x0a'");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(released_forms_have_unknown_totals),
-        cmocka_unit_test(foreign_words_do_no_harm),
-        cmocka_unit_test(names_that_do_not_fit_are_left_out),
-        cmocka_unit_test(a_former_input_keeps_its_counts_but_not_its_failure),
-        cmocka_unit_test(a_name_is_one_word_for_the_shell),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

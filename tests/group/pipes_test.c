@@ -2,6 +2,7 @@
 /* A pipe's offsets outlast the retention, also after a reset. */
 #include "group/group_fixture.h"
 #include "group/logs.h"
+#include "tests/test.h"
 
 static const char of_worker[] = "pipe dead=0 more";
 
@@ -20,7 +21,9 @@ static void member_commit(struct node *node, int64_t offset, const char *metadat
     joiner_done(&member);
 }
 
-static void offsets_stay_until_the_group_is_deleted(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(offsets_stay_until_the_group_is_deleted)
 {
     struct node *node = *state;
     member_commit(node, 7, of_worker);
@@ -32,7 +35,7 @@ static void offsets_stay_until_the_group_is_deleted(void **state)
     assert_int_equal(committed(node, "orders"), -1);
 }
 
-static void reset_offsets_stay_until_the_topic_is_deleted(void **state)
+TEST(reset_offsets_stay_until_the_topic_is_deleted)
 {
     struct node *node = *state;
     struct group_offset found;
@@ -53,7 +56,7 @@ static void reset_offsets_stay_until_the_topic_is_deleted(void **state)
 }
 
 /* A restore and a mirror commit the metadata to a group that no worker has joined. */
-static void only_the_metadata_counts(void **state)
+TEST(only_the_metadata_counts)
 {
     struct node *node = *state;
     const char *const texts[] = {of_worker, "pipe reset", "pipeline", "pipe 3", ""};
@@ -64,7 +67,7 @@ static void only_the_metadata_counts(void **state)
     }
 }
 
-static void another_consumer_makes_the_offset_ordinary(void **state)
+TEST(another_consumer_makes_the_offset_ordinary)
 {
     struct node *node = *state;
     member_commit(node, 7, of_worker);
@@ -80,7 +83,7 @@ static bool has_no_topic(struct group_logs *logs, struct slice kept)
     return false;
 }
 
-static void offsets_expire_if_the_topics_deletion_was_missed(void **state)
+TEST(offsets_expire_if_the_topics_deletion_was_missed)
 {
     struct node *node = *state;
     struct group_logs logs = {.has_topic = has_no_topic};
@@ -89,16 +92,4 @@ static void offsets_expire_if_the_topics_deletion_was_missed(void **state)
     retention_pass(node);
     group_coordinator_set_logs(node->coordinator, NULL);
     assert_group(node, NULL, 0, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(offsets_stay_until_the_group_is_deleted),
-        WITH_NODE(reset_offsets_stay_until_the_topic_is_deleted),
-        WITH_NODE(only_the_metadata_counts),
-        WITH_NODE(another_consumer_makes_the_offset_ordinary),
-        WITH_NODE(offsets_expire_if_the_topics_deletion_was_missed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

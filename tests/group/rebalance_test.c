@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The phases of a rebalance: who is waited for, who leads, who gets what. */
 #include "group/group_fixture.h"
+#include "tests/test.h"
+
+FIXTURE(node_setup, node_teardown);
 
 /* The first member waits out the initial delay, leads generation 1, and its sync ends it. */
-static void the_first_member_leads_generation_1_after_the_delay(void **state)
+TEST(the_first_member_leads_generation_1_after_the_delay)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -31,7 +34,7 @@ static void the_first_member_leads_generation_1_after_the_delay(void **state)
 }
 
 /* A file of a mount does not wait for others; who comes later joins it. */
-static void one_that_starts_at_once_waits_for_nobody(void **state)
+TEST(one_that_starts_at_once_waits_for_nobody)
 {
     struct node *node = *state;
     struct joiner joiner;
@@ -46,7 +49,7 @@ static void one_that_starts_at_once_waits_for_nobody(void **state)
 }
 
 /* Two who come within the delay share one rebalance; only the leader hears of all. */
-static void two_within_the_delay_share_one_rebalance(void **state)
+TEST(two_within_the_delay_share_one_rebalance)
 {
     struct node *node = *state;
     struct joiner first;
@@ -64,7 +67,7 @@ static void two_within_the_delay_share_one_rebalance(void **state)
 }
 
 /* One leaves: the other is told to rebalance and goes on alone in the next generation. */
-static void after_a_leave_the_rest_rebalances(void **state)
+TEST(after_a_leave_the_rest_rebalances)
 {
     struct node *node = *state;
     struct joiner first;
@@ -85,7 +88,7 @@ static void after_a_leave_the_rest_rebalances(void **state)
 }
 
 /* Of the protocols all know, the one most like best is taken, not the leader's. */
-static void the_protocol_is_chosen_by_votes(void **state)
+TEST(the_protocol_is_chosen_by_votes)
 {
     struct node *node = *state;
     const char *likes[3] = {"range=1 sticky=1 own=1", "sticky=2 range=2", "sticky=3 range=3"};
@@ -103,7 +106,7 @@ static void the_protocol_is_chosen_by_votes(void **state)
 }
 
 /* What not all know counts for nobody: its voters' next choice does. */
-static void a_protocol_not_all_know_takes_no_vote(void **state)
+TEST(a_protocol_not_all_know_takes_no_vote)
 {
     struct node *node = *state;
     const char *likes[3] = {"own=1 range=1 sticky=1", "mine=2 sticky=2 range=2",
@@ -121,7 +124,7 @@ static void a_protocol_not_all_know_takes_no_vote(void **state)
 }
 
 /* A follower that syncs first waits for the leader; whom the leader left out gets nothing. */
-static void a_member_the_leader_left_out_gets_an_empty_assignment(void **state)
+TEST(a_member_the_leader_left_out_gets_an_empty_assignment)
 {
     struct node *node = *state;
     struct joiner first;
@@ -146,7 +149,7 @@ static void a_member_the_leader_left_out_gets_an_empty_assignment(void **state)
 }
 
 /* A member comes while another waits for its assignment: the wait ends with a call to rejoin. */
-static void a_new_member_ends_the_waiting_sync(void **state)
+TEST(a_new_member_ends_the_waiting_sync)
 {
     struct node *node = *state;
     struct joiner first;
@@ -166,19 +169,4 @@ static void a_new_member_ends_the_waiting_sync(void **state)
     joiner_done(&first);
     joiner_done(&second);
     joiner_done(&third);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_first_member_leads_generation_1_after_the_delay),
-        WITH_NODE(one_that_starts_at_once_waits_for_nobody),
-        WITH_NODE(two_within_the_delay_share_one_rebalance),
-        WITH_NODE(after_a_leave_the_rest_rebalances),
-        WITH_NODE(the_protocol_is_chosen_by_votes),
-        WITH_NODE(a_protocol_not_all_know_takes_no_vote),
-        WITH_NODE(a_member_the_leader_left_out_gets_an_empty_assignment),
-        WITH_NODE(a_new_member_ends_the_waiting_sync),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The assignor of share groups: every small size, and members that come and go. */
 #include "group/share/share.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { MEMBERS_MAX = 40, TOPICS = 3 };
 
@@ -72,9 +71,8 @@ static void expect_even(const struct world *world, uint32_t partitions)
                         (partitions * sharing + members - 1) / members);
 }
 
-static void each_size_is_even_and_sticky(void **state)
+TEST(each_size_is_even_and_sticky)
 {
-    (void)state;
     for (uint32_t partitions = 1; partitions <= 24; partitions++) {
         struct world world;
         world_init(&world, (uint32_t[]){(partitions + 1) / 2, partitions / 2},
@@ -95,9 +93,8 @@ static void each_size_is_even_and_sticky(void **state)
     }
 }
 
-static void other_subscriptions_are_served_by_topic(void **state)
+TEST(other_subscriptions_are_served_by_topic)
 {
-    (void)state;
     struct world world;
     world_init(&world, (uint32_t[]){2, 7, 1}, TOPICS);
     world.members[0].topic_count = 1;
@@ -131,13 +128,4 @@ static void other_subscriptions_are_served_by_topic(void **state)
     assert_int_equal(world.held[2].count, 0);
     assert_int_equal(assign(&world, 6), 0);
     world_done(&world);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_size_is_even_and_sticky),
-        cmocka_unit_test(other_subscriptions_are_served_by_topic),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

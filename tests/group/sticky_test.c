@@ -3,8 +3,7 @@
 #include "group/streams/sticky.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { MEMBERS_MAX = 1000, SUBTOPOLOGIES_MAX = 5, HISTORIES = 300, STEPS = 12 };
 
@@ -35,6 +34,8 @@ static int reset(void **state)
         (struct sticky_input){.subtopologies = world.subtopologies, .members = world.members};
     return 0;
 }
+
+FIXTURE(reset, reset);
 
 static void add_subtopology(uint32_t task_count, bool is_stateful)
 {
@@ -170,7 +171,7 @@ static void change_something(void)
         world.subtopologies[below(world.input.subtopology_count)].task_count = 1 + below(12);
 }
 
-static void random_histories_keep_every_promise(void **state)
+TEST(random_histories_keep_every_promise)
 {
     for (uint64_t history = 0; history < HISTORIES; history++) {
         reset(state);
@@ -191,9 +192,8 @@ static void random_histories_keep_every_promise(void **state)
     }
 }
 
-static void standbys_take_over_from_a_lost_process(void **state)
+TEST(standbys_take_over_from_a_lost_process)
 {
-    (void)state;
     add_subtopology(6, true);
     world.input.standby_replicas = 1;
     for (uint32_t i = 0; i < 3; i++)
@@ -208,9 +208,8 @@ static void standbys_take_over_from_a_lost_process(void **state)
                             has(&world.held[i], 0, p, UNIT_STANDBY));
 }
 
-static void subtopologies_and_processes_get_even_shares(void **state)
+TEST(subtopologies_and_processes_get_even_shares)
 {
-    (void)state;
     add_subtopology(4, true);
     add_subtopology(4, false);
     add_member(0);
@@ -228,9 +227,8 @@ static void subtopologies_and_processes_get_even_shares(void **state)
         world.held[0].count + world.held[1].count + world.held[2].count + world.held[3].count, 2);
 }
 
-static void a_task_of_two_owners_gets_one(void **state)
+TEST(a_task_of_two_owners_gets_one)
 {
-    (void)state;
     add_subtopology(1, true);
     world.input.standby_replicas = 2;
     for (uint32_t i = 0; i < 3; i++) {
@@ -242,9 +240,8 @@ static void a_task_of_two_owners_gets_one(void **state)
     check_task(0, 0);
 }
 
-static void a_new_member_of_a_large_group_moves_little(void **state)
+TEST(a_new_member_of_a_large_group_moves_little)
 {
-    (void)state;
     for (int i = 0; i < SUBTOPOLOGIES_MAX; i++)
         add_subtopology(10000, true);
     world.input.standby_replicas = 2;
@@ -263,9 +260,8 @@ static void a_new_member_of_a_large_group_moves_little(void **state)
     assert_in_range(moved, 149, 300);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
-    (void)state;
     add_subtopology(300, true);
     world.input.standby_replicas = 1;
     add_member(0);
@@ -279,19 +275,4 @@ static void every_allocation_may_fail(void **state)
         assert_int_equal(error, fired ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
     }
     check_result();
-}
-
-#define WITH_WORLD(name) cmocka_unit_test_setup_teardown(name, reset, reset)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_WORLD(random_histories_keep_every_promise),
-        WITH_WORLD(standbys_take_over_from_a_lost_process),
-        WITH_WORLD(subtopologies_and_processes_get_even_shares),
-        WITH_WORLD(a_task_of_two_owners_gets_one),
-        WITH_WORLD(a_new_member_of_a_large_group_moves_little),
-        WITH_WORLD(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "group/group_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 /* Joins, syncs and commits; false as soon as one is refused. Everything is answered once. */
 static bool join_sync_commit(struct node *node, struct joiner *joiner, struct syncer *syncer)
@@ -22,10 +23,9 @@ static bool join_sync_commit(struct node *node, struct joiner *joiner, struct sy
 
 /* Each allocation of a first join, sync and commit is refused once: all are answered, nothing is
  * lost or half done, and a stop is clean. */
-static void each_refused_allocation_is_survived(void **state)
+TEST(each_refused_allocation_is_survived)
 {
     bool fired = true;
-    (void)state;
     for (long countdown = 0; fired; countdown++) {
         struct joiner joiner;
         struct syncer syncer;
@@ -46,12 +46,4 @@ static void each_refused_allocation_is_survived(void **state)
         assert_int_equal(node_teardown(&node), 0);
         assert_true(countdown < 10000);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

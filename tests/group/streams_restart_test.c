@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Members of a streams group that restart: instance ids, and the state on their disks. */
 #include "group/streams_fixture.h"
+#include "tests/test.h"
 
 static void start(struct stream_thread *thread, struct node *node, const char *id, const char *pod)
 {
@@ -30,7 +31,9 @@ static int32_t epoch_of_group(struct stream_thread *thread)
     return thread->described.group_epoch;
 }
 
-static void a_successor_gets_the_tasks_without_a_rebalance(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_successor_gets_the_tasks_without_a_rebalance)
 {
     struct streams_group_heartbeat_request_endpoint moved = {slice_of("elsewhere"), 1};
     struct stream_thread both[2], next;
@@ -61,7 +64,7 @@ static void a_successor_gets_the_tasks_without_a_rebalance(void **state)
     thread_done(&both[1]);
 }
 
-static void another_rack_tag_or_process_rebalances(void **state)
+TEST(another_rack_tag_or_process_rebalances)
 {
     static const char *const ids[] = {"c", "d", "e"};
     struct streams_group_heartbeat_request_key_value tag = {slice_of("zone"), slice_of("west")};
@@ -89,7 +92,7 @@ static void another_rack_tag_or_process_rebalances(void **state)
     stop(&both[1]);
 }
 
-static void a_shutdown_ends_when_all_have_left(void **state)
+TEST(a_shutdown_ends_when_all_have_left)
 {
     struct stream_thread both[2];
     start_both(both, *state);
@@ -105,7 +108,7 @@ static void a_shutdown_ends_when_all_have_left(void **state)
     stop(&both[0]);
 }
 
-static void a_task_goes_to_the_disk_with_its_newest_state(void **state)
+TEST(a_task_goes_to_the_disk_with_its_newest_state)
 {
     struct node *node = *state;
     struct streams_group_heartbeat_request_task_offset offsets[2][2] = {
@@ -128,15 +131,4 @@ static void a_task_goes_to_the_disk_with_its_newest_state(void **state)
     assert_int_equal(both[0].described.members[0].task_offsets[0].offset, 5);
     stop(&both[0]);
     stop(&both[1]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_successor_gets_the_tasks_without_a_rebalance),
-        WITH_NODE(another_rack_tag_or_process_rebalances),
-        WITH_NODE(a_shutdown_ends_when_all_have_left),
-        WITH_NODE(a_task_goes_to_the_disk_with_its_newest_state),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "group/topology_text.h"
+#include "tests/test.h"
 
 static const char counting[] = "0 <lines >words; 1 ~words $counts";
 
@@ -20,7 +21,9 @@ static void threads_done(struct stream_thread *threads, int count)
         thread_done(&threads[i]);
 }
 
-static void the_group_waits_for_its_topics(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(the_group_waits_for_its_topics)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -63,7 +66,7 @@ static void the_group_waits_for_its_topics(void **state)
     thread_done(&a);
 }
 
-static void the_first_assignment_is_delayed(void **state)
+TEST(the_first_assignment_is_delayed)
 {
     struct node *node = *state;
     struct stream_thread both[2];
@@ -95,7 +98,7 @@ static void the_first_assignment_is_delayed(void **state)
     threads_done(both, 2);
 }
 
-static void a_lost_answer_is_repeated(void **state)
+TEST(a_lost_answer_is_repeated)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -136,7 +139,7 @@ static void assert_copies_are_apart(const struct stream_thread *threads)
     }
 }
 
-static void a_process_never_has_two_copies(void **state)
+TEST(a_process_never_has_two_copies)
 {
     static const char *const ids[THREADS] = {"a", "b", "c", "d", "e", "f"};
     struct node *node = *state;
@@ -207,7 +210,7 @@ static enum error commit_at(const struct stream_thread *thread, int32_t epoch, c
     return offset.error;
 }
 
-static void an_older_epoch_commits_only_for_its_active_tasks(void **state)
+TEST(an_older_epoch_commits_only_for_its_active_tasks)
 {
     struct node *node = *state;
     struct stream_thread both[2], *a = &both[0];
@@ -241,7 +244,7 @@ static void an_older_epoch_commits_only_for_its_active_tasks(void **state)
 
 /* ---- endpoints, shutdown, describe ---- */
 
-static void members_learn_the_endpoints(void **state)
+TEST(members_learn_the_endpoints)
 {
     struct node *node = *state;
     struct stream_thread both[2], *b = &both[1];
@@ -275,7 +278,7 @@ static void members_learn_the_endpoints(void **state)
     threads_done(both, 2);
 }
 
-static void a_shutdown_lasts_until_the_group_is_empty(void **state)
+TEST(a_shutdown_lasts_until_the_group_is_empty)
 {
     struct node *node = *state;
     struct stream_thread both[2];
@@ -330,7 +333,7 @@ static void assert_described(struct stream_thread *thread, int32_t changelog_par
     assert_int_equal(member->target_assignment.active_tasks[1].partitions_count, 2);
 }
 
-static void a_reload_changes_nothing(void **state)
+TEST(a_reload_changes_nothing)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -363,7 +366,7 @@ static void a_reload_changes_nothing(void **state)
 
 /* ---- refusals ---- */
 
-static void the_first_topology_stays_until_the_group_is_deleted(void **state)
+TEST(the_first_topology_stays_until_the_group_is_deleted)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -401,7 +404,7 @@ static void the_first_topology_stays_until_the_group_is_deleted(void **state)
     } while (0)
 #define ASSERT_INVALID(thread, change) ASSERT_REFUSED(thread, change, ERROR_INVALID_REQUEST)
 
-static void a_refused_join_leaves_no_group(void **state)
+TEST(a_refused_join_leaves_no_group)
 {
     static char large[(16 << 10) + 1];
     struct streams_group_heartbeat_request_key_value tag = {slice_from(large, sizeof large), {0}};
@@ -432,7 +435,7 @@ static void a_refused_join_leaves_no_group(void **state)
     thread_done(&a);
 }
 
-static void a_refused_heartbeat_changes_nothing(void **state)
+TEST(a_refused_heartbeat_changes_nothing)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -456,7 +459,7 @@ static void a_refused_heartbeat_changes_nothing(void **state)
     thread_done(&a);
 }
 
-static void an_empty_group_changes_its_type(void **state)
+TEST(an_empty_group_changes_its_type)
 {
     struct node *node = *state;
     struct stream_thread a;
@@ -537,7 +540,7 @@ static bool live_without(long allocation)
 }
 
 /* The member never comes back, and no task may stay without an owner. */
-static void a_join_without_room_for_its_answer_keeps_no_tasks(void **state)
+TEST(a_join_without_room_for_its_answer_keeps_no_tasks)
 {
     struct node *node = *state;
     struct stream_thread both[2], *b = &both[1];
@@ -558,32 +561,10 @@ static void a_join_without_room_for_its_answer_keeps_no_tasks(void **state)
     thread_done(&both[0]);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST_WITH(every_allocation_may_fail, NULL, NULL)
 {
-    (void)state;
     long allocation = 0;
     while (live_without(allocation))
         allocation++;
     assert_true(allocation > 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_group_waits_for_its_topics),
-        WITH_NODE(the_first_assignment_is_delayed),
-        WITH_NODE(a_lost_answer_is_repeated),
-        WITH_NODE(a_process_never_has_two_copies),
-        WITH_NODE(an_older_epoch_commits_only_for_its_active_tasks),
-        WITH_NODE(members_learn_the_endpoints),
-        WITH_NODE(a_shutdown_lasts_until_the_group_is_empty),
-        WITH_NODE(a_reload_changes_nothing),
-        WITH_NODE(the_first_topology_stays_until_the_group_is_deleted),
-        WITH_NODE(a_refused_join_leaves_no_group),
-        WITH_NODE(a_refused_heartbeat_changes_nothing),
-        WITH_NODE(an_empty_group_changes_its_type),
-        WITH_NODE(a_join_without_room_for_its_answer_keeps_no_tasks),
-        cmocka_unit_test(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

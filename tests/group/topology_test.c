@@ -5,9 +5,9 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "group/topology_text.h"
+#include "tests/test.h"
 #include "wire/writer.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 static char reason[TOPOLOGY_REASON_BYTES];
@@ -70,9 +70,8 @@ static void assert_counts(const char *text, const char *existing, const char *ex
     assert_layout(text, existing, STREAMS_MISSING_INTERNAL_TOPICS, expected);
 }
 
-static void unsound_topologies_are_refused(void **state)
+TEST(unsound_topologies_are_refused)
 {
-    (void)state;
     assert_refused("0 <__consumer_offsets", "internal topic __consumer_offsets");
     assert_refused("0 <a >__transaction_state", "internal topic");
     assert_refused("0 <a $no/good", "invalid topic name: no/good");
@@ -91,9 +90,8 @@ static void unsound_topologies_are_refused(void **state)
     assert_refused("0 <a; 1 ~x >y; 2 ~y >z; 3 ~z >x", "cycle");
 }
 
-static void counts_follow_the_widest_input(void **state)
+TEST(counts_follow_the_widest_input)
 {
-    (void)state;
     assert_layout("", "", STREAMS_READY, "tasks");
     assert_layout("0 <a <b", "a:2 b:5", STREAMS_READY, "tasks 5");
     assert_counts("0 <a >r; 1 ~r $s", "a:3", "r:3 s:3 tasks 3 3");
@@ -106,18 +104,16 @@ static void counts_follow_the_widest_input(void **state)
     assert_layout("0 <a <b $a", "a:2 b:4", STREAMS_READY, "tasks 4");
 }
 
-static void a_join_by_foreign_key_is_a_sound_cycle(void **state)
+TEST(a_join_by_foreign_key_is_a_sound_cycle)
 {
-    (void)state;
     assert_counts(
         "0 <left ~response >asked >later =s0r0; 1 <right ~asked >response =s0r0; 2 ~later",
         "left:2 right:4", "asked:4 later:2 response:2 tasks 2 4 2");
     assert_counts("0 <a ~r >r", "a:3", "r:3 tasks 3");
 }
 
-static void copartitioned_topics_agree(void **state)
+TEST(copartitioned_topics_agree)
 {
-    (void)state;
     assert_counts("0 <a >r; 1 <b ~r $s =s0r0", "a:8 b:3", "r:3 s:3 tasks 8 3");
     assert_counts("0 <a >x; 1 <b >y; 2 ~x ~y =r0r1", "a:2 b:5", "x:5 y:5 tasks 2 5 5");
     assert_counts("0 <a >x >y; 1 ~x ~y:2 =r0r1", "a:5", "x:2 y:2 tasks 5 2");
@@ -127,9 +123,8 @@ static void copartitioned_topics_agree(void **state)
                   "Topics a and r must be copartitioned, but have 2 and 4 partitions.");
 }
 
-static void the_status_names_the_topics(void **state)
+TEST(the_status_names_the_topics)
 {
-    (void)state;
     assert_layout("0 <a <b $s", "a:1", STREAMS_MISSING_SOURCE_TOPICS,
                   "Source topics are missing: b.");
     assert_layout("0 <e <d <c <b <a", "", STREAMS_MISSING_SOURCE_TOPICS,
@@ -139,9 +134,8 @@ static void the_status_names_the_topics(void **state)
     assert_layout("0 <a $s", "a:4 s:4", STREAMS_READY, "s:4 tasks 4");
 }
 
-static void limits_hold(void **state)
+TEST(limits_hold)
 {
-    (void)state;
     assert_layout("0 <a", "a:50000", STREAMS_READY, "tasks 50000");
     assert_layout("0 ~x:2147483647; 1 ~y:2147483647; 2 <a", "a:2",
                   STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
@@ -179,18 +173,16 @@ static bool are_equal(const char *a, const char *b)
     return equal;
 }
 
-static void the_order_of_subtopologies_does_not_count(void **state)
+TEST(the_order_of_subtopologies_does_not_count)
 {
-    (void)state;
     assert_true(are_equal("subtopology1 <a; subtopology2 <b", "subtopology2 <b; subtopology1 <a"));
     assert_false(are_equal("subtopology1 <a; subtopology2 <b", "subtopology2 <a; subtopology1 <b"));
     assert_false(are_equal("0 <a", "0 <a $s"));
     assert_false(are_equal("0 <a", "0 <a; 1 <b"));
 }
 
-static void the_bytes_are_those_of_the_schema(void **state)
+TEST(the_bytes_are_those_of_the_schema)
 {
-    (void)state;
     struct topology *topology = NULL;
     assert_int_equal(parse("0 <a <b >r $s =s0s1; 1 <c ~r:3 =s0r0", &topology), ERROR_NONE);
     struct writer writer;
@@ -204,9 +196,8 @@ static void the_bytes_are_those_of_the_schema(void **state)
     topology_free(topology);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
-    (void)state;
     for (long granted = 0;; granted++) {
         struct topology *topology = NULL;
         memory_fault_arm(granted);
@@ -218,20 +209,4 @@ static void every_allocation_may_fail(void **state)
         if (!fired)
             return;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(unsound_topologies_are_refused),
-        cmocka_unit_test(counts_follow_the_widest_input),
-        cmocka_unit_test(a_join_by_foreign_key_is_a_sound_cycle),
-        cmocka_unit_test(copartitioned_topics_agree),
-        cmocka_unit_test(the_status_names_the_topics),
-        cmocka_unit_test(limits_hold),
-        cmocka_unit_test(the_order_of_subtopologies_does_not_count),
-        cmocka_unit_test(the_bytes_are_those_of_the_schema),
-        cmocka_unit_test(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

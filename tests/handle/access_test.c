@@ -7,6 +7,7 @@
 #include "handle/copier_fixture.h"
 #include "handle/memory_sweep.h"
 #include "handle/operations.h"
+#include "tests/test.h"
 #include "transaction/transaction.h"
 #include "wire/api_add_partitions_to_txn.h"
 #include "wire/api_alter_replica_log_dirs.h"
@@ -27,8 +28,6 @@
 #include "wire/api_offset_for_leader_epoch.h"
 #include "wire/api_write_txn_markers.h"
 
-#include <cmocka.h>
-
 /* ---- the table ---- */
 
 static void count_rows(void *context, const struct api *api)
@@ -45,9 +44,8 @@ static void count_rows(void *context, const struct api *api)
 extern void handle_each_supported(void (*each)(void *context, const struct api *api),
                                   void *context);
 
-static void every_api_has_a_row(void **state)
+TEST_WITH(every_api_has_a_row, NULL, NULL)
 {
-    (void)state;
     uint32_t unruled = 0;
     handle_each_supported(count_rows, &unruled);
     assert_int_equal(unruled, 0);
@@ -69,8 +67,7 @@ static int guarded_setup(void **state)
     return result;
 }
 
-#define GUARDED(name_)                                                                             \
-    cmocka_unit_test_setup_teardown(name_, guarded_setup, broker_fixture_teardown)
+FIXTURE(guarded_setup, broker_fixture_teardown);
 
 static void *ask(struct broker_fixture *f, struct exchange *exchange, const char *user)
 {
@@ -110,7 +107,7 @@ static void allow(struct broker_fixture *f, int8_t resource, const char *name, i
                      ERROR_NONE);
 }
 
-static void only_some_may_make_rules(void **state)
+TEST(only_some_may_make_rules)
 {
     struct broker_fixture *f = *state;
     assert_int_equal(create_rule(f, "User:ann", ACL_TOPIC, "a", "User:ann", ACL_ALL),
@@ -126,7 +123,7 @@ static void only_some_may_make_rules(void **state)
 }
 
 /* Whoever may not describe a topic does not see it, and hears so when he names it. */
-static void hidden_topics_are_left_out(void **state)
+TEST(hidden_topics_are_left_out)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -161,7 +158,7 @@ static void hidden_topics_are_left_out(void **state)
 }
 
 /* A whole request is refused before its handler, with the error of its kind. */
-static void the_gate_refuses_whole_requests(void **state)
+TEST(the_gate_refuses_whole_requests)
 {
     struct broker_fixture *f = *state;
     for (int i = 0; i < 2; i++) {
@@ -178,7 +175,7 @@ static void the_gate_refuses_whole_requests(void **state)
     }
 }
 
-static void the_settings_of_a_group_need_a_rule_on_it(void **state)
+TEST(the_settings_of_a_group_need_a_rule_on_it)
 {
     struct broker_fixture *f = *state;
     struct incremental_alter_configs_request_alterable_config config = {
@@ -223,7 +220,7 @@ static uint32_t remove_rules(struct broker_fixture *f, const char *principal)
 
 /* Who may not write in somebody else's transaction cannot begin it by adding nothing: it would be
  * aborted when its time is over, and its producer fenced. */
-static void a_strangers_transaction_is_left_alone(void **state)
+TEST(a_strangers_transaction_is_left_alone)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -262,7 +259,7 @@ static int16_t initialise(struct broker_fixture *f, const char *id, bool by_moun
     return code;
 }
 
-static void the_ids_of_mounts_are_closed_to_clients(void **state)
+TEST(the_ids_of_mounts_are_closed_to_clients)
 {
     struct broker_fixture *f = *state;
     static const char *const closed[] = {"topicfs.node-1.file-0", "topicfs.node-20.file-31",
@@ -295,7 +292,7 @@ static bool coordinates_groups(void *context)
 }
 
 /* A commit of nothing makes a group: of those only who may commit to it. */
-static void a_stranger_makes_no_group(void **state)
+TEST(a_stranger_makes_no_group)
 {
     struct broker_fixture *f = *state;
     static const char *const users[] = {"User:eve", "User:root"};
@@ -343,7 +340,7 @@ static uint32_t describe_rules(struct broker_fixture *f, uint32_t *ret_rules)
 }
 
 /* A rule counts from the moment it is made to the moment it is removed. */
-static void rules_come_and_go(void **state)
+TEST(rules_come_and_go)
 {
     struct broker_fixture *f = *state;
     uint32_t rules;
@@ -463,7 +460,7 @@ static int16_t deletion_error(struct broker_fixture *f)
 }
 
 /* Without the right each is answered, not closed. */
-static void rights_on_the_cluster_are_kafkas(void **state)
+TEST(rights_on_the_cluster_are_kafkas)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -487,7 +484,7 @@ static void rights_on_the_cluster_are_kafkas(void **state)
     }
 }
 
-static void a_new_topics_settings_need_their_own_right(void **state)
+TEST(a_new_topics_settings_need_their_own_right)
 {
     struct broker_fixture *f = *state;
     allow(f, ACL_TOPIC, "*", ACL_CREATE);
@@ -555,9 +552,8 @@ static int16_t removal_error(const void *answer)
     return result->error_code;
 }
 
-static void refused_memory_leaves_nothing_out(void **state)
+TEST_WITH(refused_memory_leaves_nothing_out, NULL, NULL)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_ACLS,
                                   .version = 3,
                                   .prepare = prepare_rules,
@@ -568,23 +564,4 @@ static void refused_memory_leaves_nothing_out(void **state)
                                   .prepare = prepare_rules,
                                   .fill = fill_removal,
                                   .error = removal_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-        cmocka_unit_test(every_api_has_a_row),
-        GUARDED(only_some_may_make_rules),
-        GUARDED(hidden_topics_are_left_out),
-        GUARDED(the_gate_refuses_whole_requests),
-        GUARDED(the_settings_of_a_group_need_a_rule_on_it),
-        GUARDED(a_strangers_transaction_is_left_alone),
-        GUARDED(the_ids_of_mounts_are_closed_to_clients),
-        GUARDED(a_stranger_makes_no_group),
-        GUARDED(rules_come_and_go),
-        GUARDED(rights_on_the_cluster_are_kafkas),
-        GUARDED(a_new_topics_settings_need_their_own_right),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,10 @@
 /* ACLs without an authorizer: SECURITY_DISABLED for each thing asked. */
 #include "handle/broker_fixture.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_create_acls.h"
 #include "wire/api_delete_acls.h"
 #include "wire/api_describe_acls.h"
-
-#include <cmocka.h>
 
 static void fill_creations(struct broker_fixture *f, struct arena *arena, void *body)
 {
@@ -32,7 +31,7 @@ static void fill_filters(struct broker_fixture *f, struct arena *arena, void *bo
         delete_acls_request_delete_acls_filter_init(&request->filters[i]);
 }
 
-static void nothing_can_be_looked_at_or_changed(void **state)
+TEST_WITH(nothing_can_be_looked_at_or_changed, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -71,20 +70,10 @@ static int16_t deletion_error(const void *answer)
 }
 
 /* Any allocation refused: no answer, or all of it. */
-static void refused_memory_leaves_nothing_out(void **state)
+TEST(refused_memory_leaves_nothing_out)
 {
-    (void)state;
     sweep_handler(&(struct swept){
         .key = API_CREATE_ACLS, .version = 3, .fill = fill_creations, .error = creation_error});
     sweep_handler(&(struct swept){
         .key = API_DELETE_ACLS, .version = 3, .fill = fill_filters, .error = deletion_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(nothing_can_be_looked_at_or_changed),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,10 +5,9 @@
 #include "handle/topics/config_alteration.h"
 #include "handle/topics/config_edit.h"
 #include "handle/topics/logger.h"
+#include "tests/test.h"
 #include "wire/api_alter_configs.h"
 #include "wire/api_incremental_alter_configs.h"
-
-#include <cmocka.h>
 
 static struct incremental_alter_configs_request *
 begin(struct broker_fixture *f, struct exchange *exchange, int8_t type, const char *name)
@@ -60,8 +59,10 @@ static const char *value_of(const struct broker_fixture *f, const char *key)
     return config_set_get(topic->config, key);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Set and delete, and the partitions obey at once. */
-static void a_value_is_set_and_deleted(void **state)
+TEST(a_value_is_set_and_deleted)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -76,7 +77,7 @@ static void a_value_is_set_and_deleted(void **state)
 }
 
 /* Append and subtract work on the value in force, and on lists only. */
-static void lists_grow_and_shrink(void **state)
+TEST(lists_grow_and_shrink)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -92,7 +93,7 @@ static void lists_grow_and_shrink(void **state)
 
 /* As MirrorMaker does it: a key is set, and those that have their default at the source are
  * deleted, known here or not. */
-static void what_is_not_set_may_be_deleted(void **state)
+TEST(what_is_not_set_may_be_deleted)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -113,7 +114,7 @@ static void set(struct broker_fixture *f, const char *key, const char *value, bo
     alter(f, CONFIG_SET_KEY, key, value, is_accepted ? ERROR_NONE : ERROR_INVALID_CONFIG);
 }
 
-static void tiers_need_a_bucket_and_lose_nothing_in_silence(void **state)
+TEST(tiers_need_a_bucket_and_lose_nothing_in_silence)
 {
     struct broker_fixture *f = *state;
     struct bucket bucket = {0};
@@ -159,7 +160,7 @@ static void tiers_need_a_bucket_and_lose_nothing_in_silence(void **state)
 }
 
 /* Mistakes have Kafka's answers and change nothing. */
-static void mistakes_are_refused(void **state)
+TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -183,7 +184,7 @@ static void mistakes_are_refused(void **state)
 }
 
 /* Resources that are not there, or have nothing to configure. */
-static void strange_resources_are_refused(void **state)
+TEST(strange_resources_are_refused)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -212,7 +213,7 @@ static void strange_resources_are_refused(void **state)
 }
 
 /* A node's defaults change while it runs, for all of its topics; what needs a restart does not. */
-static void a_nodes_configuration_is_altered(void **state)
+TEST(a_nodes_configuration_is_altered)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -235,7 +236,7 @@ static void a_nodes_configuration_is_altered(void **state)
 }
 
 /* Validation alone changes nothing. */
-static void validation_changes_nothing(void **state)
+TEST(validation_changes_nothing)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -248,7 +249,7 @@ static void validation_changes_nothing(void **state)
 }
 
 /* The same resource twice in one request. */
-static void a_resource_twice_is_refused(void **state)
+TEST(a_resource_twice_is_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -268,7 +269,7 @@ static void a_resource_twice_is_refused(void **state)
 }
 
 /* The older API replaces: what is not sent is gone. */
-static void the_older_api_replaces_everything(void **state)
+TEST(the_older_api_replaces_everything)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -306,7 +307,7 @@ static void tell(const struct config_row *row, struct slice resource_name)
 
 /* Who sets what nothing reads is told so, once it is set; not of a default, nor when it is refused
  * or taken back. */
-static void a_key_without_effect_is_told_of(void **state)
+TEST(a_key_without_effect_is_told_of)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -326,7 +327,7 @@ static void a_key_without_effect_is_told_of(void **state)
     assert_string_equal(told, "orders:flush.ms 1:log.flush.interval.ms ");
 }
 
-static void kafkas_dynamic_keys_are_accepted_and_kept(void **state)
+TEST(kafkas_dynamic_keys_are_accepted_and_kept)
 {
     static const char *const settings[][2] = {
         {"background.threads", "12"},
@@ -360,7 +361,7 @@ static void kafkas_dynamic_keys_are_accepted_and_kept(void **state)
     }
 }
 
-static void the_root_logger_takes_a_level(void **state)
+TEST(the_root_logger_takes_a_level)
 {
     static const struct {
         const char *value, *after;
@@ -383,24 +384,4 @@ static void the_root_logger_takes_a_level(void **state)
         finish(*state, &exchange, steps[i].expected);
         assert_string_equal(logger_level(), steps[i].after);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_value_is_set_and_deleted),
-        WITH_BROKER(lists_grow_and_shrink),
-        WITH_BROKER(what_is_not_set_may_be_deleted),
-        WITH_BROKER(tiers_need_a_bucket_and_lose_nothing_in_silence),
-        WITH_BROKER(mistakes_are_refused),
-        WITH_BROKER(strange_resources_are_refused),
-        WITH_BROKER(a_nodes_configuration_is_altered),
-        WITH_BROKER(validation_changes_nothing),
-        WITH_BROKER(a_resource_twice_is_refused),
-        WITH_BROKER(the_older_api_replaces_everything),
-        WITH_BROKER(kafkas_dynamic_keys_are_accepted_and_kept),
-        WITH_BROKER(a_key_without_effect_is_told_of),
-        WITH_BROKER(the_root_logger_takes_a_level),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 /* AlterPartitionReassignments as Kafka's ReplicationControlManager answers it. */
 #include "handle/broker_fixture.h"
 #include "handle/cluster/reassignment.h"
+#include "tests/test.h"
 #include "wire/api_alter_partition_reassignments.h"
-
-#include <cmocka.h>
 
 /* Moves one partition; with 0 replicas it is cancelled. */
 static struct alter_partition_reassignments_request *begin(struct broker_fixture *f,
@@ -59,8 +58,10 @@ static void ask(struct broker_fixture *f, const char *topic, int32_t index, cons
         __VA_ARGS__                                                                                \
     }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A move begins, and is cancelled. */
-static void a_move_begins_and_is_cancelled(void **state)
+TEST(a_move_begins_and_is_cancelled)
 {
     struct broker_fixture *f = *state;
     (void)fixture_replicated_topic(f, "orders");
@@ -76,7 +77,7 @@ static void a_move_begins_and_is_cancelled(void **state)
 }
 
 /* Each mistake has Kafka's answer. */
-static void mistakes_are_refused(void **state)
+TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
     (void)fixture_replicated_topic(f, "orders");
@@ -99,7 +100,7 @@ static void mistakes_are_refused(void **state)
 }
 
 /* No time is no time. */
-static void a_request_without_time_is_not_tried(void **state)
+TEST(a_request_without_time_is_not_tried)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -145,22 +146,11 @@ static int ask_many(struct broker_fixture *f, int64_t slow_ms, enum error expect
     return moves;
 }
 
-static void a_large_request_is_proposed_in_a_window(void **state)
+TEST(a_large_request_is_proposed_in_a_window)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", MANY);
     fixture_add_node(f, 2);
     assert_int_equal(ask_many(f, 2000, ERROR_REQUEST_TIMED_OUT), REASSIGNMENT_WINDOW);
     assert_int_equal(ask_many(f, 500, ERROR_NONE), MANY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_move_begins_and_is_cancelled),
-        WITH_BROKER(mistakes_are_refused),
-        WITH_BROKER(a_request_without_time_is_not_tried),
-        WITH_BROKER(a_large_request_is_proposed_in_a_window),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 /* AlterReplicaLogDirs: every replica is in the one directory there is. */
 #include "handle/broker_fixture.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_alter_replica_log_dirs.h"
-
-#include <cmocka.h>
 
 static void topic(struct broker_fixture *f)
 {
@@ -40,7 +39,7 @@ static void assert_answer(struct broker_fixture *f, const char *path, const char
     exchange_done(&exchange);
 }
 
-static void a_replica_stays_where_it_is(void **state)
+TEST_WITH(a_replica_stays_where_it_is, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     topic(f);
@@ -66,21 +65,11 @@ static int16_t error_of(const void *answer)
 }
 
 /* Any allocation refused: no answer, or all of it. */
-static void refused_memory_leaves_nothing_out(void **state)
+TEST(refused_memory_leaves_nothing_out)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ALTER_REPLICA_LOG_DIRS,
                                   .version = 2,
                                   .prepare = topic,
                                   .fill = fill,
                                   .error = error_of});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_replica_stays_where_it_is),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

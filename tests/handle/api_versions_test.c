@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ApiVersions: what is advertised is what is served. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_api_versions.h"
-
-#include <cmocka.h>
 
 static const struct api_versions_response *ask(struct broker_fixture *f, struct exchange *exchange,
                                                int16_t version, const char *name)
@@ -14,9 +13,11 @@ static const struct api_versions_response *ask(struct broker_fixture *f, struct 
     return exchange_run(f, exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Every row has a handler, in the order of keys, each once; none of our own between nodes. Produce
  * says 0 for librdkafka's sake (KAFKA-18659). */
-static void what_is_served_is_advertised(void **state)
+TEST(what_is_served_is_advertised)
 {
     struct broker_fixture *f = *state;
     for (int16_t version = 0; version <= 5; version++) {
@@ -37,7 +38,7 @@ static void what_is_served_is_advertised(void **state)
     }
 }
 
-static void only_our_own_client_is_told_of_text(void **state)
+TEST(only_our_own_client_is_told_of_text)
 {
     struct exchange exchange;
     const struct api_versions_response *answer = ask(*state, &exchange, 4, "topicfs");
@@ -49,7 +50,7 @@ static void only_our_own_client_is_told_of_text(void **state)
 }
 
 /* KIP-511: a name is letters and digits, with - and . inside. */
-static void odd_software_names_are_refused(void **state)
+TEST(odd_software_names_are_refused)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -72,7 +73,7 @@ static void odd_software_names_are_refused(void **state)
     }
 }
 
-static void a_client_at_the_wrong_node_bootstraps_again(void **state)
+TEST(a_client_at_the_wrong_node_bootstraps_again)
 {
     struct broker_fixture *f = *state;
     struct cluster_name own = broker_cluster_id(&f->broker);
@@ -96,15 +97,4 @@ static void a_client_at_the_wrong_node_bootstraps_again(void **state)
         assert_kafka_error(answer->error_code, cases[i].error);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(what_is_served_is_advertised),
-        WITH_BROKER(only_our_own_client_is_told_of_text),
-        WITH_BROKER(a_client_at_the_wrong_node_bootstraps_again),
-        WITH_BROKER(odd_software_names_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,8 +7,8 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/verdict.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -139,12 +139,14 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(NULL, teardown);
+
 static void cut(struct fixture *f, int32_t one, int32_t other, bool is_cut)
 {
     f->links[one][other].is_cut = f->links[other][one].is_cut = is_cut;
 }
 
-static void one_end_of_a_cut_link_is_blamed_until_it_heals(void **state)
+TEST(one_end_of_a_cut_link_is_blamed_until_it_heals)
 {
     struct fixture *f = begin(state, 3);
     cut(f, 1, 2, true);
@@ -160,7 +162,7 @@ static void one_end_of_a_cut_link_is_blamed_until_it_heals(void **state)
     assert_int_equal(f->ever_blamed, 1 << 2);
 }
 
-static void a_leader_that_no_follower_reaches_is_blamed_alone(void **state)
+TEST(a_leader_that_no_follower_reaches_is_blamed_alone)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][CONTROLLER].is_cut = f->links[2][CONTROLLER].is_cut = true;
@@ -168,7 +170,7 @@ static void a_leader_that_no_follower_reaches_is_blamed_alone(void **state)
     assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
 }
 
-static void the_blame_stays_when_the_direction_changes(void **state)
+TEST(the_blame_stays_when_the_direction_changes)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][2].is_cut = true;
@@ -180,7 +182,7 @@ static void the_blame_stays_when_the_direction_changes(void **state)
     assert_int_equal(f->ever_blamed, 1 << 1);
 }
 
-static void a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed(void **state)
+TEST(a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed)
 {
     struct fixture *f = begin(state, 3);
     fence(f, 2, true);
@@ -191,7 +193,7 @@ static void a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed
 }
 
 /* Node 1 was the controller, and has blamed itself for the same two links. */
-static void a_fenced_peer_counts_against_only_one_controller(void **state)
+TEST(a_fenced_peer_counts_against_only_one_controller)
 {
     struct fixture *f = begin(state, 3);
     const struct bad_links earlier = {1, {{2, 1, -1, BAD_LINK_TO_CONTROLLER}}};
@@ -214,7 +216,7 @@ static void a_fenced_peer_counts_against_only_one_controller(void **state)
 }
 
 /* The complaints about one node's links may come seconds apart. */
-static void a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next(void **state)
+TEST(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next)
 {
     struct fixture *f = begin(state, 3);
     const struct verdict resting = {
@@ -226,7 +228,7 @@ static void a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next(vo
 }
 
 /* Node 2 rests for a link that has healed, and node 1 was blamed before both links were known. */
-static void a_former_peer_weighs_less_than_a_present_one(void **state)
+TEST(a_former_peer_weighs_less_than_a_present_one)
 {
     struct fixture *f = begin(state, 3);
     struct verdict resting = {.cause = VERDICT_NETWORK, .steps_back = true, .detail = 1};
@@ -240,7 +242,7 @@ static void a_former_peer_weighs_less_than_a_present_one(void **state)
 }
 
 /* Nodes 1 and 3 each have two bad links, and node 1 has stepped back already. */
-static void a_silent_link_weighs_more_than_a_slow_one(void **state)
+TEST(a_silent_link_weighs_more_than_a_slow_one)
 {
     struct fixture *f = begin(state, 5);
     f->links[1][4].transfer_ms = 3000;
@@ -252,7 +254,7 @@ static void a_silent_link_weighs_more_than_a_slow_one(void **state)
     assert_int_equal(blamed(f), 1 << 1 | 1 << 3);
 }
 
-static void five_nodes_give_up_two_and_no_more(void **state)
+TEST(five_nodes_give_up_two_and_no_more)
 {
     struct fixture *f = begin(state, 5);
     cut(f, 1, 2, true);
@@ -266,7 +268,7 @@ static void five_nodes_give_up_two_and_no_more(void **state)
     assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 8);
 }
 
-static void a_slow_link_is_blamed_beside_a_fast_one(void **state)
+TEST(a_slow_link_is_blamed_beside_a_fast_one)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][2] = (struct link){.transfer_ms = 4000, .bytes = 1 << 20};
@@ -275,7 +277,7 @@ static void a_slow_link_is_blamed_beside_a_fast_one(void **state)
     assert_int_equal(blamed(f), 1 << 1);
 }
 
-static void equally_slow_links_are_no_fault(void **state)
+TEST(equally_slow_links_are_no_fault)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][2] = (struct link){.transfer_ms = 9000, .bytes = 1 << 20};
@@ -284,7 +286,7 @@ static void equally_slow_links_are_no_fault(void **state)
     assert_int_equal(f->ever_blamed, 0);
 }
 
-static void a_follower_with_much_to_copy_is_no_fault(void **state)
+TEST(a_follower_with_much_to_copy_is_no_fault)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][2] = (struct link){.transfer_ms = 4000, .bytes = 1 << 20};
@@ -293,7 +295,7 @@ static void a_follower_with_much_to_copy_is_no_fault(void **state)
     assert_int_equal(f->ever_blamed, 0);
 }
 
-static void busy_and_paused_nodes_are_no_fault(void **state)
+TEST(busy_and_paused_nodes_are_no_fault)
 {
     struct fixture *f = begin(state, 3);
     for (int round = 0; round < 10; round++) {
@@ -309,7 +311,7 @@ static void busy_and_paused_nodes_are_no_fault(void **state)
     assert_int_equal(f->ever_blamed, 0);
 }
 
-static void an_overloaded_node_is_more_patient(void **state)
+TEST(an_overloaded_node_is_more_patient)
 {
     struct fixture *f = begin(state, 3);
     simulated_executor_run_for(f->events, 300);
@@ -320,7 +322,7 @@ static void an_overloaded_node_is_more_patient(void **state)
     assert_int_equal(blamed(f), 1 << 2);
 }
 
-static void a_new_connection_gets_time_for_its_handshake(void **state)
+TEST(a_new_connection_gets_time_for_its_handshake)
 {
     struct fixture *f = begin(state, 3);
     f->links[1][2].is_cut = true;
@@ -333,7 +335,7 @@ static void a_new_connection_gets_time_for_its_handshake(void **state)
     assert_int_equal(blamed(f), 1 << 1);
 }
 
-static void a_refusal_for_an_old_epoch_counts_as_late_for_a_session(void **state)
+TEST(a_refusal_for_an_old_epoch_counts_as_late_for_a_session)
 {
     struct fixture *f = begin(state, 3);
     run(f, SESSION_MS);
@@ -343,7 +345,7 @@ static void a_refusal_for_an_old_epoch_counts_as_late_for_a_session(void **state
     assert_false(link_leader_is_late(f->views[2], 1));
 }
 
-static void short_cuts_add_up(void **state)
+TEST(short_cuts_add_up)
 {
     struct fixture *f = begin(state, 3);
     for (int round = 0; round < 4; round++) {
@@ -358,7 +360,7 @@ static void short_cuts_add_up(void **state)
     assert_int_equal(blamed(f), 0);
 }
 
-static void an_explicit_lag_time_is_obeyed(void **state)
+TEST(an_explicit_lag_time_is_obeyed)
 {
     struct fixture *f = begin(state, 3);
     for (int32_t id = 0; id < f->count; id++)
@@ -380,7 +382,7 @@ static void lose_controller(struct fixture *f, int32_t id, bool is_fenced)
     run(f, 3000);
 }
 
-static void a_node_that_keeps_losing_the_controller_is_blamed(void **state)
+TEST(a_node_that_keeps_losing_the_controller_is_blamed)
 {
     struct fixture *f = begin(state, 3);
     lose_controller(f, 2, false);
@@ -391,7 +393,7 @@ static void a_node_that_keeps_losing_the_controller_is_blamed(void **state)
     assert_int_equal(blamed(f), 1 << 1);
 }
 
-static void a_new_controller_is_not_blamed_for_outages_under_the_last_one(void **state)
+TEST(a_new_controller_is_not_blamed_for_outages_under_the_last_one)
 {
     struct fixture *f = begin(state, 5);
     for (int outage = 0; outage < 4; outage++)
@@ -408,7 +410,7 @@ static void a_new_controller_is_not_blamed_for_outages_under_the_last_one(void *
     assert_int_equal(blamed(f), 1 << 4);
 }
 
-static void a_fenced_node_runs_while_another_hears_it(void **state)
+TEST(a_fenced_node_runs_while_another_hears_it)
 {
     struct fixture *f = begin(state, 3);
     const struct cluster_view *view = f->views[CONTROLLER];
@@ -428,36 +430,4 @@ static void a_fenced_node_runs_while_another_hears_it(void **state)
     assert_true(bad_links_node_runs(view, 1));
     assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
     assert_int_equal(f->ever_blamed, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(one_end_of_a_cut_link_is_blamed_until_it_heals, teardown),
-        cmocka_unit_test_teardown(a_leader_that_no_follower_reaches_is_blamed_alone, teardown),
-        cmocka_unit_test_teardown(the_blame_stays_when_the_direction_changes, teardown),
-        cmocka_unit_test_teardown(
-            a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed, teardown),
-        cmocka_unit_test_teardown(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next,
-                                  teardown),
-        cmocka_unit_test_teardown(a_fenced_peer_counts_against_only_one_controller, teardown),
-        cmocka_unit_test_teardown(a_former_peer_weighs_less_than_a_present_one, teardown),
-        cmocka_unit_test_teardown(a_silent_link_weighs_more_than_a_slow_one, teardown),
-        cmocka_unit_test_teardown(five_nodes_give_up_two_and_no_more, teardown),
-        cmocka_unit_test_teardown(a_slow_link_is_blamed_beside_a_fast_one, teardown),
-        cmocka_unit_test_teardown(equally_slow_links_are_no_fault, teardown),
-        cmocka_unit_test_teardown(a_follower_with_much_to_copy_is_no_fault, teardown),
-        cmocka_unit_test_teardown(busy_and_paused_nodes_are_no_fault, teardown),
-        cmocka_unit_test_teardown(an_overloaded_node_is_more_patient, teardown),
-        cmocka_unit_test_teardown(a_new_connection_gets_time_for_its_handshake, teardown),
-        cmocka_unit_test_teardown(a_refusal_for_an_old_epoch_counts_as_late_for_a_session,
-                                  teardown),
-        cmocka_unit_test_teardown(short_cuts_add_up, teardown),
-        cmocka_unit_test_teardown(an_explicit_lag_time_is_obeyed, teardown),
-        cmocka_unit_test_teardown(a_node_that_keeps_losing_the_controller_is_blamed, teardown),
-        cmocka_unit_test_teardown(a_new_controller_is_not_blamed_for_outages_under_the_last_one,
-                                  teardown),
-        cmocka_unit_test_teardown(a_fenced_node_runs_while_another_hears_it, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

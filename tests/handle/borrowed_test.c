@@ -133,6 +133,9 @@ static void a_held_pointer_is_reported(void **state)
     }
 }
 
+#define WITH_BROKER(name)                                                                          \
+    cmocka_unit_test_setup_teardown(name, broker_fixture_setup, broker_fixture_teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {WITH_BROKER(a_new_lookup_is_accepted)};

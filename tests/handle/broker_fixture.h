@@ -25,7 +25,7 @@ struct broker_fixture {
     uint32_t proposal_count;
 };
 
-/* For cmocka_unit_test_setup_teardown; *state is the fixture. Node 1, no topics. */
+/* For FIXTURE; *state is the fixture. Node 1, no topics. */
 int broker_fixture_setup(void **state);
 int broker_fixture_teardown(void **state);
 
@@ -93,9 +93,6 @@ void exchange_start_prepared(struct broker_fixture *f, struct exchange *exchange
 /* After `done`. */
 void *exchange_answer(struct exchange *exchange);
 void exchange_done(struct exchange *exchange);
-
-#define WITH_BROKER(name)                                                                          \
-    cmocka_unit_test_setup_teardown(name, broker_fixture_setup, broker_fixture_teardown)
 
 /* Fails with the names of both. */
 /* Adds an access rule for User:ann, as User:root. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the catalog says about this node becomes partitions, and ceases to be some. */
 #include "handle/broker_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct proposing {
     struct catalog_proposal proposal;
@@ -40,8 +39,10 @@ static struct partition *local(struct broker_fixture *f, const char *name)
     return partition_table_find(f->broker.partitions, slice_of(name), 0);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A replica of a partition that others lead too is here, as a follower. */
-static void a_replica_follows_the_leader_the_catalog_names(void **state)
+TEST(a_replica_follows_the_leader_the_catalog_names)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -53,7 +54,7 @@ static void a_replica_follows_the_leader_the_catalog_names(void **state)
 }
 
 /* Once a reassignment has taken the partition away, its replica and its files are gone. */
-static void a_partition_that_was_moved_away_leaves(void **state)
+TEST(a_partition_that_was_moved_away_leaves)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -84,7 +85,7 @@ static void set_node_key(struct broker_fixture *f, const char *node, const char 
 }
 
 /* What the cluster elects by binds every node: its own value may only ask for more. */
-static void a_node_asks_for_no_fewer_replicas_than_the_cluster(void **state)
+TEST(a_node_asks_for_no_fewer_replicas_than_the_cluster)
 {
     struct broker_fixture *f = *state;
     set_node_key(f, "", "min.insync.replicas", "2");
@@ -96,7 +97,7 @@ static void a_node_asks_for_no_fewer_replicas_than_the_cluster(void **state)
 
 /* The only replica of a topic moves, in a cluster that asks for two: it takes records until the new
  * one has them. */
-static void a_replica_that_moves_takes_records(void **state)
+TEST(a_replica_that_moves_takes_records)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -115,7 +116,7 @@ static void a_replica_that_moves_takes_records(void **state)
 }
 
 /* Two replicas move. The first that is in sync is done, whatever the other one still lacks. */
-static void a_replica_in_sync_has_arrived(void **state)
+TEST(a_replica_in_sync_has_arrived)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -143,7 +144,7 @@ static void a_replica_in_sync_has_arrived(void **state)
 }
 
 /* An earlier release set this when it took over a directory of Apache Kafka. */
-static void the_state_of_share_groups_is_neither_compacted_nor_expired(void **state)
+TEST(the_state_of_share_groups_is_neither_compacted_nor_expired)
 {
     struct broker_fixture *f = *state;
     struct catalog_pair pairs[] = {{slice_of("cleanup.policy"), slice_of("compact")},
@@ -159,22 +160,4 @@ static void the_state_of_share_groups_is_neither_compacted_nor_expired(void **st
         partition_config(partition_table_find(f->broker.partitions, set.resource_name, 0));
     assert_false(config->log.compact_enabled);
     assert_int_equal(config->log.retention_ms, -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_state_of_share_groups_is_neither_compacted_nor_expired),
-        cmocka_unit_test_setup_teardown(a_replica_follows_the_leader_the_catalog_names,
-                                        broker_fixture_setup, broker_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_partition_that_was_moved_away_leaves,
-                                        broker_fixture_setup, broker_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_replica_that_moves_takes_records, broker_fixture_setup,
-                                        broker_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_replica_in_sync_has_arrived, broker_fixture_setup,
-                                        broker_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_node_asks_for_no_fewer_replicas_than_the_cluster,
-                                        broker_fixture_setup, broker_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,13 +3,12 @@
 #include "handle/topics/catch_up.h"
 
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/call.h"
-
-#include <cmocka.h>
 
 /* Node 2 is the controller; its answers are the test's. */
 struct controller {
@@ -100,8 +99,10 @@ static void assert_told(struct exchange *exchange, enum error expected)
     exchange_done(exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The client has heard of the topic before this node has. */
-static void a_new_topic_is_waited_for(void **state)
+TEST(a_new_topic_is_waited_for)
 {
     struct broker_fixture *f = *state;
     struct controller controller;
@@ -121,7 +122,7 @@ static void a_new_topic_is_waited_for(void **state)
 }
 
 /* Between two controllers nobody can be asked: the next one is, as soon as it is known. */
-static void the_next_controller_is_asked(void **state)
+TEST(the_next_controller_is_asked)
 {
     struct broker_fixture *f = *state;
     struct controller controller;
@@ -143,7 +144,7 @@ static void the_next_controller_is_asked(void **state)
 }
 
 /* However many ask for what never existed, the controller is asked now and then. */
-static void questions_are_shared_and_rare(void **state)
+TEST(questions_are_shared_and_rare)
 {
     enum { CLIENTS = 20, ROUNDS = 10 };
     struct broker_fixture *f = *state;
@@ -169,7 +170,7 @@ static void questions_are_shared_and_rare(void **state)
 }
 
 /* A controller that does not answer, a client that goes, a node that stops: nobody waits longer. */
-static void the_wait_has_an_end(void **state)
+TEST(the_wait_has_an_end)
 {
     struct broker_fixture *f = *state;
     struct controller controller;
@@ -191,7 +192,7 @@ static void the_wait_has_an_end(void **state)
 }
 
 /* What is known, or can be no topic's name, is not waited for. */
-static void only_the_unknown_waits(void **state)
+TEST(only_the_unknown_waits)
 {
     struct broker_fixture *f = *state;
     struct controller controller;
@@ -241,7 +242,7 @@ static void assert_stored_at(struct append *append, int64_t offset)
 
 /* The topic becomes known between two Produce requests of a connection. Another connection does not
  * wait for them. */
-static void a_produce_does_not_overtake_one_that_waits(void **state)
+TEST(a_produce_does_not_overtake_one_that_waits)
 {
     struct broker_fixture *f = *state;
     struct controller controller;
@@ -260,17 +261,4 @@ static void a_produce_does_not_overtake_one_that_waits(void **state)
     assert_stored_at(&second, 2);
     assert_int_equal(controller.asked, 1);
     end(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_new_topic_is_waited_for),
-        WITH_BROKER(the_next_controller_is_asked),
-        WITH_BROKER(questions_are_shared_and_rare),
-        WITH_BROKER(the_wait_has_an_end),
-        WITH_BROKER(only_the_unknown_waits),
-        WITH_BROKER(a_produce_does_not_overtake_one_that_waits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

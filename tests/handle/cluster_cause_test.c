@@ -8,8 +8,8 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -85,8 +85,10 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 /* Which nodes are missing for a majority, and where they are. */
-static void a_missing_majority_names_the_nodes(void **state)
+TEST(a_missing_majority_names_the_nodes)
 {
     struct fixture *f = *state;
     char cause[CLUSTER_CAUSE_BYTES];
@@ -104,7 +106,7 @@ static void a_missing_majority_names_the_nodes(void **state)
 }
 
 /* Which nodes keep a partition from having its replicas. */
-static void missing_replicas_name_their_nodes(void **state)
+TEST(missing_replicas_name_their_nodes)
 {
     struct fixture *f = *state;
     char cause[CLUSTER_CAUSE_BYTES];
@@ -125,7 +127,7 @@ static struct cluster_standing standing_of(const struct broker *broker)
 }
 
 /* The controller answers this node's heartbeats, but cannot open a connection to this node. */
-static void a_node_that_knows_no_controller_learns_that_it_is_cut_off(void **state)
+TEST(a_node_that_knows_no_controller_learns_that_it_is_cut_off)
 {
     struct fixture *f = *state;
     int32_t id = -1;
@@ -145,23 +147,10 @@ static void a_node_that_knows_no_controller_learns_that_it_is_cut_off(void **sta
     assert_false(cluster_goes_on_without(&f->broker, &id));
 }
 
-static void bytes_are_readable(void **state)
+TEST_WITH(bytes_are_readable, NULL, NULL)
 {
-    (void)state;
     char text[16];
     assert_string_equal(cluster_bytes_text(999, text), "999 bytes");
     assert_string_equal(cluster_bytes_text(1500, text), "1.5 KiB");
     assert_string_equal(cluster_bytes_text(UINT64_MAX, text), "16384.0 PiB");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_missing_majority_names_the_nodes, setup, teardown),
-        cmocka_unit_test_setup_teardown(missing_replicas_name_their_nodes, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_node_that_knows_no_controller_learns_that_it_is_cut_off,
-                                        setup, teardown),
-        cmocka_unit_test(bytes_are_readable),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

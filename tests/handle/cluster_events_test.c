@@ -3,8 +3,8 @@
 #include "handle/cluster/cluster_events.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -34,11 +34,10 @@ static void add(struct cluster_events *events, int first, int last)
 }
 
 /* The oldest make room for the newest. */
-static void the_oldest_are_overwritten(void **state)
+TEST(the_oldest_are_overwritten)
 {
     struct cluster_events events = {0};
     struct seen seen = {0};
-    (void)state;
     cluster_events_each(&events, see, &seen);
     assert_int_equal(seen.count, 0);
     add(&events, 1, 3);
@@ -58,9 +57,8 @@ static void the_oldest_are_overwritten(void **state)
 }
 
 /* Without memory an event has no line, and the others keep theirs. */
-static void a_refused_allocation_costs_one_line(void **state)
+TEST(a_refused_allocation_costs_one_line)
 {
-    (void)state;
     for (long countdown = 0; countdown < 4; countdown++) {
         struct cluster_events events = {0};
         struct seen seen = {0};
@@ -73,13 +71,4 @@ static void a_refused_allocation_costs_one_line(void **state)
         assert_int_equal(seen.count, fired ? 2 : 3);
         cluster_events_done(&events);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_oldest_are_overwritten),
-        cmocka_unit_test(a_refused_allocation_costs_one_line),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a partition counts as under-replicated. */
 #include "handle/cluster/cluster_view.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void every_replica_in_sync_is_well(void **state)
+TEST(every_replica_in_sync_is_well)
 {
-    (void)state;
     struct catalog_partition partition = {
         .replicas = {1, 2, 3}, .replica_count = 3, .isr = {3, 1, 2}, .isr_count = 3};
     assert_false(cluster_partition_under_replicated(&partition));
@@ -15,9 +13,8 @@ static void every_replica_in_sync_is_well(void **state)
 }
 
 /* Replicas that a reassignment adds neither are missed nor stand in for others. */
-static void added_replicas_do_not_count(void **state)
+TEST(added_replicas_do_not_count)
 {
-    (void)state;
     struct catalog_partition partition = {.replicas = {1, 2, 3},
                                           .replica_count = 3,
                                           .isr = {1, 2},
@@ -27,13 +24,4 @@ static void added_replicas_do_not_count(void **state)
     assert_false(cluster_partition_under_replicated(&partition));
     partition.isr[1] = 3;
     assert_true(cluster_partition_under_replicated(&partition));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_replica_in_sync_is_well),
-        cmocka_unit_test(added_replicas_do_not_count),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

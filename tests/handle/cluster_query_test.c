@@ -2,9 +2,8 @@
 /* ClusterQuery: from the catalog, or from who knows more. */
 #include "handle/membership_fixture.h"
 #include "handle/nodes/peer_door.h"
+#include "tests/test.h"
 #include "wire/api_cluster_query.h"
-
-#include <cmocka.h>
 
 struct told {
     struct formation formation;
@@ -34,8 +33,10 @@ static struct cluster_query_request *begin(struct broker_fixture *f, struct exch
     return body;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A node in a cluster says which, and who is in it with which uuid. */
-static void a_cluster_is_described_from_the_catalog(void **state)
+TEST(a_cluster_is_described_from_the_catalog)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -58,7 +59,7 @@ static void a_cluster_is_described_from_the_catalog(void **state)
 }
 
 /* Who knows more than the catalog answers instead; without memory the connection is closed. */
-static void a_formation_answers_first(void **state)
+TEST(a_formation_answers_first)
 {
     struct broker_fixture *f = *state;
     struct told told = {.formation = {.ops = &formation_ops}};
@@ -78,7 +79,7 @@ static void a_formation_answers_first(void **state)
 }
 
 /* Clients learn nothing. */
-static void clients_are_turned_away(void **state)
+TEST(clients_are_turned_away)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -91,7 +92,7 @@ static void clients_are_turned_away(void **state)
 }
 
 /* Each refused allocation closes the connection, or costs nothing. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct broker_fixture *f = *state;
     bool fired = true;
@@ -103,15 +104,4 @@ static void every_refused_allocation_is_survived(void **state)
         assert_true(answer == NULL || answer->members_count == 1);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_cluster_is_described_from_the_catalog),
-        WITH_BROKER(a_formation_answers_first),
-        WITH_BROKER(clients_are_turned_away),
-        WITH_BROKER(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -103,6 +103,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static void event_add(void *context, const struct cluster_event *event)
 {
     (void)event;
@@ -117,7 +119,7 @@ static int event_count(const struct fixture *f)
 }
 
 /* What is there when the view is made is no news. */
-static void the_present_is_no_event(void **state)
+TEST(the_present_is_no_event)
 {
     struct fixture *f = *state;
     assert_int_equal(event_count(f), 0);
@@ -126,7 +128,7 @@ static void the_present_is_no_event(void **state)
 }
 
 /* Each state of a node, its share of the partitions, how long it is up. */
-static void nodes_are_shown(void **state)
+TEST(nodes_are_shown)
 {
     struct fixture *f = *state;
     struct cluster_node_view node;
@@ -158,7 +160,7 @@ static void nodes_are_shown(void **state)
     assert_string_equal(cluster_node_state_text(CLUSTER_NODE_DRAINING), "draining");
 }
 
-static void a_node_with_replicas_in_the_trash_is_not_empty(void **state)
+TEST(a_node_with_replicas_in_the_trash_is_not_empty)
 {
     struct fixture *f = *state;
     struct cluster_node_view node;
@@ -178,7 +180,7 @@ static void a_node_with_replicas_in_the_trash_is_not_empty(void **state)
 }
 
 /* Partitions without a leader, and with replicas missing from the ISR. */
-static void missing_leaders_and_replicas_are_counted(void **state)
+TEST(missing_leaders_and_replicas_are_counted)
 {
     struct fixture *f = *state;
     uint32_t offline;
@@ -198,7 +200,7 @@ static void missing_leaders_and_replicas_are_counted(void **state)
 }
 
 /* A fenced node's event says what became of its leaderships. */
-static void a_fence_says_what_moved(void **state)
+TEST(a_fence_says_what_moved)
 {
     struct fixture *f = *state;
     add_topic(f, "orders", 1, 6);
@@ -239,7 +241,7 @@ static void rejoin(struct fixture *f, uint8_t topic, int32_t index)
 }
 
 /* The operator is told once when the last partition is whole again. */
-static void the_end_of_trouble_is_told(void **state)
+TEST(the_end_of_trouble_is_told)
 {
     struct fixture *f = *state;
     add_topic(f, "orders", 1, 2);
@@ -255,7 +257,7 @@ static void the_end_of_trouble_is_told(void **state)
 }
 
 /* A disk that fills up is told of before it is full, and when it has room again. */
-static void a_disk_that_fills_up_is_told(void **state)
+TEST(a_disk_that_fills_up_is_told)
 {
     struct fixture *f = *state;
     struct cluster_node_view node;
@@ -276,7 +278,7 @@ static void a_disk_that_fills_up_is_told(void **state)
 }
 
 /* Coming, coming again, draining, stopping, leaving. */
-static void a_nodes_way_is_told(void **state)
+TEST(a_nodes_way_is_told)
 {
     struct fixture *f = *state;
     (void)add_node(f, 4);
@@ -311,7 +313,7 @@ static void reassign(struct fixture *f, uint8_t topic, int32_t index, int32_t a,
 }
 
 /* A reassignment begins and ends; a replica being added is none that is missing. */
-static void reassignments_are_told(void **state)
+TEST(reassignments_are_told)
 {
     struct fixture *f = *state;
     uint32_t offline;
@@ -329,7 +331,7 @@ static void reassignments_are_told(void **state)
 }
 
 /* An unclean election is told for each partition, up to a bound that keeps the rest readable. */
-static void unclean_elections_are_told(void **state)
+TEST(unclean_elections_are_told)
 {
     struct fixture *f = *state;
     add_topic(f, "orders", 1, 20);
@@ -348,7 +350,7 @@ static void unclean_elections_are_told(void **state)
 }
 
 /* A topic that is deleted takes its memory with it; one made again under its name is another. */
-static void deleted_topics_are_forgotten(void **state)
+TEST(deleted_topics_are_forgotten)
 {
     struct fixture *f = *state;
     struct cluster_node_view node;
@@ -372,7 +374,7 @@ static void deleted_topics_are_forgotten(void **state)
 }
 
 /* What a heartbeat said of a node that is registered, until it says something else. */
-static void reports_are_kept(void **state)
+TEST(reports_are_kept)
 {
     struct fixture *f = *state;
     struct cluster_node_report report = {.version = "1", .heard_ms = 4};
@@ -388,7 +390,7 @@ static void reports_are_kept(void **state)
 }
 
 /* A view of a catalog that is full already, with each allocation refused once: made, or not. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct fixture *f = *state;
     add_topic(f, "orders", 1, 6);
@@ -427,10 +429,8 @@ static void every_refused_allocation_is_survived(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 /* A partition's trouble has a beginning, that of what it is now; a well one has none. */
-static void trouble_has_a_beginning(void **state)
+TEST(trouble_has_a_beginning)
 {
     struct fixture *f = *state;
     struct uuid id = {{7}};
@@ -448,25 +448,4 @@ static void trouble_has_a_beginning(void **state)
     assert_int_equal(cluster_view_unwell_since(f->view, &id, 2), first_ms);
     assert_int_equal(cluster_view_unwell_since(f->view, &id, 3), -1);
     assert_int_equal(cluster_view_unwell_since(f->view, &(struct uuid){{9}}, 0), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(trouble_has_a_beginning, setup, teardown),
-        TEST(the_present_is_no_event),
-        TEST(nodes_are_shown),
-        TEST(a_node_with_replicas_in_the_trash_is_not_empty),
-        TEST(missing_leaders_and_replicas_are_counted),
-        TEST(a_fence_says_what_moved),
-        TEST(the_end_of_trouble_is_told),
-        TEST(a_disk_that_fills_up_is_told),
-        TEST(a_nodes_way_is_told),
-        TEST(reassignments_are_told),
-        TEST(unclean_elections_are_told),
-        TEST(deleted_topics_are_forgotten),
-        TEST(reports_are_kept),
-        TEST(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,10 +3,9 @@
 #include "group/group.h"
 #include "handle/memory_sweep.h"
 #include "handle/security/access.h"
+#include "tests/test.h"
 #include "wire/api_consumer_group_describe.h"
 #include "wire/api_consumer_group_heartbeat.h"
-
-#include <cmocka.h>
 
 static bool coordinates(void *context)
 {
@@ -95,7 +94,8 @@ static void with_group(struct broker_fixture *f)
     assert_kafka_error(ask(f, API_CONSUMER_GROUP_HEARTBEAT, "User:root"), ERROR_NONE);
 }
 
-static void a_member_needs_the_feature_the_group_and_its_topics(void **state)
+TEST_WITH(a_member_needs_the_feature_the_group_and_its_topics, broker_fixture_setup,
+          broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     assert_both(f, ERROR_UNSUPPORTED_VERSION);
@@ -110,9 +110,8 @@ static void a_member_needs_the_feature_the_group_and_its_topics(void **state)
     assert_both(f, ERROR_NONE);
 }
 
-static void both_requests_survive_short_memory(void **state)
+TEST(both_requests_survive_short_memory)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_CONSUMER_GROUP_HEARTBEAT,
                                   .version = 1,
                                   .prepare = coordinator,
@@ -123,14 +122,4 @@ static void both_requests_survive_short_memory(void **state)
                                   .prepare = with_group,
                                   .fill = fill_describe,
                                   .error = describe_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_member_needs_the_feature_the_group_and_its_topics,
-                                        broker_fixture_setup, broker_fixture_teardown),
-        cmocka_unit_test(both_requests_survive_short_memory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CreatePartitions: every topic asked about is answered. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_create_partitions.h"
-
-#include <cmocka.h>
 
 static struct create_partitions_request *begin(struct broker_fixture *f, struct exchange *exchange,
                                                const char *name, int32_t count)
@@ -47,8 +46,10 @@ static uint32_t partitions_of(const struct broker_fixture *f)
     return catalog_topic_find(f->broker.catalog, slice_of("orders"))->partition_count;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The new partitions are there and led at once. */
-static void partitions_are_added(void **state)
+TEST(partitions_are_added)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -62,7 +63,7 @@ static void partitions_are_added(void **state)
 }
 
 /* Not fewer, not as many, not of nothing, not too many. */
-static void counts_that_do_not_grow_are_refused(void **state)
+TEST(counts_that_do_not_grow_are_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -78,7 +79,7 @@ static void counts_that_do_not_grow_are_refused(void **state)
 }
 
 /* Replicas by hand: one list a new partition, as many replicas as the others have. */
-static void assignments_are_taken_or_refused(void **state)
+TEST(assignments_are_taken_or_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -103,7 +104,7 @@ static void assignments_are_taken_or_refused(void **state)
 }
 
 /* Up to topicfs.partitions.max and not beyond; what was refused is not counted. */
-static void the_quota_of_partitions_holds(void **state)
+TEST(the_quota_of_partitions_holds)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -123,7 +124,7 @@ static void the_quota_of_partitions_holds(void **state)
 }
 
 /* Validation alone adds nothing; a topic named twice is refused. */
-static void nothing_is_added_without_being_asked(void **state)
+TEST(nothing_is_added_without_being_asked)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -143,7 +144,7 @@ static void nothing_is_added_without_being_asked(void **state)
     assert_int_equal(partitions_of(f), 1);
 }
 
-static void a_dry_run_refuses_unknown_and_fenced_nodes(void **state)
+TEST(a_dry_run_refuses_unknown_and_fenced_nodes)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -158,7 +159,7 @@ static void a_dry_run_refuses_unknown_and_fenced_nodes(void **state)
     }
 }
 
-static void a_dry_run_counts_all_topics_towards_the_limit(void **state)
+TEST(a_dry_run_counts_all_topics_towards_the_limit)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -175,18 +176,4 @@ static void a_dry_run_counts_all_topics_towards_the_limit(void **state)
     assert_kafka_error(answer->results[0].error_code, ERROR_NONE);
     assert_kafka_error(answer->results[1].error_code, ERROR_QUOTA_EXCEEDED);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(partitions_are_added),
-        WITH_BROKER(counts_that_do_not_grow_are_refused),
-        WITH_BROKER(assignments_are_taken_or_refused),
-        WITH_BROKER(the_quota_of_partitions_holds),
-        WITH_BROKER(nothing_is_added_without_being_asked),
-        WITH_BROKER(a_dry_run_refuses_unknown_and_fenced_nodes),
-        WITH_BROKER(a_dry_run_counts_all_topics_towards_the_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

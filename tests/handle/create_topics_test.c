@@ -2,9 +2,8 @@
 /* CreateTopics as Kafka's ReplicationControlManager answers it. */
 #include "handle/broker_fixture.h"
 #include "handle/topics/topic_creation.h"
+#include "tests/test.h"
 #include "wire/api_create_topics.h"
-
-#include <cmocka.h>
 
 struct asked {
     const char *name;
@@ -69,8 +68,10 @@ static void assert_refused(struct broker_fixture *f, const struct asked *asked, 
     exchange_done(&exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A topic is made: the catalog has it, the node its partitions, the client its id. */
-static void a_topic_is_made_and_described(void **state)
+TEST(a_topic_is_made_and_described)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -102,7 +103,7 @@ static void a_topic_is_made_and_described(void **state)
 }
 
 /* -1 and -1 are the node's defaults. */
-static void defaults_are_the_nodes(void **state)
+TEST(defaults_are_the_nodes)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -117,7 +118,7 @@ static void defaults_are_the_nodes(void **state)
 
 /* A factor of -1 is the configured one, which needs as many nodes; internal topics take what there
  * is. */
-static void a_default_factor_needs_its_nodes(void **state)
+TEST(a_default_factor_needs_its_nodes)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -148,7 +149,7 @@ static void assert_default_factor(struct broker_fixture *f, const char *name, in
     exchange_done(&exchange);
 }
 
-static void the_third_broker_brings_three_replicas_at_once(void **state)
+TEST(the_third_broker_brings_three_replicas_at_once)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -160,7 +161,7 @@ static void the_third_broker_brings_three_replicas_at_once(void **state)
 }
 
 /* Everything is checked, nothing is made. */
-static void validation_makes_nothing(void **state)
+TEST(validation_makes_nothing)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -176,7 +177,7 @@ static void validation_makes_nothing(void **state)
 }
 
 /* Each mistake has Kafka's answer. */
-static void mistakes_are_refused(void **state)
+TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "a.b", 1);
@@ -196,7 +197,7 @@ static void mistakes_are_refused(void **state)
 
 /* Operators may make internal topics by hand, compacted unless they say otherwise. What stands for
  * Kafka's metadata, or collides with an internal name, is refused. */
-static void internal_topics_may_be_made_by_hand(void **state)
+TEST(internal_topics_may_be_made_by_hand)
 {
     static const char *const refused[] = {"__consumer.offsets", "__cluster_metadata",
                                           "..cluster.metadata"};
@@ -225,7 +226,7 @@ static void internal_topics_may_be_made_by_hand(void **state)
 }
 
 /* A configuration that cannot be is refused before anything is proposed. */
-static void bad_configuration_is_refused(void **state)
+TEST(bad_configuration_is_refused)
 {
     struct broker_fixture *f = *state;
     static const char *const bad[][2] = {{"retention.mss", "1"},
@@ -248,7 +249,7 @@ static void bad_configuration_is_refused(void **state)
 }
 
 /* A name twice in one request: neither is made, the third is. */
-static void a_name_twice_is_refused(void **state)
+TEST(a_name_twice_is_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -264,7 +265,7 @@ static void a_name_twice_is_refused(void **state)
 }
 
 /* Replicas given by hand, partition by partition. */
-static void assignments_are_taken(void **state)
+TEST(assignments_are_taken)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -285,7 +286,7 @@ static void assignments_are_taken(void **state)
 }
 
 /* Mistakes in them: gaps, repeats, strangers, and counts beside them. */
-static void bad_assignments_are_refused(void **state)
+TEST(bad_assignments_are_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -309,7 +310,7 @@ static void bad_assignments_are_refused(void **state)
 
 /* Above topicfs.partitions.max nothing is made, whatever of it is on its way; internal topics are.
  */
-static void the_quota_of_partitions_holds(void **state)
+TEST(the_quota_of_partitions_holds)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -343,7 +344,7 @@ static void the_quota_of_partitions_holds(void **state)
 }
 
 /* When the quorum does not take it, the client hears so. */
-static void a_refused_proposal_is_told(void **state)
+TEST(a_refused_proposal_is_told)
 {
     struct broker_fixture *f = *state;
     f->proposer_error = ERROR_NOT_CONTROLLER;
@@ -353,7 +354,7 @@ static void a_refused_proposal_is_told(void **state)
 }
 
 /* Every version has an answer, also to an empty request. */
-static void every_version_is_answered(void **state)
+TEST(every_version_is_answered)
 {
     struct broker_fixture *f = *state;
     for (int16_t version = 2; version <= 7; version++) {
@@ -365,7 +366,7 @@ static void every_version_is_answered(void **state)
     }
 }
 
-static void a_dry_run_judges_its_topics_together(void **state)
+TEST(a_dry_run_judges_its_topics_together)
 {
     struct broker_fixture *f = *state;
     static const struct asked asked[] = {{"a.b", 4, 1}, {"a_b", 1, 1}, {"c", 7, 1}};
@@ -379,26 +380,4 @@ static void a_dry_run_judges_its_topics_together(void **state)
         assert_kafka_error(answer->topics[2].error_code, ERROR_QUOTA_EXCEEDED);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_topic_is_made_and_described),
-        WITH_BROKER(defaults_are_the_nodes),
-        WITH_BROKER(a_default_factor_needs_its_nodes),
-        WITH_BROKER(the_third_broker_brings_three_replicas_at_once),
-        WITH_BROKER(validation_makes_nothing),
-        WITH_BROKER(mistakes_are_refused),
-        WITH_BROKER(internal_topics_may_be_made_by_hand),
-        WITH_BROKER(bad_configuration_is_refused),
-        WITH_BROKER(a_name_twice_is_refused),
-        WITH_BROKER(assignments_are_taken),
-        WITH_BROKER(bad_assignments_are_refused),
-        WITH_BROKER(the_quota_of_partitions_holds),
-        WITH_BROKER(a_refused_proposal_is_told),
-        WITH_BROKER(every_version_is_answered),
-        WITH_BROKER(a_dry_run_judges_its_topics_together),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests about delegation tokens are refused with Kafka's codes. */
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_create_delegation_token.h"
 #include "wire/api_describe_delegation_token.h"
 #include "wire/api_expire_delegation_token.h"
 #include "wire/api_renew_delegation_token.h"
-
-#include <cmocka.h>
 
 /* Each of the four responses begins with its error code. */
 static int16_t error_of(const void *answer)
@@ -22,7 +21,9 @@ static void *ask(struct broker_fixture *f, struct exchange *exchange, const char
     return exchange_run(f, exchange);
 }
 
-static void the_code_depends_on_the_login(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(the_code_depends_on_the_login)
 {
     struct broker_fixture *f = *state;
     for (int key = API_CREATE_DELEGATION_TOKEN; key <= API_DESCRIBE_DELEGATION_TOKEN; key++) {
@@ -56,7 +57,7 @@ static void create(struct broker_fixture *f, const char *owner, const char *rene
     exchange_done(&exchange);
 }
 
-static void owner_and_renewers_are_checked_first(void **state)
+TEST(owner_and_renewers_are_checked_first)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -80,20 +81,9 @@ static int16_t other_error(const void *answer)
     return error_of(answer) == 64 ? 0 : error_of(answer);
 }
 
-static void memory_may_run_out(void **state)
+TEST_WITH(memory_may_run_out, NULL, NULL)
 {
-    (void)state;
     for (int key = API_CREATE_DELEGATION_TOKEN; key <= API_DESCRIBE_DELEGATION_TOKEN; key++)
         sweep_handler(&(struct swept){
             .key = (enum api_key)key, .version = 2, .fill = fill_nothing, .error = other_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_code_depends_on_the_login),
-        WITH_BROKER(owner_and_renewers_are_checked_first),
-        cmocka_unit_test(memory_may_run_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

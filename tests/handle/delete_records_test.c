@@ -2,9 +2,8 @@
 /* DeleteRecords: how far, and of what. */
 #include "handle/replica_fetch_fixture.h"
 #include "partition/replica.h"
+#include "tests/test.h"
 #include "wire/api_delete_records.h"
-
-#include <cmocka.h>
 
 static void delete_before(struct broker_fixture *f, const char *topic, int32_t partition,
                           int64_t offset, enum error expected, int64_t low_watermark)
@@ -22,8 +21,10 @@ static void delete_before(struct broker_fixture *f, const char *topic, int32_t p
     exchange_done(&exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Up to an offset, up to the high watermark, never back, never beyond. */
-static void the_start_of_a_log_moves(void **state)
+TEST(the_start_of_a_log_moves)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -37,7 +38,7 @@ static void the_start_of_a_log_moves(void **state)
 }
 
 /* What is not there, and what only compacts. */
-static void other_partitions_are_refused(void **state)
+TEST(other_partitions_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -57,7 +58,7 @@ static bool is_live(struct partition_quorum *quorum, int32_t node_id)
     return node_id == live_node;
 }
 
-static void a_silent_replica_is_awaited_until_it_reports_or_is_fenced(void **state)
+TEST(a_silent_replica_is_awaited_until_it_reports_or_is_fenced)
 {
     enum { STAYS_SILENT, IS_FENCED, REPORTS };
     static struct partition_quorum quorum = {.may_join_isr = is_live};
@@ -87,14 +88,4 @@ static void a_silent_replica_is_awaited_until_it_reports_or_is_fenced(void **sta
         exchange_done(&exchange);
     }
     f->broker.partitions->options.quorum = NULL;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_start_of_a_log_moves),
-        WITH_BROKER(other_partitions_are_refused),
-        WITH_BROKER(a_silent_replica_is_awaited_until_it_reports_or_is_fenced),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,8 @@
 #include "handle/broker_fixture.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/security/access.h"
+#include "tests/test.h"
 #include "wire/api_delete_topics.h"
-
-#include <cmocka.h>
 
 static struct delete_topics_request *by_names(struct broker_fixture *f, struct exchange *exchange,
                                               int16_t version, const char *const *names,
@@ -23,8 +22,10 @@ static struct delete_topics_request *by_names(struct broker_fixture *f, struct e
     return body;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* In every version, by name: gone from the catalog and from the node. */
-static void topics_are_deleted_by_name(void **state)
+TEST(topics_are_deleted_by_name)
 {
     struct broker_fixture *f = *state;
     for (int16_t version = 1; version <= 6; version++) {
@@ -44,7 +45,7 @@ static void topics_are_deleted_by_name(void **state)
 }
 
 /* By id the answer names the topic; an unknown id is told as one. */
-static void topics_are_deleted_by_id(void **state)
+TEST(topics_are_deleted_by_id)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -63,7 +64,7 @@ static void topics_are_deleted_by_id(void **state)
 }
 
 /* A topic named twice, in whatever way, or in no way or both ways, is not deleted. */
-static void ambiguous_requests_are_refused(void **state)
+TEST(ambiguous_requests_are_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -85,7 +86,7 @@ static void ambiguous_requests_are_refused(void **state)
 }
 
 /* delete.topic.enable=false, as old and new clients hear of it. */
-static void deletion_may_be_disabled(void **state)
+TEST(deletion_may_be_disabled)
 {
     struct broker_fixture *f = *state;
     static const char *const names[] = {"orders"};
@@ -103,7 +104,7 @@ static void deletion_may_be_disabled(void **state)
 }
 
 /* Somebody else deletes it between check and quorum: told as unknown by the name it was asked. */
-static void a_lost_race_is_told_by_name(void **state)
+TEST(a_lost_race_is_told_by_name)
 {
     struct broker_fixture *f = *state;
     static const char *const names[] = {"orders"};
@@ -123,7 +124,7 @@ static void keep_last(void *context, const struct cluster_event *event)
 
 /* The events say who deleted it: a client by its id and address, which are escaped, or a program on
  * the mount. */
-static void a_deletion_is_an_event(void **state)
+TEST(a_deletion_is_an_event)
 {
     struct broker_fixture *f = *state;
     static const char *const names[] = {"orders"};
@@ -151,7 +152,7 @@ static void a_deletion_is_an_event(void **state)
     }
 }
 
-static void a_deletion_tells_absent_from_forbidden(void **state)
+TEST(a_deletion_tells_absent_from_forbidden)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -176,18 +177,4 @@ static void a_deletion_tells_absent_from_forbidden(void **state)
     assert_kafka_error(answer->responses[2].error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
     assert_true(slice_is_null(answer->responses[2].name));
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(topics_are_deleted_by_name),
-        WITH_BROKER(topics_are_deleted_by_id),
-        WITH_BROKER(ambiguous_requests_are_refused),
-        WITH_BROKER(deletion_may_be_disabled),
-        WITH_BROKER(a_lost_race_is_told_by_name),
-        WITH_BROKER(a_deletion_is_an_event),
-        WITH_BROKER(a_deletion_tells_absent_from_forbidden),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

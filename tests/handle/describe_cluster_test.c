@@ -3,13 +3,14 @@
 #include "base/memory.h"
 #include "handle/broker_fixture.h"
 #include "handle/topics/config_edit.h"
+#include "tests/test.h"
 #include "wire/api_describe_cluster.h"
 #include "wire/api_list_config_resources.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 /* Nodes with the address this listener advertises, the cluster's id, the controller. */
-static void the_cluster_is_described(void **state)
+TEST(the_cluster_is_described)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -36,7 +37,7 @@ static void the_cluster_is_described(void **state)
 }
 
 /* A fenced node is shown only to those who ask for such. */
-static void fenced_nodes_are_shown_on_request(void **state)
+TEST(fenced_nodes_are_shown_on_request)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -77,7 +78,7 @@ static void refuses_endpoints(struct broker_fixture *f, int8_t type, enum error 
 }
 
 /* Controllers have no endpoints of their own here; other types never were. As Kafka 4.3 has it. */
-static void other_endpoints_are_refused(void **state)
+TEST(other_endpoints_are_refused)
 {
     struct broker_fixture *f = *state;
     refuses_endpoints(f, 2, ERROR_MISMATCHED_ENDPOINT_TYPE,
@@ -106,7 +107,7 @@ static uint32_t list(struct broker_fixture *f, int16_t version, int8_t *types, u
 }
 
 /* Each kind by itself, all together, and one that does not exist. */
-static void what_can_be_configured_is_listed(void **state)
+TEST(what_can_be_configured_is_listed)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "a", 1);
@@ -119,15 +120,4 @@ static void what_can_be_configured_is_listed(void **state)
     assert_int_equal(list(f, 1, (int8_t[]){3}, 1, ERROR_UNSUPPORTED_VERSION), 0);
     assert_int_equal(list(f, 1, (int8_t[]){-1}, 1, ERROR_UNSUPPORTED_VERSION), 0);
     assert_int_equal(list(f, 0, NULL, 0, ERROR_NONE), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_cluster_is_described),
-        WITH_BROKER(fenced_nodes_are_shown_on_request),
-        WITH_BROKER(other_endpoints_are_refused),
-        WITH_BROKER(what_can_be_configured_is_listed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

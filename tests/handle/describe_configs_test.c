@@ -3,9 +3,8 @@
 #include "base/memory.h"
 #include "handle/broker_fixture.h"
 #include "handle/topics/config_edit.h"
+#include "tests/test.h"
 #include "wire/api_describe_configs.h"
-
-#include <cmocka.h>
 
 static struct describe_configs_request *begin(struct broker_fixture *f, struct exchange *exchange,
                                               int8_t type, const char *name)
@@ -48,8 +47,10 @@ static void set(struct broker_fixture *f, enum catalog_resource resource, const 
     memory_free(bytes);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Every topic key, at its default, with its type and nothing read-only. */
-static void a_topic_shows_every_key(void **state)
+TEST(a_topic_shows_every_key)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -78,7 +79,7 @@ static void a_topic_shows_every_key(void **state)
 }
 
 /* Values from every place, nearest first, down to the default. */
-static void synonyms_tell_every_place(void **state)
+TEST(synonyms_tell_every_place)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -120,7 +121,7 @@ static void synonyms_tell_every_place(void **state)
 }
 
 /* What another key gives is told in the asked key's unit, with the place it comes from. */
-static void a_fallback_is_told_in_the_keys_own_unit(void **state)
+TEST(a_fallback_is_told_in_the_keys_own_unit)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -134,7 +135,7 @@ static void a_fallback_is_told_in_the_keys_own_unit(void **state)
 }
 
 /* This node's own configuration: static values, dynamic ones, what needs a restart, nulls. */
-static void a_node_shows_its_configuration(void **state)
+TEST(a_node_shows_its_configuration)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -159,7 +160,7 @@ static void a_node_shows_its_configuration(void **state)
 }
 
 /* The default of all nodes shows only what is set there. */
-static void the_cluster_wide_default_shows_what_is_set(void **state)
+TEST(the_cluster_wide_default_shows_what_is_set)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -174,7 +175,7 @@ static void the_cluster_wide_default_shows_what_is_set(void **state)
 }
 
 /* Resources without configuration, of other nodes, or not there. */
-static void other_resources_are_answered(void **state)
+TEST(other_resources_are_answered)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -204,7 +205,7 @@ static void other_resources_are_answered(void **state)
     }
 }
 
-static void a_node_shows_its_id_its_logger_and_only_set_throttles(void **state)
+TEST(a_node_shows_its_id_its_logger_and_only_set_throttles)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -218,18 +219,4 @@ static void a_node_shows_its_id_its_logger_and_only_set_throttles(void **state)
     begin(f, &exchange, RESOURCE_LOGGER, "1");
     assert_slice(config_of(exchange_run(f, &exchange), "root")->value, "INFO");
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_topic_shows_every_key),
-        WITH_BROKER(synonyms_tell_every_place),
-        WITH_BROKER(a_fallback_is_told_in_the_keys_own_unit),
-        WITH_BROKER(a_node_shows_its_configuration),
-        WITH_BROKER(the_cluster_wide_default_shows_what_is_set),
-        WITH_BROKER(other_resources_are_answered),
-        WITH_BROKER(a_node_shows_its_id_its_logger_and_only_set_throttles),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

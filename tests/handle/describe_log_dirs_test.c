@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DescribeLogDirs: the directory, its space, and what each partition takes. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_describe_log_dirs.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 /* The directory, its space, and every partition's bytes. */
-static void log_directories_are_described(void **state)
+TEST(log_directories_are_described)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "a", 2);
@@ -31,7 +32,7 @@ static void log_directories_are_described(void **state)
 }
 
 /* Only what is asked for, and of that what is here. */
-static void asked_partitions_are_described(void **state)
+TEST(asked_partitions_are_described)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -50,7 +51,7 @@ static void asked_partitions_are_described(void **state)
 }
 
 /* A partition nobody wrote to takes nothing, and looking at it makes no files. */
-static void looking_at_an_empty_partition_makes_no_log(void **state)
+TEST(looking_at_an_empty_partition_makes_no_log)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -67,7 +68,7 @@ static void looking_at_an_empty_partition_makes_no_log(void **state)
 }
 
 /* A disk that does not say how much room it has: -1, and the rest is told all the same. */
-static void unknown_space_is_minus_one(void **state)
+TEST(unknown_space_is_minus_one)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -84,15 +85,4 @@ static void unknown_space_is_minus_one(void **state)
     assert_int_equal(answer->results[0].topics_count, 1);
     exchange_done(&exchange);
     simulated_storage_fail_end(f->storage);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(log_directories_are_described),
-        WITH_BROKER(asked_partitions_are_described),
-        WITH_BROKER(looking_at_an_empty_partition_makes_no_log),
-        WITH_BROKER(unknown_space_is_minus_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,13 @@
 /* DescribeProducers: the producers a partition remembers. */
 #include "handle/produce_fixture.h"
 #include "partition/producer_expiry.h"
+#include "tests/test.h"
 #include "wire/api_describe_producers.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 /* Who produced idempotently, and nobody else. */
-static void producers_are_described(void **state)
+TEST(producers_are_described)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -42,7 +43,7 @@ static void send_idempotent(struct broker_fixture *f, int64_t producer_id, int16
 }
 
 /* The last word of each producer: epoch, sequence, timestamp. */
-static void each_producer_is_told_with_its_last_batch(void **state)
+TEST(each_producer_is_told_with_its_last_batch)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -77,7 +78,7 @@ static void each_producer_is_told_with_its_last_batch(void **state)
 }
 
 /* A name that no topic can have is INVALID_TOPIC; others are unknown. */
-static void other_topics_are_refused(void **state)
+TEST(other_topics_are_refused)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -100,7 +101,7 @@ static void other_topics_are_refused(void **state)
     }
 }
 
-static void an_idle_producer_expires_at_the_next_check(void **state)
+TEST(an_idle_producer_expires_at_the_next_check)
 {
     struct broker_fixture *f = *state;
     struct producer_expiry expiry = {0};
@@ -123,15 +124,4 @@ static void an_idle_producer_expires_at_the_next_check(void **state)
         exchange_done(&exchange);
     }
     producer_expiry_stop(&expiry);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(producers_are_described),
-        WITH_BROKER(each_producer_is_told_with_its_last_batch),
-        WITH_BROKER(other_topics_are_refused),
-        WITH_BROKER(an_idle_producer_expires_at_the_next_check),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,10 +2,9 @@
 /* DescribeQuorum on a node alone, on the leader, and on one that has to ask the leader. */
 #include "handle/broker_fixture.h"
 #include "handle/cluster/quorum_describe.h"
+#include "tests/test.h"
 #include "wire/api_describe_quorum.h"
 #include "wire/call.h"
-
-#include <cmocka.h>
 
 static void begin(struct broker_fixture *f, struct exchange *exchange, int16_t version,
                   const char *topic)
@@ -32,8 +31,10 @@ ask(struct broker_fixture *f, struct exchange *exchange, int16_t version, const 
     return &answer->topics[0].partitions[0];
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A node alone leads, votes, and has everything. */
-static void a_node_alone_is_the_quorum(void **state)
+TEST(a_node_alone_is_the_quorum)
 {
     struct broker_fixture *f = *state;
     for (int16_t version = 0; version <= 2; version++) {
@@ -56,7 +57,7 @@ static void a_node_alone_is_the_quorum(void **state)
 }
 
 /* There is no other partition. */
-static void another_partition_is_unknown(void **state)
+TEST(another_partition_is_unknown)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -90,7 +91,7 @@ static enum error describe(struct quorum_describe *seam, struct quorum_state *re
 static const struct quorum_describe_ops quorum_ops = {.describe = describe};
 
 /* The leader says what its engine knows: voters, and those that only follow. */
-static void the_leader_tells_of_every_member(void **state)
+TEST(the_leader_tells_of_every_member)
 {
     struct broker_fixture *f = *state;
     struct quorum quorum = {.seam = {&quorum_ops}};
@@ -163,7 +164,7 @@ static int32_t leader_is_two(const struct broker *broker)
 }
 
 /* A node that does not lead asks the one that does, but not for another node. */
-static void another_node_asks_the_leader(void **state)
+TEST(another_node_asks_the_leader)
 {
     struct broker_fixture *f = *state;
     struct quorum quorum = {.seam = {&quorum_ops}, .error = ERROR_NOT_CONTROLLER};
@@ -193,15 +194,4 @@ static void another_node_asks_the_leader(void **state)
     assert_int_equal(other.asked_node, -1);
     exchange_done(&exchange);
     f->broker.caller = NULL;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_node_alone_is_the_quorum),
-        WITH_BROKER(another_partition_is_unknown),
-        WITH_BROKER(the_leader_tells_of_every_member),
-        WITH_BROKER(another_node_asks_the_leader),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

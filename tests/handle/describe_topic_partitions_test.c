@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DescribeTopicPartitions: pages through topics in name order. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_describe_topic_partitions.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static struct describe_topic_partitions_request *begin(struct broker_fixture *f,
@@ -33,8 +33,10 @@ static void set_cursor(struct exchange *exchange, struct describe_topic_partitio
     body->cursor->partition_index = partition;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Whatever the page's size, all pages together are every partition once, in order. */
-static void pages_add_up_to_everything(void **state)
+TEST(pages_add_up_to_everything)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "b", 3);
@@ -70,7 +72,7 @@ static void pages_add_up_to_everything(void **state)
 }
 
 /* Topics that are named come sorted, once, the missing ones with their error. */
-static void named_topics_are_described(void **state)
+TEST(named_topics_are_described)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -92,7 +94,7 @@ static void named_topics_are_described(void **state)
 }
 
 /* A cursor at a topic that is gone goes on with the next; one beyond the end ends. */
-static void a_stale_cursor_goes_on(void **state)
+TEST(a_stale_cursor_goes_on)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -113,7 +115,7 @@ static void a_stale_cursor_goes_on(void **state)
 
 /* Limits a client makes up: at least one partition, at most the node's; a negative cursor is no
  * request. */
-static void hostile_limits_are_bounded(void **state)
+TEST(hostile_limits_are_bounded)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -138,7 +140,7 @@ static void hostile_limits_are_bounded(void **state)
     exchange_done(&exchange);
 }
 
-static void a_partition_without_a_leader_names_the_last_one(void **state)
+TEST(a_partition_without_a_leader_names_the_last_one)
 {
     struct broker_fixture *f = *state;
     static const int32_t order[] = {3, 1, 2};
@@ -159,16 +161,4 @@ static void a_partition_without_a_leader_names_the_last_one(void **state)
         assert_true(i < 2 || answer->topics->partitions->last_known_elr[0] == 2);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(pages_add_up_to_everything),
-        WITH_BROKER(named_topics_are_described),
-        WITH_BROKER(a_stale_cursor_goes_on),
-        WITH_BROKER(hostile_limits_are_bounded),
-        WITH_BROKER(a_partition_without_a_leader_names_the_last_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

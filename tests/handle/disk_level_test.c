@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How full a disk counts as. */
 #include "handle/cluster/disk_level.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const uint64_t gibibyte = (uint64_t)1 << 30;
 static const uint64_t mebibyte = (uint64_t)1 << 20;
 
 /* The warning comes long before the disk is full; metadata has room until the end. */
-static void a_disk_is_almost_full_before_it_is_full(void **state)
+TEST(a_disk_is_almost_full_before_it_is_full)
 {
-    (void)state;
     assert_int_equal(disk_level_of(100 * gibibyte, 6 * gibibyte, DISK_HAS_ROOM), DISK_HAS_ROOM);
     assert_int_equal(disk_level_of(100 * gibibyte, 4 * gibibyte, DISK_HAS_ROOM), DISK_ALMOST_FULL);
     assert_int_equal(disk_level_of(100 * gibibyte, 17 * mebibyte, DISK_HAS_ROOM), DISK_ALMOST_FULL);
@@ -21,22 +19,12 @@ static void a_disk_is_almost_full_before_it_is_full(void **state)
 }
 
 /* A disk at a bound does not change its level with every record. */
-static void more_room_is_needed_to_get_out(void **state)
+TEST(more_room_is_needed_to_get_out)
 {
-    (void)state;
     assert_int_equal(disk_level_of(100 * gibibyte, 20 * mebibyte, DISK_FULL), DISK_FULL);
     assert_int_equal(disk_level_of(100 * gibibyte, 33 * mebibyte, DISK_FULL), DISK_ALMOST_FULL);
     uint64_t bit_more = 5 * gibibyte + gibibyte / 2;
     assert_int_equal(disk_level_of(100 * gibibyte, bit_more, DISK_ALMOST_FULL), DISK_ALMOST_FULL);
     assert_int_equal(disk_level_of(100 * gibibyte, bit_more, DISK_HAS_ROOM), DISK_HAS_ROOM);
     assert_int_equal(disk_level_of(100 * gibibyte, 7 * gibibyte, DISK_FULL), DISK_HAS_ROOM);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_disk_is_almost_full_before_it_is_full),
-        cmocka_unit_test(more_room_is_needed_to_get_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finding names that come more than once. */
 #include "handle/records/duplicates.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 /* Each of equal names is marked, wherever they stand; null is equal to empty here. */
-static void equal_names_are_marked(void **state)
+TEST(equal_names_are_marked)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     const struct slice names[] = {slice_of("b"), slice_of("a"),  slice_of("c"),
@@ -21,9 +20,8 @@ static void equal_names_are_marked(void **state)
 }
 
 /* As many as a request can hold, in well under a second. */
-static void a_million_names_take_no_quadratic_time(void **state)
+TEST(a_million_names_take_no_quadratic_time)
 {
-    (void)state;
     enum { MANY = 1 << 20 };
     struct arena arena;
     arena_init(&arena, (size_t)256 << 20);
@@ -38,13 +36,4 @@ static void a_million_names_take_no_quadratic_time(void **state)
     assert_int_equal(count, 2);
     assert_true(marks[5]);
     arena_done(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_names_are_marked),
-        cmocka_unit_test(a_million_names_take_no_quadratic_time),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

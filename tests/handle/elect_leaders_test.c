@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ElectLeaders as Kafka's ReplicationControlManager answers it. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_elect_leaders.h"
-
-#include <cmocka.h>
 
 /* Asks for some partitions of one topic; NULL: for every partition there is. */
 static struct elect_leaders_request *begin(struct broker_fixture *f, struct exchange *exchange,
@@ -47,8 +46,10 @@ static void make_orders(struct broker_fixture *f)
     }
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Each partition named is in the answer with what came of it. */
-static void preferred_leaders_are_elected_where_they_are_in_sync(void **state)
+TEST(preferred_leaders_are_elected_where_they_are_in_sync)
 {
     struct broker_fixture *f = *state;
     make_orders(f);
@@ -75,7 +76,7 @@ static void preferred_leaders_are_elected_where_they_are_in_sync(void **state)
 }
 
 /* Nobody is made leader who is not in sync. */
-static void a_preferred_leader_that_lags_is_not_available(void **state)
+TEST(a_preferred_leader_that_lags_is_not_available)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -91,7 +92,7 @@ static void a_preferred_leader_that_lags_is_not_available(void **state)
 }
 
 /* For every partition only those are in the answer that need it. */
-static void all_partitions_are_meant_when_none_is_named(void **state)
+TEST(all_partitions_are_meant_when_none_is_named)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -113,7 +114,7 @@ static void all_partitions_are_meant_when_none_is_named(void **state)
 }
 
 /* An unclean election takes whoever is up, for partitions without a leader only. */
-static void an_unclean_election_takes_whoever_is_up(void **state)
+TEST(an_unclean_election_takes_whoever_is_up)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -141,7 +142,7 @@ static void an_unclean_election_takes_whoever_is_up(void **state)
 }
 
 /* What cannot be asked, and what the quorum does not do in time. */
-static void mistakes_are_refused(void **state)
+TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -164,16 +165,4 @@ static void mistakes_are_refused(void **state)
     assert_kafka_error(answer->replica_election_results[0].partition_result[0].error_code,
                        ERROR_NOT_CONTROLLER);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(preferred_leaders_are_elected_where_they_are_in_sync),
-        WITH_BROKER(a_preferred_leader_that_lags_is_not_available),
-        WITH_BROKER(all_partitions_are_meant_when_none_is_named),
-        WITH_BROKER(an_unclean_election_takes_whoever_is_up),
-        WITH_BROKER(mistakes_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

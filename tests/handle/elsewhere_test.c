@@ -2,6 +2,7 @@
 /* Every API that names partitions, asked of a node that does not hold or does not lead one: what
  * Kafka's ReplicaManager answers, and in its order of checks. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_delete_records.h"
 #include "wire/api_describe_log_dirs.h"
 #include "wire/api_describe_producers.h"
@@ -10,7 +11,6 @@
 #include "wire/api_offset_for_leader_epoch.h"
 #include "wire/api_produce.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static const struct catalog_topic *make_away(struct broker_fixture *f, const char *name)
@@ -73,9 +73,11 @@ static enum error produces(struct broker_fixture *f, const char *topic, int32_t 
     return error;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* What another node leads is refused before its records are looked at; senseless acks, and topics
  * that no client writes to, come before that, and unknown partitions first of all. */
-static void produce_is_refused_in_kafkas_order(void **state)
+TEST(produce_is_refused_in_kafkas_order)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -118,7 +120,7 @@ static enum error fetches(struct broker_fixture *f, int16_t version, const char 
 }
 
 /* By name and by id; an id nobody knows is UNKNOWN_TOPIC_ID. */
-static void fetch_is_refused_at_once(void **state)
+TEST(fetch_is_refused_at_once)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -155,7 +157,7 @@ static enum error lists(struct broker_fixture *f, const char *topic, int32_t ind
 }
 
 /* A follower does not guess; a marker of no version is said to be one wherever it is asked. */
-static void offsets_are_listed_by_the_leader_alone(void **state)
+TEST(offsets_are_listed_by_the_leader_alone)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -169,7 +171,7 @@ static void offsets_are_listed_by_the_leader_alone(void **state)
 }
 
 /* Where an epoch ended only its leader says. */
-static void epochs_are_told_by_the_leader_alone(void **state)
+TEST(epochs_are_told_by_the_leader_alone)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -213,7 +215,7 @@ static enum error deletes(struct broker_fixture *f, const char *topic, int32_t i
 
 /* Nobody deletes from internal topics, wherever they are; a follower does not get as far as the
  * topic's policy. */
-static void records_are_deleted_by_the_leader_alone(void **state)
+TEST(records_are_deleted_by_the_leader_alone)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -231,7 +233,7 @@ static void records_are_deleted_by_the_leader_alone(void **state)
 }
 
 /* KIP-664: any replica tells of its producers; one that is not here is asked elsewhere. */
-static void producers_are_told_by_any_replica(void **state)
+TEST(producers_are_told_by_any_replica)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -257,7 +259,7 @@ static void producers_are_told_by_any_replica(void **state)
 }
 
 /* A directory holds what it holds: the replicas that follow too, and no others. */
-static void log_directories_hold_every_replica_that_is_here(void **state)
+TEST(log_directories_hold_every_replica_that_is_here)
 {
     struct broker_fixture *f = *state;
     topics_make(f);
@@ -270,18 +272,4 @@ static void log_directories_hold_every_replica_that_is_here(void **state)
     assert_slice(answer->results[0].topics[0].name, "orders");
     assert_int_equal(answer->results[0].topics[0].partitions_count, 3);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(produce_is_refused_in_kafkas_order),
-        WITH_BROKER(fetch_is_refused_at_once),
-        WITH_BROKER(offsets_are_listed_by_the_leader_alone),
-        WITH_BROKER(epochs_are_told_by_the_leader_alone),
-        WITH_BROKER(records_are_deleted_by_the_leader_alone),
-        WITH_BROKER(producers_are_told_by_any_replica),
-        WITH_BROKER(log_directories_hold_every_replica_that_is_here),
-    };
-    return cmocka_run_group_tests_name("elsewhere", tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "handle/security/enforcement.h"
 
 #include "handle/broker_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { OTHER = 2 };
 
@@ -17,7 +16,9 @@ static void note_store(struct broker_fixture *f, int32_t node_id, enum enforceme
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
 }
 
-static void test_the_notes_decide_whether_another_node_holds_this_one(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(test_the_notes_decide_whether_another_node_holds_this_one)
 {
     static const struct {
         enum enforcement_stance own, other;
@@ -44,7 +45,7 @@ static void test_the_notes_decide_whether_another_node_holds_this_one(void **sta
     }
 }
 
-static void test_a_node_without_a_majority_does_not_trust_old_notes_of_others(void **state)
+TEST(test_a_node_without_a_majority_does_not_trust_old_notes_of_others)
 {
     struct broker_fixture *f = *state;
     f->broker.static_config = f->config;
@@ -58,7 +59,7 @@ static void test_a_node_without_a_majority_does_not_trust_old_notes_of_others(vo
     assert_true(enforcement_is_on(&f->broker));
 }
 
-static void test_a_node_that_has_enforced_goes_on_whatever_the_others_do(void **state)
+TEST(test_a_node_that_has_enforced_goes_on_whatever_the_others_do)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, OTHER);
@@ -71,7 +72,7 @@ static void test_a_node_that_has_enforced_goes_on_whatever_the_others_do(void **
     }
 }
 
-static void test_an_empty_key_decides_only_while_no_broker_enforces(void **state)
+TEST(test_an_empty_key_decides_only_while_no_broker_enforces)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, OTHER);
@@ -82,15 +83,4 @@ static void test_an_empty_key_decides_only_while_no_broker_enforces(void **state
     assert_true(enforcement_is_declined(&f->broker));
     note_store(f, OTHER + 1, ENFORCEMENT_ON, false);
     assert_false(enforcement_is_declined(&f->broker));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(test_the_notes_decide_whether_another_node_holds_this_one),
-        WITH_BROKER(test_a_node_without_a_majority_does_not_trust_old_notes_of_others),
-        WITH_BROKER(test_a_node_that_has_enforced_goes_on_whatever_the_others_do),
-        WITH_BROKER(test_an_empty_key_decides_only_while_no_broker_enforces),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

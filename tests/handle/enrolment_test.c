@@ -3,9 +3,8 @@
  * it. */
 #include "client/peer_fixture.h"
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 #include "wire/api_add_partitions_to_txn.h"
-
-#include <cmocka.h>
 
 enum { VERIFIES = 11, ADDS = 12 }; /* Versions of Produce. */
 enum { PARTITIONS = 3, REQUESTS_MAX = 256 };
@@ -95,7 +94,9 @@ static void oldest_answer(enum error error)
     peers_end(&peers, ERROR_NONE);
 }
 
-static void requests_enrol_at_once_and_append_in_order(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(requests_enrol_at_once_and_append_in_order)
 {
     struct exchange exchanges[PARTITIONS];
     cluster_begin(*state);
@@ -117,7 +118,7 @@ static void requests_enrol_at_once_and_append_in_order(void **state)
     assert_int_equal(peers.started, PARTITIONS);
 }
 
-static void a_second_batch_is_judged_at_its_turn(void **state)
+TEST(a_second_batch_is_judged_at_its_turn)
 {
     struct exchange first, second;
     cluster_begin(*state);
@@ -136,7 +137,7 @@ static void a_second_batch_is_judged_at_its_turn(void **state)
     produce_expect(&second, ERROR_INVALID_PRODUCER_EPOCH, -1);
 }
 
-static void an_early_refusal_or_cancel_stores_nothing(void **state)
+TEST(an_early_refusal_or_cancel_stores_nothing)
 {
     struct exchange exchanges[PARTITIONS];
     cluster_begin(*state);
@@ -158,7 +159,7 @@ static void marker_written(struct partition_marker *marker)
 }
 
 /* Nothing would end the transaction that the batch begins. */
-static void a_marker_voids_an_early_verification(void **state)
+TEST(a_marker_voids_an_early_verification)
 {
     struct exchange first, second;
     cluster_begin(*state);
@@ -175,7 +176,7 @@ static void a_marker_voids_an_early_verification(void **state)
     produce_expect(&second, ERROR_NOT_ENOUGH_REPLICAS, -1);
 }
 
-static void a_marker_voids_a_batch_that_waits_for_another_partition(void **state)
+TEST(a_marker_voids_a_batch_that_waits_for_another_partition)
 {
     struct exchange exchange;
     cluster_begin(*state);
@@ -190,7 +191,7 @@ static void a_marker_voids_a_batch_that_waits_for_another_partition(void **state
     produce_expect(&exchange, ERROR_NOT_ENOUGH_REPLICAS, -1);
 }
 
-static void a_coordinator_that_does_not_wait_is_polled_for_a_while(void **state)
+TEST(a_coordinator_that_does_not_wait_is_polled_for_a_while)
 {
     struct exchange exchange;
     cluster_begin(*state);
@@ -203,7 +204,7 @@ static void a_coordinator_that_does_not_wait_is_polled_for_a_while(void **state)
     produce_expect(&exchange, ERROR_CONCURRENT_TRANSACTIONS, -1);
 }
 
-static void additions_that_share_a_request_do_not_wait(void **state)
+TEST(additions_that_share_a_request_do_not_wait)
 {
     static struct exchange exchanges[REQUESTS_MAX + 2];
     cluster_begin(*state);
@@ -217,18 +218,4 @@ static void additions_that_share_a_request_do_not_wait(void **state)
     oldest_answer(ERROR_NONE);
     for (int i = 0; i < REQUESTS_MAX + 2; i++)
         produce_expect(&exchanges[i], ERROR_NONE, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(requests_enrol_at_once_and_append_in_order),
-        WITH_BROKER(a_second_batch_is_judged_at_its_turn),
-        WITH_BROKER(an_early_refusal_or_cancel_stores_nothing),
-        WITH_BROKER(a_marker_voids_an_early_verification),
-        WITH_BROKER(a_marker_voids_a_batch_that_waits_for_another_partition),
-        WITH_BROKER(a_coordinator_that_does_not_wait_is_polled_for_a_while),
-        WITH_BROKER(additions_that_share_a_request_do_not_wait),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,14 +3,14 @@
 #include "handle/cluster/feature_table.h"
 
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_api_versions.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 /* Every row is found by its name, once, with levels that make sense. */
-static void every_feature_is_found(void **state)
+TEST(every_feature_is_found)
 {
-    (void)state;
     for (uint32_t i = 0; i < feature_count; i++) {
         assert_ptr_equal(feature_find(slice_of(features[i].name)), &features[i]);
         assert_true(features[i].level_min >= 0 && features[i].level_min <= features[i].level_max);
@@ -57,19 +57,10 @@ static void told_with_level(struct broker_fixture *f, int16_t level)
     }
 }
 
-static void api_versions_tells_of_them(void **state)
+TEST(api_versions_tells_of_them)
 {
     struct broker_fixture *f = *state;
     told_with_level(f, 0);
     fixture_raise_level(f);
     told_with_level(f, CATALOG_LEVEL_NEWEST);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_feature_is_found),
-        WITH_BROKER(api_versions_tells_of_them),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

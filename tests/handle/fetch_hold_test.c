@@ -2,8 +2,7 @@
 /* Fetch at a log that ends with a batch without records. */
 #include "handle/fetch_fixture.h"
 #include "partition/sealing.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void append_done(struct partition_append *append)
 {
@@ -26,8 +25,10 @@ static void empty_batch_append(struct broker_fixture *f, int64_t offsets)
     buffer_unref(batch);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Some clients never get past it, and must not ask in a busy loop. A record ends the wait. */
-static void an_empty_batch_at_the_end_is_held_back(void **state)
+TEST(an_empty_batch_at_the_end_is_held_back)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -52,10 +53,4 @@ static void an_empty_batch_at_the_end_is_held_back(void **state)
         assert_int_equal(data->high_watermark, 7 + records);
         fetching_done(&fetching);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {WITH_BROKER(an_empty_batch_at_the_end_is_held_back)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

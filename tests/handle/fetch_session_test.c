@@ -3,8 +3,7 @@
 #include "handle/fetch_fixture.h"
 #include "handle/records/fetch_session.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Topic "orders" with `partitions` of one batch of 10 records each. */
 static void fill(struct broker_fixture *f, uint32_t partitions)
@@ -50,8 +49,10 @@ static void session_answers(struct broker_fixture *f, int32_t id, int32_t epoch,
     fetching_done(&fetching);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The first request makes it, with an id that is not 0; the next names nothing and gets records. */
-static void a_session_remembers_its_partitions(void **state)
+TEST(a_session_remembers_its_partitions)
 {
     struct broker_fixture *f = *state;
     fill(f, 2);
@@ -67,7 +68,7 @@ static void a_session_remembers_its_partitions(void **state)
 }
 
 /* Only what moved is named; only what is new is answered. */
-static void an_incremental_answer_leaves_out_what_is_known(void **state)
+TEST(an_incremental_answer_leaves_out_what_is_known)
 {
     struct broker_fixture *f = *state;
     fill(f, 3);
@@ -89,7 +90,7 @@ static void an_incremental_answer_leaves_out_what_is_known(void **state)
 }
 
 /* A log start that moved is news without records. */
-static void a_moved_log_start_is_news(void **state)
+TEST(a_moved_log_start_is_news)
 {
     struct broker_fixture *f = *state;
     int64_t low_watermark;
@@ -111,7 +112,7 @@ static void a_moved_log_start_is_news(void **state)
 }
 
 /* An error is said in every answer until it ends, and its end is news. */
-static void an_error_is_said_every_time(void **state)
+TEST(an_error_is_said_every_time)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -139,7 +140,7 @@ static void an_error_is_said_every_time(void **state)
 }
 
 /* Forgotten topics are not fetched any more; forgetting what is not there is no error. */
-static void forgotten_partitions_are_not_answered(void **state)
+TEST(forgotten_partitions_are_not_answered)
 {
     struct broker_fixture *f = *state;
     fill(f, 3);
@@ -165,7 +166,7 @@ static void forgotten_partitions_are_not_answered(void **state)
 }
 
 /* Epochs count up by one; any other is INVALID_FETCH_SESSION_EPOCH and changes nothing. */
-static void epochs_count_up_by_one(void **state)
+TEST(epochs_count_up_by_one)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -181,7 +182,7 @@ static void epochs_count_up_by_one(void **state)
 }
 
 /* Ids nobody gave out. */
-static void an_unknown_session_is_not_found(void **state)
+TEST(an_unknown_session_is_not_found)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -192,7 +193,7 @@ static void an_unknown_session_is_not_found(void **state)
 }
 
 /* Epoch -1 ends the session (and is a full fetch of what it names); 0 with its id begins anew. */
-static void a_session_ends_with_epoch_minus_one(void **state)
+TEST(a_session_ends_with_epoch_minus_one)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -217,7 +218,7 @@ static void a_session_ends_with_epoch_minus_one(void **state)
 }
 
 /* A session by names is not gone on with by ids. */
-static void names_and_ids_do_not_mix(void **state)
+TEST(names_and_ids_do_not_mix)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -232,7 +233,7 @@ static void names_and_ids_do_not_mix(void **state)
 }
 
 /* By ids: the session finds its topic whatever the name field says. */
-static void a_session_by_ids_remembers_too(void **state)
+TEST(a_session_by_ids_remembers_too)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -262,7 +263,7 @@ static void cache_of(struct broker_fixture *f, uint32_t slots)
 }
 
 /* A full cache of sessions in use gives no more: the client fetches without one. */
-static void a_full_cache_serves_without_a_session(void **state)
+TEST(a_full_cache_serves_without_a_session)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -276,7 +277,7 @@ static void a_full_cache_serves_without_a_session(void **state)
 }
 
 /* The one idle longest goes, after two minutes, and not one in use. */
-static void the_longest_idle_session_is_evicted(void **state)
+TEST(the_longest_idle_session_is_evicted)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -297,7 +298,7 @@ static void the_longest_idle_session_is_evicted(void **state)
 }
 
 /* max.incremental.fetch.session.cache.slots=0: none at all. */
-static void without_slots_there_are_no_sessions(void **state)
+TEST(without_slots_there_are_no_sessions)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -306,7 +307,7 @@ static void without_slots_there_are_no_sessions(void **state)
 }
 
 /* A small answer does not starve those behind: what was served goes to the back. */
-static void partitions_take_turns_under_a_small_limit(void **state)
+TEST(partitions_take_turns_under_a_small_limit)
 {
     struct broker_fixture *f = *state;
     fill(f, 3);
@@ -326,7 +327,7 @@ static void partitions_take_turns_under_a_small_limit(void **state)
 }
 
 /* Its session ends while a Fetch waits: the wait goes on and is answered. */
-static void a_waiting_fetch_outlives_its_session(void **state)
+TEST(a_waiting_fetch_outlives_its_session)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
@@ -346,7 +347,7 @@ static void a_waiting_fetch_outlives_its_session(void **state)
 }
 
 /* No topic has a name that long: what asks for it goes without a session, and is told of it. */
-static void names_no_topic_has_are_not_remembered(void **state)
+TEST(names_no_topic_has_are_not_remembered)
 {
     struct broker_fixture *f = *state;
     static char name[301];
@@ -368,27 +369,4 @@ static void names_no_topic_has_are_not_remembered(void **state)
     fetching_run(&fetching);
     assert_kafka_error(fetching.answer->error_code, ERROR_FETCH_SESSION_ID_NOT_FOUND);
     fetching_done(&fetching);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_session_remembers_its_partitions),
-        WITH_BROKER(an_incremental_answer_leaves_out_what_is_known),
-        WITH_BROKER(a_moved_log_start_is_news),
-        WITH_BROKER(an_error_is_said_every_time),
-        WITH_BROKER(forgotten_partitions_are_not_answered),
-        WITH_BROKER(epochs_count_up_by_one),
-        WITH_BROKER(an_unknown_session_is_not_found),
-        WITH_BROKER(a_session_ends_with_epoch_minus_one),
-        WITH_BROKER(names_and_ids_do_not_mix),
-        WITH_BROKER(a_session_by_ids_remembers_too),
-        WITH_BROKER(a_full_cache_serves_without_a_session),
-        WITH_BROKER(the_longest_idle_session_is_evicted),
-        WITH_BROKER(without_slots_there_are_no_sessions),
-        WITH_BROKER(partitions_take_turns_under_a_small_limit),
-        WITH_BROKER(a_waiting_fetch_outlives_its_session),
-        WITH_BROKER(names_no_topic_has_are_not_remembered),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 #include "handle/fetch_fixture.h"
 #include "secure/acl.h"
 #include "share/member_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { FEW = MEMBER_PARTITIONS_MAX, MANY = 64, LONG_WAIT_MS = 100000 };
 
@@ -133,13 +132,15 @@ static int looks_for_a_record(struct broker_fixture *f, const char *topic, int32
     return looks;
 }
 
-static void the_size_of_a_session_costs_nothing(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST_WITH(the_size_of_a_session_costs_nothing, broker_fixture_setup, broker_fixture_teardown)
 {
     int few = looks_for_a_record(*state, "few", FEW);
     assert_in_range(looks_for_a_record(*state, "many", MANY), 1, few + FEW);
 }
 
-static void another_user_and_new_rules_are_checked(void **state)
+TEST(another_user_and_new_rules_are_checked)
 {
     struct broker_fixture *f = ((struct share_rig *)*state)->f;
     struct client client;
@@ -155,7 +156,7 @@ static void another_user_and_new_rules_are_checked(void **state)
     fetching_done(&client.next);
 }
 
-static void a_lease_that_ran_out_and_a_deleted_topic_are_told(void **state)
+TEST(a_lease_that_ran_out_and_a_deleted_topic_are_told)
 {
     struct broker_fixture *f = ((struct share_rig *)*state)->f;
     struct client client;
@@ -172,7 +173,8 @@ static void a_lease_that_ran_out_and_a_deleted_topic_are_told(void **state)
     fetching_done(&client.next);
 }
 
-static void a_new_epoch_is_told_and_a_lost_rack_is_no_error(void **state)
+TEST_WITH(a_new_epoch_is_told_and_a_lost_rack_is_no_error, broker_fixture_setup,
+          broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     struct client client;
@@ -191,7 +193,7 @@ static void a_new_epoch_is_told_and_a_lost_rack_is_no_error(void **state)
     fetching_done(&client.next);
 }
 
-static void a_log_start_that_retention_moved_is_told(void **state)
+TEST(a_log_start_that_retention_moved_is_told)
 {
     struct share_rig *rig = *state;
     struct client client;
@@ -209,7 +211,7 @@ static void a_log_start_that_retention_moved_is_told(void **state)
 
 /* A quota lowers the same limit. Partition 0 always has more, and the others are woken only once.
  */
-static void partitions_that_did_not_fit_come_next(void **state)
+TEST(partitions_that_did_not_fit_come_next)
 {
     struct broker_fixture *f = ((struct share_rig *)*state)->f;
     struct client client;
@@ -227,7 +229,7 @@ static void partitions_that_did_not_fit_come_next(void **state)
     fetching_done(&client.next);
 }
 
-static void the_next_request_ends_one_that_waits(void **state)
+TEST(the_next_request_ends_one_that_waits)
 {
     struct broker_fixture *f = ((struct share_rig *)*state)->f;
     struct client client;
@@ -266,7 +268,7 @@ static void park(struct member *member)
     assert_int_equal(member->exchange.done, 0);
 }
 
-static void the_size_of_a_share_session_costs_nothing(void **state)
+TEST(the_size_of_a_share_session_costs_nothing)
 {
     struct share_rig *rig = *state;
     struct member ann = resting_member(rig, "ann", FEW);
@@ -282,7 +284,7 @@ static void the_size_of_a_share_session_costs_nothing(void **state)
 }
 
 /* The first member in the queue does not fetch. */
-static void resting_members_take_turns(void **state)
+TEST(resting_members_take_turns)
 {
     struct share_rig *rig = *state;
     (void)resting_member(rig, "cat", FEW);
@@ -297,7 +299,7 @@ static void resting_members_take_turns(void **state)
     }
 }
 
-static void a_share_session_learns_of_rules_leases_and_deletions(void **state)
+TEST(a_share_session_learns_of_rules_leases_and_deletions)
 {
     struct share_rig *rig = *state;
     guard(rig->f);
@@ -314,21 +316,4 @@ static void a_share_session_learns_of_rules_leases_and_deletions(void **state)
     park(&ann);
     delete_topic(rig->f, "orders");
     assert_string_equal(member_answer(&ann), "0:UNKNOWN_TOPIC_ID");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_size_of_a_session_costs_nothing),
-        WITH_SHARES(another_user_and_new_rules_are_checked),
-        WITH_SHARES(a_lease_that_ran_out_and_a_deleted_topic_are_told),
-        WITH_BROKER(a_new_epoch_is_told_and_a_lost_rack_is_no_error),
-        WITH_SHARES(a_log_start_that_retention_moved_is_told),
-        WITH_SHARES(partitions_that_did_not_fit_come_next),
-        WITH_SHARES(the_next_request_ends_one_that_waits),
-        WITH_SHARES(the_size_of_a_share_session_costs_nothing),
-        WITH_SHARES(resting_members_take_turns),
-        WITH_SHARES(a_share_session_learns_of_rules_leases_and_deletions),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "handle/fetch_fixture.h"
 #include "partition/table_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Topic "orders" with `partitions`; each holds `batches` batches of 10 records. */
 static void fill(struct broker_fixture *f, uint32_t partitions, int batches)
@@ -24,8 +23,10 @@ static size_t batch_bytes(void)
     return size;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* What was produced comes back, and where the log begins and ends, in every version. */
-static void every_version_gets_the_records(void **state)
+TEST(every_version_gets_the_records)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 3);
@@ -48,7 +49,7 @@ static void every_version_gets_the_records(void **state)
 }
 
 /* From the batch that holds the offset: its head is the client's to drop. */
-static void an_offset_inside_a_batch_gives_the_whole_batch(void **state)
+TEST(an_offset_inside_a_batch_gives_the_whole_batch)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 3);
@@ -62,7 +63,7 @@ static void an_offset_inside_a_batch_gives_the_whole_batch(void **state)
 
 /* max_bytes and partition_max_bytes below a batch: the first batch of the answer comes whole
  * (KIP-74), so that a consumer always gets on. */
-static void the_first_batch_comes_whole_whatever_the_limits(void **state)
+TEST(the_first_batch_comes_whole_whatever_the_limits)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 3);
@@ -82,7 +83,7 @@ static void the_first_batch_comes_whole_whatever_the_limits(void **state)
 }
 
 /* Only the first partition gets more than its limit; the whole answer stays within max_bytes. */
-static void later_partitions_stay_within_what_is_left(void **state)
+TEST(later_partitions_stay_within_what_is_left)
 {
     struct broker_fixture *f = *state;
     fill(f, 3, 2);
@@ -104,7 +105,7 @@ static void later_partitions_stay_within_what_is_left(void **state)
 
 /* Whatever the limits are, each partition begins with a whole batch or gives nothing, and the first
  * one that has records gives some: a consumer cannot get past a part of a batch. */
-static void a_partition_begins_with_a_whole_batch_or_gives_nothing(void **state)
+TEST(a_partition_begins_with_a_whole_batch_or_gives_nothing)
 {
     struct broker_fixture *f = *state;
     fill(f, 3, 2);
@@ -134,7 +135,7 @@ static void a_partition_begins_with_a_whole_batch_or_gives_nothing(void **state)
 }
 
 /* partition_max_bytes bounds a partition that is not the first to give records. */
-static void a_partitions_own_limit_holds(void **state)
+TEST(a_partitions_own_limit_holds)
 {
     struct broker_fixture *f = *state;
     fill(f, 2, 3);
@@ -149,7 +150,7 @@ static void a_partitions_own_limit_holds(void **state)
 }
 
 /* The node's fetch.max.bytes bounds what a client may ask for. */
-static void the_nodes_own_limit_holds(void **state)
+TEST(the_nodes_own_limit_holds)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "fetch.max.bytes", "1024");
@@ -180,7 +181,7 @@ static void collect(struct fetching *fetching)
 }
 
 /* At the end of the log a Fetch waits, and an append wakes it. */
-static void an_append_wakes_a_waiting_fetch(void **state)
+TEST(an_append_wakes_a_waiting_fetch)
 {
     struct broker_fixture *f = *state;
     fill(f, 2, 1);
@@ -199,7 +200,7 @@ static void an_append_wakes_a_waiting_fetch(void **state)
 }
 
 /* min_bytes: woken, but it goes on waiting until there is enough over all partitions. */
-static void a_fetch_waits_for_min_bytes_over_all_partitions(void **state)
+TEST(a_fetch_waits_for_min_bytes_over_all_partitions)
 {
     struct broker_fixture *f = *state;
     fill(f, 2, 0);
@@ -220,7 +221,7 @@ static void a_fetch_waits_for_min_bytes_over_all_partitions(void **state)
 
 /* min_bytes beyond what the answer may hold, and a first batch beyond its partition's limit, which
  * comes whole and counts whole: neither is waited for. */
-static void what_fills_the_answer_is_enough(void **state)
+TEST(what_fills_the_answer_is_enough)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 2);
@@ -242,7 +243,7 @@ static void what_fills_the_answer_is_enough(void **state)
 }
 
 /* Nothing came: after max_wait_ms the answer is empty, not before, not an error. */
-static void a_waiting_fetch_ends_after_max_wait(void **state)
+TEST(a_waiting_fetch_ends_after_max_wait)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -262,7 +263,7 @@ static void a_waiting_fetch_ends_after_max_wait(void **state)
 }
 
 /* Too little is given after max_wait_ms rather than kept back. */
-static void after_max_wait_what_there_is_is_given(void **state)
+TEST(after_max_wait_what_there_is_is_given)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -278,7 +279,7 @@ static void after_max_wait_what_there_is_is_given(void **state)
 }
 
 /* A client that went away, or a node that stops, does not wait. */
-static void a_cancelled_fetch_is_answered_at_once(void **state)
+TEST(a_cancelled_fetch_is_answered_at_once)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -302,7 +303,7 @@ static void a_cancelled_fetch_is_answered_at_once(void **state)
 }
 
 /* The topic goes while somebody waits: said at once. */
-static void deleting_the_topic_wakes_a_waiting_fetch(void **state)
+TEST(deleting_the_topic_wakes_a_waiting_fetch)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -340,7 +341,7 @@ static void answered_with(struct broker_fixture *f, int16_t version, const char 
 }
 
 /* One partition's error is its own, ends the waiting, and leaves the others their records. */
-static void an_error_of_one_partition_is_said_at_once(void **state)
+TEST(an_error_of_one_partition_is_said_at_once)
 {
     struct broker_fixture *f = *state;
     fill(f, 2, 1);
@@ -354,7 +355,7 @@ static void an_error_of_one_partition_is_said_at_once(void **state)
 }
 
 /* Records deleted from the start are out of range. */
-static void an_offset_below_the_log_start_is_out_of_range(void **state)
+TEST(an_offset_below_the_log_start_is_out_of_range)
 {
     struct broker_fixture *f = *state;
     int64_t low_watermark;
@@ -365,7 +366,7 @@ static void an_offset_below_the_log_start_is_out_of_range(void **state)
 }
 
 /* What a client believes of the leader's epoch is held against it (KIP-320). */
-static void a_wrong_leader_epoch_is_refused(void **state)
+TEST(a_wrong_leader_epoch_is_refused)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -420,7 +421,7 @@ static void diverges(struct broker_fixture *f, int64_t offset, int32_t last_epoc
 
 /* A last epoch that ended earlier here than the client got to: told where the logs part, also when
  * its offset is beyond this log. */
-static void a_diverging_log_is_told_where(void **state)
+TEST(a_diverging_log_is_told_where)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -442,7 +443,7 @@ static void a_diverging_log_is_told_where(void **state)
 }
 
 /* read_committed gets a list of aborted transactions, empty; read_uncommitted gets none. */
-static void isolation_decides_about_aborted_transactions(void **state)
+TEST(isolation_decides_about_aborted_transactions)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -461,7 +462,7 @@ static void isolation_decides_about_aborted_transactions(void **state)
 }
 
 /* As after lists of a million aborted transactions. More of them would fail the request. */
-static void an_answer_ends_before_its_memory_does(void **state)
+TEST(an_answer_ends_before_its_memory_does)
 {
     struct broker_fixture *f = *state;
     struct fetching fetching;
@@ -479,7 +480,7 @@ static void an_answer_ends_before_its_memory_does(void **state)
 }
 
 /* No client may call itself a replica (CVE-2018-1288). */
-static void a_client_that_calls_itself_a_replica_is_refused(void **state)
+TEST(a_client_that_calls_itself_a_replica_is_refused)
 {
     struct broker_fixture *f = *state;
     fill(f, 1, 1);
@@ -497,7 +498,7 @@ static void a_client_that_calls_itself_a_replica_is_refused(void **state)
 }
 
 /* Nothing asked: an empty answer, at once. */
-static void an_empty_fetch_is_answered_at_once(void **state)
+TEST(an_empty_fetch_is_answered_at_once)
 {
     struct broker_fixture *f = *state;
     struct fetching fetching;
@@ -510,7 +511,7 @@ static void an_empty_fetch_is_answered_at_once(void **state)
 
 /* The answer was never encoded (the client is gone): what it holds of segments is given back, or
  * the teardown would find the log in use. */
-static void an_answer_nobody_takes_lets_go_of_its_records(void **state)
+TEST(an_answer_nobody_takes_lets_go_of_its_records)
 {
     struct broker_fixture *f = *state;
     fill(f, 2, 2);
@@ -524,7 +525,7 @@ static void an_answer_nobody_takes_lets_go_of_its_records(void **state)
     fetching_done(&fetching);
 }
 
-static void old_records_are_checked_only_as_far_as_they_are_sent(void **state)
+TEST(old_records_are_checked_only_as_far_as_they_are_sent)
 {
     enum { BATCHES = 4, RECORDS = 2000 };
     struct broker_fixture *f = *state;
@@ -547,35 +548,4 @@ static void old_records_are_checked_only_as_far_as_they_are_sent(void **state)
     assert_in_range(simulated_storage_counters(f->storage).bytes_read - before, 2 * sent,
                     sent + 100000 + 8192);
     fetching_done(&fetching);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_version_gets_the_records),
-        WITH_BROKER(an_offset_inside_a_batch_gives_the_whole_batch),
-        WITH_BROKER(the_first_batch_comes_whole_whatever_the_limits),
-        WITH_BROKER(later_partitions_stay_within_what_is_left),
-        WITH_BROKER(a_partition_begins_with_a_whole_batch_or_gives_nothing),
-        WITH_BROKER(a_partitions_own_limit_holds),
-        WITH_BROKER(old_records_are_checked_only_as_far_as_they_are_sent),
-        WITH_BROKER(the_nodes_own_limit_holds),
-        WITH_BROKER(an_append_wakes_a_waiting_fetch),
-        WITH_BROKER(a_fetch_waits_for_min_bytes_over_all_partitions),
-        WITH_BROKER(what_fills_the_answer_is_enough),
-        WITH_BROKER(a_waiting_fetch_ends_after_max_wait),
-        WITH_BROKER(after_max_wait_what_there_is_is_given),
-        WITH_BROKER(a_cancelled_fetch_is_answered_at_once),
-        WITH_BROKER(deleting_the_topic_wakes_a_waiting_fetch),
-        WITH_BROKER(an_error_of_one_partition_is_said_at_once),
-        WITH_BROKER(an_offset_below_the_log_start_is_out_of_range),
-        WITH_BROKER(a_wrong_leader_epoch_is_refused),
-        WITH_BROKER(a_diverging_log_is_told_where),
-        WITH_BROKER(isolation_decides_about_aborted_transactions),
-        WITH_BROKER(an_answer_ends_before_its_memory_does),
-        WITH_BROKER(a_client_that_calls_itself_a_replica_is_refused),
-        WITH_BROKER(an_empty_fetch_is_answered_at_once),
-        WITH_BROKER(an_answer_nobody_takes_lets_go_of_its_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,11 +5,10 @@
 #include "config/config_group.h"
 #include "handle/broker_fixture.h"
 #include "handle/topics/config_edit.h"
+#include "tests/test.h"
 #include "wire/api_describe_configs.h"
 #include "wire/api_incremental_alter_configs.h"
 #include "wire/api_list_config_resources.h"
-
-#include <cmocka.h>
 
 /* A null value deletes the key. */
 static void alter(struct broker_fixture *f, const char *key, const char *value, enum error expected)
@@ -41,7 +40,9 @@ static struct group_settings settings_of(struct broker_fixture *f, const char *g
     return settings;
 }
 
-static void types_and_settings_wait_for_the_level(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(types_and_settings_wait_for_the_level)
 {
     struct broker_fixture *f = *state;
     for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++)
@@ -55,7 +56,7 @@ static void types_and_settings_wait_for_the_level(void **state)
         assert_int_equal(broker_serves_groups(&f->broker, type), type != GROUP_CONSUMER);
 }
 
-static void a_groups_value_counts_within_the_nodes_bounds(void **state)
+TEST(a_groups_value_counts_within_the_nodes_bounds)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -75,7 +76,7 @@ static void a_groups_value_counts_within_the_nodes_bounds(void **state)
     assert_int_equal(settings_of(f, "jobs", GROUP_SHARE).max_size, 200);
 }
 
-static void heartbeats_stay_below_the_session(void **state)
+TEST(heartbeats_stay_below_the_session)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -86,7 +87,7 @@ static void heartbeats_stay_below_the_session(void **state)
     assert_in_range(settings_of(f, "jobs", GROUP_CONSUMER).heartbeat_interval_ms, 1, 1500);
 }
 
-static void bad_values_are_refused(void **state)
+TEST(bad_values_are_refused)
 {
     static const char *const bad[][2] = {
         {"consumer.session.timeout.ms", "44999"},
@@ -110,7 +111,7 @@ static void bad_values_are_refused(void **state)
         catalog_resource_config(f->broker.catalog, CATALOG_RESOURCE_GROUP, slice_of("jobs")));
 }
 
-static void durations_are_read(void **state)
+TEST_WITH(durations_are_read, NULL, NULL)
 {
     static const struct {
         const char *text;
@@ -125,7 +126,6 @@ static void durations_are_read(void **state)
         {"P1W", -1},        {"PT1", -1},
         {"P36500001D", -1}, {"PT99999999999999999999S", -1},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char value[64];
         int64_t ms = -1;
@@ -135,7 +135,7 @@ static void durations_are_read(void **state)
     }
 }
 
-static void share_settings_follow_the_keys(void **state)
+TEST(share_settings_follow_the_keys)
 {
     struct broker_fixture *f = *state;
     struct share_settings settings;
@@ -162,7 +162,7 @@ static void share_settings_follow_the_keys(void **state)
     assert_true(settings.dead_letter_copies && !settings.dead_letter_creates);
 }
 
-static void assignors_and_the_policy_take_kafkas_spellings(void **state)
+TEST(assignors_and_the_policy_take_kafkas_spellings)
 {
     struct broker_fixture *f = *state;
     struct group_settings settings = settings_of(f, "jobs", GROUP_CONSUMER);
@@ -176,7 +176,7 @@ static void assignors_and_the_policy_take_kafkas_spellings(void **state)
     assert_int_equal(settings.migration, GROUP_MAY_UPGRADE);
 }
 
-static void a_group_is_described_and_listed(void **state)
+TEST(a_group_is_described_and_listed)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -213,7 +213,7 @@ static void a_group_is_described_and_listed(void **state)
     exchange_done(&exchange);
 }
 
-static void the_version_rises_when_a_topic_comes_or_goes(void **state)
+TEST(the_version_rises_when_a_topic_comes_or_goes)
 {
     struct broker_fixture *f = *state;
     const struct group_catalog *catalog = &broker_group_catalog;
@@ -234,20 +234,4 @@ static void the_version_rises_when_a_topic_comes_or_goes(void **state)
     assert_true(catalog->topics_version(&f->broker) > version);
     assert_false(catalog->topic_by_id(&f->broker, &id, &topic));
     assert_false(catalog->topic_by_name(&f->broker, slice_of("orders"), &topic));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(types_and_settings_wait_for_the_level),
-        WITH_BROKER(a_groups_value_counts_within_the_nodes_bounds),
-        WITH_BROKER(heartbeats_stay_below_the_session),
-        WITH_BROKER(bad_values_are_refused),
-        cmocka_unit_test(durations_are_read),
-        WITH_BROKER(share_settings_follow_the_keys),
-        WITH_BROKER(assignors_and_the_policy_take_kafkas_spellings),
-        WITH_BROKER(a_group_is_described_and_listed),
-        WITH_BROKER(the_version_rises_when_a_topic_comes_or_goes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

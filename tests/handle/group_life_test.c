@@ -4,8 +4,7 @@
 #include "broker_fixture.h"
 
 #include "group/group.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void commit_done(struct group_commit *commit)
 {
@@ -89,8 +88,10 @@ static struct group_join join_alone(struct broker_fixture *f, struct arena *aren
     return join;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A request of which every offset is refused, for a group nobody knows, leaves nothing behind. */
-static void a_commit_of_refused_offsets_leaves_no_group(void **state)
+TEST(a_commit_of_refused_offsets_leaves_no_group)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -103,7 +104,7 @@ static void a_commit_of_refused_offsets_leaves_no_group(void **state)
 }
 
 /* Kafka keeps whatever number a client commits, also one that is no offset. */
-static void a_negative_offset_is_kept(void **state)
+TEST(a_negative_offset_is_kept)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -116,7 +117,7 @@ static void a_negative_offset_is_kept(void **state)
 }
 
 /* What was acknowledged is read back. */
-static void committed_offsets_are_read_back(void **state)
+TEST(committed_offsets_are_read_back)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -134,7 +135,7 @@ static void delete_done(struct group_delete *deletion)
 }
 
 /* A deleted group that had members stays deleted when it is read back. */
-static void a_deleted_group_does_not_come_back(void **state)
+TEST(a_deleted_group_does_not_come_back)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -161,7 +162,7 @@ static void a_deleted_group_does_not_come_back(void **state)
 }
 
 /* An empty group without offsets ends with the next check, here and in the log. */
-static void an_empty_group_without_offsets_ends(void **state)
+TEST(an_empty_group_without_offsets_ends)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -187,7 +188,7 @@ static void an_empty_group_without_offsets_ends(void **state)
 
 /* A member that is not heard of loses its place; offsets of the empty group expire after their
  * time, not before. */
-static void a_silent_member_goes_and_offsets_expire_later(void **state)
+TEST(a_silent_member_goes_and_offsets_expire_later)
 {
     struct broker_fixture *f = *state;
     wait_for_coordinator(f);
@@ -205,17 +206,4 @@ static void a_silent_member_goes_and_offsets_expire_later(void **state)
     simulated_executor_run_for(f->executor, 2000000);
     assert_int_equal(committed(f, "g"), -1);
     arena_done(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_commit_of_refused_offsets_leaves_no_group),
-        WITH_BROKER(a_negative_offset_is_kept),
-        WITH_BROKER(committed_offsets_are_read_back),
-        WITH_BROKER(a_deleted_group_does_not_come_back),
-        WITH_BROKER(an_empty_group_without_offsets_ends),
-        WITH_BROKER(a_silent_member_goes_and_offsets_expire_later),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

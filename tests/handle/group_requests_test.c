@@ -3,6 +3,7 @@
 #include "handle/broker_fixture.h"
 
 #include "group/group.h"
+#include "tests/test.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_describe_groups.h"
 #include "wire/api_find_coordinator.h"
@@ -15,7 +16,6 @@
 #include "wire/api_offset_fetch.h"
 #include "wire/api_sync_group.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { MEMBER_ID_BYTES = 128 };
@@ -99,8 +99,10 @@ static void stable(struct broker_fixture *f, char member[MEMBER_ID_BYTES])
     assert_kafka_error(sync_alone(f, member, 1), ERROR_NONE);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Up to version 3 a member joins at once; from 4 on it is given an id first (KIP-394). */
-static void a_new_member_is_given_an_id_first(void **state)
+TEST(a_new_member_is_given_an_id_first)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -114,7 +116,7 @@ static void a_new_member_is_given_an_id_first(void **state)
 }
 
 /* Heartbeat, and SyncGroup, of who is there and who is not. */
-static void members_are_known_by_id_and_generation(void **state)
+TEST(members_are_known_by_id_and_generation)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -140,7 +142,7 @@ static void members_are_known_by_id_and_generation(void **state)
 }
 
 /* Several leave in one request, each with its own answer (KIP-345); before version 3 one. */
-static void members_leave_each_with_an_answer(void **state)
+TEST(members_leave_each_with_an_answer)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -190,7 +192,7 @@ static int16_t commit_one(struct broker_fixture *f, int16_t version, const char 
 }
 
 /* Every version commits; what is not there, or says too much, is refused by itself. */
-static void offsets_are_committed_in_every_version(void **state)
+TEST(offsets_are_committed_in_every_version)
 {
     struct broker_fixture *f = *state;
     static char note[4097];
@@ -211,7 +213,7 @@ static void offsets_are_committed_in_every_version(void **state)
 }
 
 /* The older shape, one group; named partitions, and all of them with null. */
-static void offsets_of_one_group_are_fetched(void **state)
+TEST(offsets_of_one_group_are_fetched)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -244,7 +246,7 @@ static void offsets_of_one_group_are_fetched(void **state)
     }
 }
 
-static void version_1_tells_a_refusal_for_each_partition(void **state)
+TEST(version_1_tells_a_refusal_for_each_partition)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -270,7 +272,7 @@ static void version_1_tells_a_refusal_for_each_partition(void **state)
 }
 
 /* From version 8 several groups, from 10 topics by id. */
-static void offsets_of_several_groups_are_fetched(void **state)
+TEST(offsets_of_several_groups_are_fetched)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -325,7 +327,7 @@ static int16_t delete_offset(struct broker_fixture *f, const char *group, int16_
 }
 
 /* Offsets go, but not those of a topic that a member reads, and not of a group nobody knows. */
-static void offsets_are_deleted_unless_they_are_needed(void **state)
+TEST(offsets_are_deleted_unless_they_are_needed)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -353,7 +355,7 @@ static void offsets_are_deleted_unless_they_are_needed(void **state)
 /* ---- groups ---- */
 
 /* A group nobody knows is Dead without an error up to version 5, GROUP_ID_NOT_FOUND from 6 on. */
-static void groups_are_described(void **state)
+TEST(groups_are_described)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -386,7 +388,7 @@ static void groups_are_described(void **state)
 }
 
 /* A client cannot read the metadata without the protocol, which only a stable group names. */
-static void only_a_stable_group_shows_its_members_metadata(void **state)
+TEST(only_a_stable_group_shows_its_members_metadata)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -424,7 +426,7 @@ static uint32_t count_groups(struct broker_fixture *f, const char *with_state,
 }
 
 /* By state and by type, in whatever case. */
-static void groups_are_listed_by_state_and_type(void **state)
+TEST(groups_are_listed_by_state_and_type)
 {
     struct broker_fixture *f = *state;
     char member[MEMBER_ID_BYTES];
@@ -438,7 +440,7 @@ static void groups_are_listed_by_state_and_type(void **state)
 }
 
 /* Each of several has its answer; a group with members stays. */
-static void only_empty_groups_are_deleted(void **state)
+TEST(only_empty_groups_are_deleted)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -462,7 +464,7 @@ static void only_empty_groups_are_deleted(void **state)
 }
 
 /* Of groups, one or several at once; of transactions there is none, which is final. */
-static void coordinators_are_found(void **state)
+TEST(coordinators_are_found)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -493,24 +495,4 @@ static void coordinators_are_found(void **state)
             exchange_done(&exchange);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_new_member_is_given_an_id_first),
-        WITH_BROKER(members_are_known_by_id_and_generation),
-        WITH_BROKER(members_leave_each_with_an_answer),
-        WITH_BROKER(offsets_are_committed_in_every_version),
-        WITH_BROKER(offsets_of_one_group_are_fetched),
-        WITH_BROKER(version_1_tells_a_refusal_for_each_partition),
-        WITH_BROKER(offsets_of_several_groups_are_fetched),
-        WITH_BROKER(offsets_are_deleted_unless_they_are_needed),
-        WITH_BROKER(groups_are_described),
-        WITH_BROKER(only_a_stable_group_shows_its_members_metadata),
-        WITH_BROKER(groups_are_listed_by_state_and_type),
-        WITH_BROKER(only_empty_groups_are_deleted),
-        WITH_BROKER(coordinators_are_found),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,8 @@
  * over. */
 #include "group/group.h"
 #include "handle/membership_fixture.h"
+#include "tests/test.h"
 #include "wire/api_group_takeover.h"
-
-#include <cmocka.h>
 
 static void asked(struct broker_fixture *f, int32_t partition, enum error expected)
 {
@@ -24,8 +23,10 @@ static bool is_loaded(void *context)
     return !group_coordinator_loading(context);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* "Nothing is left" is said only of a partition that was loaded under the new rule. */
-static void nothing_is_said_before_the_change(void **state)
+TEST(nothing_is_said_before_the_change)
 {
     struct broker_fixture *f = *state;
     asked(f, 0, ERROR_NOT_COORDINATOR);
@@ -41,12 +42,4 @@ static void nothing_is_said_before_the_change(void **state)
     assert_true(simulated_executor_run_until(f->executor, is_loaded, f->broker.groups, 10000));
     asked(f, 0, ERROR_NONE);
     asked(f, 7, ERROR_NOT_COORDINATOR);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(nothing_is_said_before_the_change),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

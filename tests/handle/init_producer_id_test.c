@@ -2,9 +2,8 @@
 /* InitProducerId: ids that never repeat, from blocks of the quorum. */
 #include "handle/broker_fixture.h"
 #include "handle/records/producer_ids.h"
+#include "tests/test.h"
 #include "wire/api_init_producer_id.h"
-
-#include <cmocka.h>
 
 static struct init_producer_id_request *begin(struct broker_fixture *f, struct exchange *exchange,
                                               int16_t version, struct slice transactional_id)
@@ -16,8 +15,10 @@ static struct init_producer_id_request *begin(struct broker_fixture *f, struct e
     return body;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* One after the other, through the end of a block, asking the quorum once a block. */
-static void ids_never_repeat(void **state)
+TEST(ids_never_repeat)
 {
     struct broker_fixture *f = *state;
     uint32_t proposals = f->proposal_count;
@@ -34,7 +35,7 @@ static void ids_never_repeat(void **state)
 }
 
 /* Many at once wait for one block. */
-static void many_wait_for_one_block(void **state)
+TEST(many_wait_for_one_block)
 {
     struct broker_fixture *f = *state;
     static struct exchange exchanges[50];
@@ -53,7 +54,7 @@ static void many_wait_for_one_block(void **state)
 }
 
 /* A node that does not know transactions may still be in the cluster. */
-static void transactions_wait_for_the_metadata_level(void **state)
+TEST(transactions_wait_for_the_metadata_level)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -69,7 +70,7 @@ static void transactions_wait_for_the_metadata_level(void **state)
 }
 
 /* No block to be had: the client is told to try again, and later it is. */
-static void without_a_quorum_clients_try_again(void **state)
+TEST(without_a_quorum_clients_try_again)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -87,7 +88,7 @@ static void without_a_quorum_clients_try_again(void **state)
 }
 
 /* A node that stops answers who waits, also with the proposal still on its way. */
-static void whoever_waits_is_answered_at_the_end(void **state)
+TEST(whoever_waits_is_answered_at_the_end)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -100,16 +101,4 @@ static void whoever_waits_is_answered_at_the_end(void **state)
     const struct init_producer_id_response *answer = exchange_answer(&exchange);
     assert_kafka_error(answer->error_code, ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(ids_never_repeat),
-        WITH_BROKER(many_wait_for_one_block),
-        WITH_BROKER(transactions_wait_for_the_metadata_level),
-        WITH_BROKER(without_a_quorum_clients_try_again),
-        WITH_BROKER(whoever_waits_is_answered_at_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

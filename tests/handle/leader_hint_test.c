@@ -2,12 +2,11 @@
 /* Clients that ask the wrong node: NOT_LEADER_OR_FOLLOWER, and where to go instead (KIP-951). */
 #include "handle/broker_fixture.h"
 #include "handle/records/leader_hint.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
 #include "wire/api_produce.h"
-
-#include <cmocka.h>
 
 /* Partitions 1 and 2 of `orders` are led by nodes 2 and 3; partition 1 of `away` is not here. */
 static void two_topics(struct broker_fixture *f)
@@ -70,8 +69,10 @@ static void produces(struct broker_fixture *f, int16_t version, const char *topi
     exchange_done(&exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A partition whose replicas are elsewhere is not an unknown one. */
-static void a_produce_for_another_node_hears_which(void **state)
+TEST(a_produce_for_another_node_hears_which)
 {
     struct broker_fixture *f = *state;
     two_topics(f);
@@ -84,7 +85,7 @@ static void a_produce_for_another_node_hears_which(void **state)
 
 /* A replica here that follows names the leader, from the version on that has room for its address;
  * several partitions of one leader name it once. */
-static void a_fetch_for_another_node_hears_which(void **state)
+TEST(a_fetch_for_another_node_hears_which)
 {
     struct broker_fixture *f = *state;
     two_topics(f);
@@ -152,7 +153,7 @@ static void metadata_names(struct broker_fixture *f, int32_t leader, enum error 
     exchange_done(&exchange);
 }
 
-static void a_leader_without_its_lease_does_not_name_itself(void **state)
+TEST(a_leader_without_its_lease_does_not_name_itself)
 {
     struct broker_fixture *f = *state;
     two_topics(f);
@@ -169,7 +170,7 @@ static void a_leader_without_its_lease_does_not_name_itself(void **state)
 }
 
 /* As when a batch is deferred: the catalog names this node, and yet it refuses. */
-static void a_refusal_does_not_name_its_own_node(void **state)
+TEST(a_refusal_does_not_name_its_own_node)
 {
     struct broker_fixture *f = *state;
     int32_t leader = -1, epoch = -1;
@@ -200,7 +201,7 @@ static enum error lists(struct broker_fixture *f, int16_t version, const char *t
 
 /* KIP-207: a new leader does not know the end of what is committed until its followers have voted.
  */
-static void a_new_leader_does_not_guess_the_latest_offset(void **state)
+TEST(a_new_leader_does_not_guess_the_latest_offset)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -220,16 +221,4 @@ static void a_new_leader_does_not_guess_the_latest_offset(void **state)
     partition_replica_progress(partition, 2, 0, 11, 11, 0);
     assert_int_equal(lists(f, 7, "orders", &offset), ERROR_NONE);
     assert_int_equal(offset, 11);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_produce_for_another_node_hears_which),
-        WITH_BROKER(a_fetch_for_another_node_hears_which),
-        WITH_BROKER(a_leader_without_its_lease_does_not_name_itself),
-        WITH_BROKER(a_refusal_does_not_name_its_own_node),
-        WITH_BROKER(a_new_leader_does_not_guess_the_latest_offset),
-    };
-    return cmocka_run_group_tests_name("leader_hint", tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 /* ListOffsets: the markers, times, isolation, and what each partition is refused for. */
 #include "handle/produce_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 #include "wire/api_list_offsets.h"
-
-#include <cmocka.h>
 
 enum { LATEST = -1, EARLIEST = -2, MAX_TIMESTAMP = -3, LOCAL = -4, TIERED = -5, PENDING = -6 };
 
@@ -65,8 +64,10 @@ static void answers(struct listed got, int64_t offset, int64_t timestamp)
     assert_int_equal(got.timestamp, timestamp);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Earliest and latest, in every version; the timestamp is none of them. */
-static void earliest_and_latest_are_the_ends_of_the_log(void **state)
+TEST(earliest_and_latest_are_the_ends_of_the_log)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -81,7 +82,7 @@ static void earliest_and_latest_are_the_ends_of_the_log(void **state)
 }
 
 /* A log nobody wrote to begins and ends at 0. */
-static void an_empty_log_is_listed(void **state)
+TEST(an_empty_log_is_listed)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -92,7 +93,7 @@ static void an_empty_log_is_listed(void **state)
 }
 
 /* The record with the largest timestamp, the first of them, wherever it lies. */
-static void the_largest_timestamp_is_found(void **state)
+TEST(the_largest_timestamp_is_found)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -108,7 +109,7 @@ static void the_largest_timestamp_is_found(void **state)
 }
 
 /* The first record at or after a time, inside its batch; -1 behind the last. */
-static void a_time_gives_the_first_record_not_before_it(void **state)
+TEST(a_time_gives_the_first_record_not_before_it)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -126,7 +127,7 @@ static void a_time_gives_the_first_record_not_before_it(void **state)
 }
 
 /* The newer markers: earliest local is the log's start, nothing is tiered, none is pending. */
-static void markers_of_tiered_storage_are_answered(void **state)
+TEST(markers_of_tiered_storage_are_answered)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -138,7 +139,7 @@ static void markers_of_tiered_storage_are_answered(void **state)
 }
 
 /* A marker that the version does not have yet, or that never was. */
-static void an_unknown_marker_is_unsupported(void **state)
+TEST(an_unknown_marker_is_unsupported)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -155,7 +156,7 @@ static void an_unknown_marker_is_unsupported(void **state)
 }
 
 /* Without transactions read_committed ends where read_uncommitted does. */
-static void both_isolations_end_at_what_is_committed(void **state)
+TEST(both_isolations_end_at_what_is_committed)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -175,7 +176,7 @@ static void both_isolations_end_at_what_is_committed(void **state)
 }
 
 /* Unknown topics and partitions, and a leader epoch that is not this one. */
-static void other_partitions_and_epochs_are_refused(void **state)
+TEST(other_partitions_and_epochs_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -200,7 +201,7 @@ static void other_partitions_and_epochs_are_refused(void **state)
 }
 
 /* Several in one request, each with its own answer; one asked for twice is invalid both times. */
-static void partitions_of_one_request_are_answered_apart(void **state)
+TEST(partitions_of_one_request_are_answered_apart)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 3);
@@ -221,20 +222,4 @@ static void partitions_of_one_request_are_answered_apart(void **state)
     assert_kafka_error(got[3].error_code, ERROR_INVALID_REQUEST);
     assert_kafka_error(got[4].error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(earliest_and_latest_are_the_ends_of_the_log),
-        WITH_BROKER(an_empty_log_is_listed),
-        WITH_BROKER(the_largest_timestamp_is_found),
-        WITH_BROKER(a_time_gives_the_first_record_not_before_it),
-        WITH_BROKER(markers_of_tiered_storage_are_answered),
-        WITH_BROKER(an_unknown_marker_is_unsupported),
-        WITH_BROKER(both_isolations_end_at_what_is_committed),
-        WITH_BROKER(other_partitions_and_epochs_are_refused),
-        WITH_BROKER(partitions_of_one_request_are_answered_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

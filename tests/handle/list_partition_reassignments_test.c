@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ListPartitionReassignments: what moves, and nothing else. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_list_partition_reassignments.h"
-
-#include <cmocka.h>
 
 static void move(struct broker_fixture *f, const char *topic, int32_t index, int32_t to)
 {
@@ -28,8 +27,10 @@ static void make_moves(struct broker_fixture *f)
     move(f, "c", 1, 2);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* All of them, by topic. */
-static void every_move_is_listed(void **state)
+TEST(every_move_is_listed)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -56,7 +57,7 @@ static void every_move_is_listed(void **state)
 }
 
 /* Of those named, the ones that move; what is not there is passed over. */
-static void named_partitions_are_listed_if_they_move(void **state)
+TEST(named_partitions_are_listed_if_they_move)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -78,13 +79,4 @@ static void named_partitions_are_listed_if_they_move(void **state)
     assert_int_equal(answer->topics[0].partitions_count, 1);
     assert_int_equal(answer->topics[0].partitions[0].partition_index, 2);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_move_is_listed),
-        WITH_BROKER(named_partitions_are_listed_if_they_move),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

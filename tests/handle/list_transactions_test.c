@@ -2,9 +2,8 @@
 /* ListTransactions: which filters name no state, and what is listed. */
 #include "handle/broker_fixture.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_list_transactions.h"
-
-#include <cmocka.h>
 
 static struct slice filters[3];
 
@@ -23,7 +22,7 @@ static void fill(struct broker_fixture *f, struct arena *arena, void *body)
 }
 
 /* Nobody gets a transactional id, so every version lists none; a state is spelled as Kafka does. */
-static void none_are_listed(void **state)
+TEST_WITH(none_are_listed, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     for (int16_t version = 0; version <= 2; version++) {
@@ -53,21 +52,11 @@ static int16_t error_of(const void *answer)
 }
 
 /* Any allocation refused: no answer, or all of it. */
-static void refused_memory_leaves_nothing_out(void **state)
+TEST(refused_memory_leaves_nothing_out)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LIST_TRANSACTIONS,
                                   .version = 2,
                                   .prepare = nothing,
                                   .fill = fill,
                                   .error = error_of});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(none_are_listed),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests_name("list_transactions", tests, NULL, NULL);
 }

@@ -7,14 +7,13 @@
 #include "secure/oauth.h"
 #include "secure/scram_client.h"
 #include "secure/token_maker.h"
+#include "tests/test.h"
 #include "wire/api_sasl_authenticate.h"
 #include "wire/api_sasl_handshake.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 /* A connection of a client. */
 struct visit {
@@ -127,7 +126,9 @@ static enum error scram(struct visit *visit, enum sasl_mechanism mechanism, cons
     return error;
 }
 
-static void who_knows_the_password_is_let_in(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(who_knows_the_password_is_let_in)
 {
     struct broker_fixture *f = *state;
     add_user(f, "ann", SASL_SCRAM_SHA_256, "secret");
@@ -169,7 +170,7 @@ static void who_knows_the_password_is_let_in(void **state)
         (const uint8_t *)(text_), sizeof(text_) - 1                                                \
     }
 
-static void plain_goes_by_the_same_passwords(void **state)
+TEST(plain_goes_by_the_same_passwords)
 {
     struct broker_fixture *f = *state;
     add_user(f, "ann", SASL_SCRAM_SHA_256, "secret");
@@ -199,7 +200,7 @@ static void plain_goes_by_the_same_passwords(void **state)
     }
 }
 
-static void a_refusal_takes_the_same_time_whatever_the_check_took(void **state)
+TEST(a_refusal_takes_the_same_time_whatever_the_check_took)
 {
     struct broker_fixture *f = *state;
     static const struct slice messages[] = {PLAIN("\0ann\0wrong"), PLAIN("\0eve\0wrong"),
@@ -217,7 +218,7 @@ static void a_refusal_takes_the_same_time_whatever_the_check_took(void **state)
     }
 }
 
-static void an_unknown_user_has_the_iterations_of_most_users(void **state)
+TEST(an_unknown_user_has_the_iterations_of_most_users)
 {
     struct broker_fixture *f = *state;
     struct credential credential;
@@ -238,7 +239,7 @@ static void an_unknown_user_has_the_iterations_of_most_users(void **state)
 }
 
 /* A password in clear is not even asked for where others could read it. */
-static void plain_wants_encryption(void **state)
+TEST(plain_wants_encryption)
 {
     struct broker_fixture *f = *state;
     struct visit visit;
@@ -312,7 +313,7 @@ static char *token_of(struct broker_fixture *f, const struct provider *provider,
     return message;
 }
 
-static void a_token_counts_until_it_ends(void **state)
+TEST(a_token_counts_until_it_ends)
 {
     struct broker_fixture *f = *state;
     struct provider provider = provider_begin(f);
@@ -356,7 +357,7 @@ static void a_token_counts_until_it_ends(void **state)
 }
 
 /* RFC 7628: the refusal is a challenge, the client answers it by a byte, and then it has failed. */
-static void a_bad_token_is_refused_in_two_steps(void **state)
+TEST(a_bad_token_is_refused_in_two_steps)
 {
     struct broker_fixture *f = *state;
     struct provider provider = provider_begin(f);
@@ -387,7 +388,7 @@ static void a_bad_token_is_refused_in_two_steps(void **state)
     provider_end(&provider);
 }
 
-static void order_matters(void **state)
+TEST(order_matters)
 {
     struct broker_fixture *f = *state;
     struct visit visit;
@@ -415,7 +416,7 @@ static void order_matters(void **state)
 }
 
 /* KIP-368: within a time, on the same connection, the same user. */
-static void it_has_to_be_proved_again(void **state)
+TEST(it_has_to_be_proved_again)
 {
     struct broker_fixture *f = *state;
     add_user(f, "ann", SASL_SCRAM_SHA_256, "secret");
@@ -438,7 +439,7 @@ static void it_has_to_be_proved_again(void **state)
 }
 
 /* The client goes while its refusal waits. */
-static void a_refusal_can_be_given_up(void **state)
+TEST(a_refusal_can_be_given_up)
 {
     struct broker_fixture *f = *state;
     struct visit visit;
@@ -458,7 +459,7 @@ static void a_refusal_can_be_given_up(void **state)
 }
 
 /* Any allocation refused: let in or not, but never without the password. */
-static void refused_memory_lets_nobody_in(void **state)
+TEST(refused_memory_lets_nobody_in)
 {
     struct broker_fixture *f = *state;
     add_user(f, "ann", SASL_SCRAM_SHA_256, "secret");
@@ -510,7 +511,7 @@ static void remove_password(struct broker_fixture *f, const char *name, const ch
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
 }
 
-static void a_removed_password_revokes_its_logins(void **state)
+TEST(a_removed_password_revokes_its_logins)
 {
     struct broker_fixture *f = *state;
     struct visit short_hash, long_hash, other;
@@ -537,7 +538,7 @@ static void a_removed_password_revokes_its_logins(void **state)
     visit_end(&other);
 }
 
-static void a_login_under_way_fails_when_its_user_is_removed(void **state)
+TEST(a_login_under_way_fails_when_its_user_is_removed)
 {
     struct broker_fixture *f = *state;
     struct scram_client client = {
@@ -553,24 +554,4 @@ static void a_login_under_way_fails_when_its_user_is_removed(void **state)
     remove_password(f, "ann", "SCRAM-SHA-256");
     assert_int_equal(say_only(&visit, slice_of(client.final)), ERROR_SASL_AUTHENTICATION_FAILED);
     visit_end(&visit);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(who_knows_the_password_is_let_in),
-        WITH_BROKER(plain_goes_by_the_same_passwords),
-        WITH_BROKER(a_refusal_takes_the_same_time_whatever_the_check_took),
-        WITH_BROKER(an_unknown_user_has_the_iterations_of_most_users),
-        WITH_BROKER(plain_wants_encryption),
-        WITH_BROKER(a_token_counts_until_it_ends),
-        WITH_BROKER(a_bad_token_is_refused_in_two_steps),
-        WITH_BROKER(order_matters),
-        WITH_BROKER(a_removed_password_revokes_its_logins),
-        WITH_BROKER(a_login_under_way_fails_when_its_user_is_removed),
-        WITH_BROKER(it_has_to_be_proved_again),
-        WITH_BROKER(a_refusal_can_be_given_up),
-        WITH_BROKER(refused_memory_lets_nobody_in),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

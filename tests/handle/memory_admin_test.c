@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Memory that runs out while topics, configurations and the cluster are looked at and changed. */
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_alter_configs.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_create_partitions.h"
@@ -13,8 +14,6 @@
 #include "wire/api_list_config_resources.h"
 #include "wire/api_metadata.h"
 #include "wire/api_restore_topic.h"
-
-#include <cmocka.h>
 
 static void topics(struct broker_fixture *f)
 {
@@ -41,9 +40,8 @@ static int16_t metadata_error(const void *answer)
     return 0;
 }
 
-static void metadata_of_all_topics_survives(void **state)
+TEST(metadata_of_all_topics_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_METADATA,
                                   .version = 12,
                                   .prepare = topics,
@@ -61,9 +59,8 @@ static void fill_metadata_new(struct broker_fixture *f, struct arena *arena, voi
     request->topics[1].name = slice_of("new");
 }
 
-static void metadata_that_makes_a_topic_survives(void **state)
+TEST(metadata_that_makes_a_topic_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_METADATA,
                                   .version = 12,
                                   .prepare = topics,
@@ -105,9 +102,8 @@ static int16_t create_error(const void *answer)
     return 0;
 }
 
-static void create_topics_survives(void **state)
+TEST(create_topics_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_CREATE_TOPICS,
                                   .version = 7,
                                   .prepare = topics,
@@ -121,9 +117,8 @@ static void fill_validate(struct broker_fixture *f, struct arena *arena, void *b
     ((struct create_topics_request *)body)->validate_only = true;
 }
 
-static void a_validated_creation_survives(void **state)
+TEST(a_validated_creation_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_CREATE_TOPICS,
                                   .version = 7,
                                   .prepare = topics,
@@ -149,9 +144,8 @@ static int16_t delete_error(const void *answer)
                                                   : response->responses[1].error_code;
 }
 
-static void delete_topics_survives(void **state)
+TEST(delete_topics_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DELETE_TOPICS,
                                   .version = 6,
                                   .prepare = topics,
@@ -182,9 +176,8 @@ static int16_t restore_error(const void *answer)
     return ((const struct restore_topic_response *)answer)->error_code;
 }
 
-static void restore_topic_survives(void **state)
+TEST(restore_topic_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_RESTORE_TOPIC,
                                   .by_node = true,
                                   .prepare = topic_in_trash,
@@ -212,9 +205,8 @@ static int16_t create_partitions_error(const void *answer)
                                                 : response->results[1].error_code;
 }
 
-static void create_partitions_survives(void **state)
+TEST(create_partitions_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_CREATE_PARTITIONS,
                                   .version = 3,
                                   .prepare = topics,
@@ -240,9 +232,8 @@ static int16_t describe_partitions_error(const void *answer)
 }
 
 /* With a cursor to go on from. */
-static void describe_topic_partitions_survives(void **state)
+TEST(describe_topic_partitions_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_TOPIC_PARTITIONS,
                                   .version = 0,
                                   .prepare = topics,
@@ -275,9 +266,8 @@ static int16_t describe_configs_error(const void *answer)
                                                 : response->results[1].error_code;
 }
 
-static void describe_configs_survives(void **state)
+TEST(describe_configs_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_CONFIGS,
                                   .version = 4,
                                   .prepare = topics,
@@ -309,9 +299,8 @@ static int16_t alter_error(const void *answer)
                                                   : response->responses[1].error_code;
 }
 
-static void alter_configs_survives(void **state)
+TEST(alter_configs_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ALTER_CONFIGS,
                                   .version = 2,
                                   .prepare = topics,
@@ -345,9 +334,8 @@ static int16_t incremental_error(const void *answer)
                                                   : response->responses[1].error_code;
 }
 
-static void incremental_alter_configs_survives(void **state)
+TEST(incremental_alter_configs_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_INCREMENTAL_ALTER_CONFIGS,
                                   .version = 1,
                                   .prepare = topics,
@@ -368,9 +356,8 @@ static int16_t list_resources_error(const void *answer)
     return response->error_code;
 }
 
-static void list_config_resources_survives(void **state)
+TEST(list_config_resources_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LIST_CONFIG_RESOURCES,
                                   .version = 1,
                                   .prepare = topics,
@@ -399,9 +386,8 @@ static int16_t cluster_error(const void *answer)
     return response->error_code;
 }
 
-static void describe_cluster_survives(void **state)
+TEST(describe_cluster_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_CLUSTER,
                                   .version = 2,
                                   .prepare = nodes,
@@ -424,30 +410,8 @@ static int16_t versions_error(const void *answer)
     return response->error_code;
 }
 
-static void api_versions_survives(void **state)
+TEST(api_versions_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){
         .key = API_API_VERSIONS, .version = 3, .fill = fill_versions, .error = versions_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(metadata_of_all_topics_survives),
-        cmocka_unit_test(metadata_that_makes_a_topic_survives),
-        cmocka_unit_test(create_topics_survives),
-        cmocka_unit_test(a_validated_creation_survives),
-        cmocka_unit_test(delete_topics_survives),
-        cmocka_unit_test(restore_topic_survives),
-        cmocka_unit_test(create_partitions_survives),
-        cmocka_unit_test(describe_topic_partitions_survives),
-        cmocka_unit_test(describe_configs_survives),
-        cmocka_unit_test(alter_configs_survives),
-        cmocka_unit_test(incremental_alter_configs_survives),
-        cmocka_unit_test(list_config_resources_survives),
-        cmocka_unit_test(describe_cluster_survives),
-        cmocka_unit_test(api_versions_survives),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

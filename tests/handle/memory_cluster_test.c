@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests about leaders, replicas and nodes, with every allocation refused. */
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_alter_partition_reassignments.h"
 #include "wire/api_describe_quorum.h"
 #include "wire/api_elect_leaders.h"
 #include "wire/api_list_partition_reassignments.h"
 #include "wire/api_unregister_broker.h"
 #include "wire/api_update_features.h"
-
-#include <cmocka.h>
 
 static void orders(struct broker_fixture *f)
 {
@@ -44,9 +43,8 @@ static int16_t elect_error(const void *answer)
     return response->error_code;
 }
 
-static void elections_survive(void **state)
+TEST(elections_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ELECT_LEADERS,
                                   .version = 2,
                                   .prepare = orders,
@@ -83,9 +81,8 @@ static int16_t reassign_error(const void *answer)
     return first != 0 ? first : response->responses[0].partitions[1].error_code;
 }
 
-static void reassignments_survive(void **state)
+TEST(reassignments_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ALTER_PARTITION_REASSIGNMENTS,
                                   .version = 1,
                                   .prepare = orders,
@@ -118,9 +115,8 @@ static int16_t list_error(const void *answer)
     return response->error_code;
 }
 
-static void listings_survive(void **state)
+TEST(listings_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LIST_PARTITION_REASSIGNMENTS,
                                   .version = 0,
                                   .prepare = moving,
@@ -142,9 +138,8 @@ static int16_t unregister_error(const void *answer)
     return response->error_code;
 }
 
-static void unregistrations_survive(void **state)
+TEST(unregistrations_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_UNREGISTER_BROKER,
                                   .version = 0,
                                   .prepare = orders,
@@ -168,9 +163,8 @@ static int16_t features_error(const void *answer)
     return ((const struct update_features_response *)answer)->error_code;
 }
 
-static void feature_updates_survive(void **state)
+TEST(feature_updates_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){
         .key = API_UPDATE_FEATURES, .version = 1, .fill = fill_features, .error = features_error});
 }
@@ -192,19 +186,8 @@ static int16_t quorum_error(const void *answer)
     return ((const struct describe_quorum_response *)answer)->topics[0].partitions[0].error_code;
 }
 
-static void quorum_descriptions_survive(void **state)
+TEST(quorum_descriptions_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){
         .key = API_DESCRIBE_QUORUM, .version = 2, .fill = fill_quorum, .error = quorum_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(elections_survive),       cmocka_unit_test(reassignments_survive),
-        cmocka_unit_test(listings_survive),        cmocka_unit_test(unregistrations_survive),
-        cmocka_unit_test(feature_updates_survive), cmocka_unit_test(quorum_descriptions_survive),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

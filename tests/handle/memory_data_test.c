@@ -2,6 +2,7 @@
 /* Memory that runs out while records are written, read and looked up. */
 #include "handle/memory_sweep.h"
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 #include "wire/api_delete_records.h"
 #include "wire/api_describe_log_dirs.h"
 #include "wire/api_describe_producers.h"
@@ -10,8 +11,6 @@
 #include "wire/api_list_offsets.h"
 #include "wire/api_offset_for_leader_epoch.h"
 #include "wire/api_produce.h"
-
-#include <cmocka.h>
 
 /* Topic "orders" of two partitions, in the first of which are 10 records of producer 3. */
 static void some_records(struct broker_fixture *f)
@@ -59,9 +58,8 @@ static int16_t produce_error(const void *answer)
 }
 
 /* By the direct way, to a log not there yet. */
-static void produce_survives(void **state)
+TEST(produce_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_PRODUCE,
                                   .version = 9,
                                   .prepare = empty_topic,
@@ -70,9 +68,8 @@ static void produce_survives(void **state)
 }
 
 /* By way of admit and prepare. */
-static void produce_in_both_steps_survives(void **state)
+TEST(produce_in_both_steps_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_PRODUCE,
                                   .version = 9,
                                   .by_both_steps = true,
@@ -88,9 +85,8 @@ static void compressed_topic(struct broker_fixture *f)
 }
 
 /* With the batch compressed anew. */
-static void produce_that_compresses_survives(void **state)
+TEST(produce_that_compresses_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_PRODUCE,
                                   .version = 9,
                                   .by_both_steps = true,
@@ -133,9 +129,8 @@ static int16_t fetch_error(const void *answer)
 }
 
 /* Records, at once. */
-static void fetch_survives(void **state)
+TEST(fetch_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_FETCH,
                                   .version = 12,
                                   .prepare = some_records,
@@ -144,9 +139,8 @@ static void fetch_survives(void **state)
 }
 
 /* Nothing there: parked, then an empty answer. */
-static void a_parked_fetch_survives(void **state)
+TEST(a_parked_fetch_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_FETCH,
                                   .version = 12,
                                   .prepare = empty_topic,
@@ -168,9 +162,8 @@ static int16_t session_error(const void *answer)
 }
 
 /* With a session to be made. */
-static void a_session_fetch_survives(void **state)
+TEST(a_session_fetch_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_FETCH,
                                   .version = 12,
                                   .prepare = some_records,
@@ -206,9 +199,8 @@ static int16_t list_offsets_error(const void *answer)
     return 0;
 }
 
-static void list_offsets_survives(void **state)
+TEST(list_offsets_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LIST_OFFSETS,
                                   .version = 7,
                                   .prepare = some_records,
@@ -235,9 +227,8 @@ static int16_t leader_epoch_error(const void *answer)
     return response->topics[0].partitions[0].error_code;
 }
 
-static void offset_for_leader_epoch_survives(void **state)
+TEST(offset_for_leader_epoch_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_OFFSET_FOR_LEADER_EPOCH,
                                   .version = 4,
                                   .prepare = empty_topic,
@@ -268,9 +259,8 @@ static int16_t delete_records_error(const void *answer)
                : response->topics[0].partitions[1].error_code;
 }
 
-static void delete_records_survives(void **state)
+TEST(delete_records_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DELETE_RECORDS,
                                   .version = 2,
                                   .prepare = some_records,
@@ -292,9 +282,8 @@ static int16_t describe_log_dirs_error(const void *answer)
 }
 
 /* A version that does not tell the free space, which a log made meanwhile changes. */
-static void describe_log_dirs_survives(void **state)
+TEST(describe_log_dirs_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_LOG_DIRS,
                                   .version = 3,
                                   .prepare = some_records,
@@ -323,9 +312,8 @@ static int16_t describe_producers_error(const void *answer)
                : response->topics[0].partitions[1].error_code;
 }
 
-static void describe_producers_survives(void **state)
+TEST(describe_producers_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_PRODUCERS,
                                   .version = 0,
                                   .prepare = some_records,
@@ -346,30 +334,10 @@ static int16_t init_producer_id_error(const void *answer)
     return response->error_code;
 }
 
-static void init_producer_id_survives(void **state)
+TEST(init_producer_id_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_INIT_PRODUCER_ID,
                                   .version = 4,
                                   .fill = fill_init_producer_id,
                                   .error = init_producer_id_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(produce_survives),
-        cmocka_unit_test(produce_in_both_steps_survives),
-        cmocka_unit_test(produce_that_compresses_survives),
-        cmocka_unit_test(fetch_survives),
-        cmocka_unit_test(a_parked_fetch_survives),
-        cmocka_unit_test(a_session_fetch_survives),
-        cmocka_unit_test(list_offsets_survives),
-        cmocka_unit_test(offset_for_leader_epoch_survives),
-        cmocka_unit_test(delete_records_survives),
-        cmocka_unit_test(describe_log_dirs_survives),
-        cmocka_unit_test(describe_producers_survives),
-        cmocka_unit_test(init_producer_id_survives),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

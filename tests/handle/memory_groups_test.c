@@ -2,6 +2,7 @@
 /* Memory that runs out while groups are served. */
 #include "group/group.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_describe_groups.h"
 #include "wire/api_find_coordinator.h"
@@ -13,8 +14,6 @@
 #include "wire/api_offset_delete.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_sync_group.h"
-
-#include <cmocka.h>
 
 static bool coordinates(void *context)
 {
@@ -81,9 +80,8 @@ static int16_t join_error(const void *answer)
     return response->error_code;
 }
 
-static void join_group_survives(void **state)
+TEST(join_group_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_JOIN_GROUP,
                                   .version = 3,
                                   .prepare = coordinator,
@@ -116,9 +114,8 @@ static int16_t sync_error(const void *answer)
     return response->error_code;
 }
 
-static void sync_group_survives(void **state)
+TEST(sync_group_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_SYNC_GROUP,
                                   .version = 3,
                                   .prepare = joined,
@@ -180,9 +177,8 @@ static int16_t heartbeat_error(const void *answer)
     return response->error_code;
 }
 
-static void heartbeat_survives(void **state)
+TEST(heartbeat_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_HEARTBEAT,
                                   .version = 3,
                                   .prepare = stable,
@@ -205,9 +201,8 @@ static int16_t leave_error(const void *answer)
     return response->error_code != 0 ? response->error_code : response->members[0].error_code;
 }
 
-static void leave_group_survives(void **state)
+TEST(leave_group_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LEAVE_GROUP,
                                   .version = 4,
                                   .prepare = stable,
@@ -225,9 +220,8 @@ static int16_t commit_error(const void *answer)
                : response->topics[0].partitions[1].error_code;
 }
 
-static void offset_commit_survives(void **state)
+TEST(offset_commit_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_OFFSET_COMMIT,
                                   .version = 8,
                                   .prepare = coordinator,
@@ -253,9 +247,8 @@ static int16_t offset_fetch_error(const void *answer)
 }
 
 /* All offsets of the group. */
-static void offset_fetch_survives(void **state)
+TEST(offset_fetch_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_OFFSET_FETCH,
                                   .version = 9,
                                   .prepare = committed,
@@ -282,9 +275,8 @@ static int16_t offset_fetch_named_error(const void *answer)
 }
 
 /* Named partitions, by the older form. */
-static void an_offset_fetch_by_name_survives(void **state)
+TEST(an_offset_fetch_by_name_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_OFFSET_FETCH,
                                   .version = 7,
                                   .prepare = committed,
@@ -311,9 +303,8 @@ static int16_t offset_delete_error(const void *answer)
                                      : response->topics[0].partitions[0].error_code;
 }
 
-static void offset_delete_survives(void **state)
+TEST(offset_delete_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_OFFSET_DELETE,
                                   .version = 0,
                                   .prepare = committed,
@@ -344,9 +335,8 @@ static int16_t describe_error(const void *answer)
     return response->groups[0].error_code;
 }
 
-static void describe_groups_survives(void **state)
+TEST(describe_groups_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DESCRIBE_GROUPS,
                                   .version = 5,
                                   .prepare = stable,
@@ -367,9 +357,8 @@ static int16_t list_error(const void *answer)
     return response->error_code;
 }
 
-static void list_groups_survives(void **state)
+TEST(list_groups_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_LIST_GROUPS,
                                   .version = 5,
                                   .prepare = stable,
@@ -391,9 +380,8 @@ static int16_t delete_error(const void *answer)
     return response->results[0].error_code;
 }
 
-static void delete_groups_survives(void **state)
+TEST(delete_groups_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_DELETE_GROUPS,
                                   .version = 2,
                                   .prepare = committed,
@@ -415,31 +403,11 @@ static int16_t find_error(const void *answer)
     return response->coordinators[0].error_code;
 }
 
-static void find_coordinator_survives(void **state)
+TEST(find_coordinator_survives)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_FIND_COORDINATOR,
                                   .version = 4,
                                   .prepare = coordinator,
                                   .fill = fill_find,
                                   .error = find_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(join_group_survives),
-        cmocka_unit_test(sync_group_survives),
-        cmocka_unit_test(heartbeat_survives),
-        cmocka_unit_test(leave_group_survives),
-        cmocka_unit_test(offset_commit_survives),
-        cmocka_unit_test(offset_fetch_survives),
-        cmocka_unit_test(an_offset_fetch_by_name_survives),
-        cmocka_unit_test(offset_delete_survives),
-        cmocka_unit_test(describe_groups_survives),
-        cmocka_unit_test(list_groups_survives),
-        cmocka_unit_test(delete_groups_survives),
-        cmocka_unit_test(find_coordinator_survives),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

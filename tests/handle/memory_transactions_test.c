@@ -3,9 +3,8 @@
 #include "handle/copier_fixture.h"
 #include "handle/memory_sweep.h"
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 #include "wire/api_write_txn_markers.h"
-
-#include <cmocka.h>
 
 static struct copier copier; /* Of the broker that was prepared last. */
 
@@ -53,9 +52,8 @@ static int16_t produce_error(const void *answer)
 }
 
 /* The first records of a transaction: its coordinator is asked to add the partition. */
-static void the_first_records_survive(void **state)
+TEST(the_first_records_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_PRODUCE,
                                   .version = 12,
                                   .by_both_steps = true,
@@ -64,9 +62,8 @@ static void the_first_records_survive(void **state)
                                   .error = produce_error});
 }
 
-static void more_records_survive(void **state)
+TEST(more_records_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_PRODUCE,
                                   .version = 12,
                                   .prepare = an_open_transaction,
@@ -97,22 +94,11 @@ static int16_t markers_error(const void *answer)
     return response->markers[0].topics[0].partitions[0].error_code;
 }
 
-static void markers_survive(void **state)
+TEST(markers_survive)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_WRITE_TXN_MARKERS,
                                   .version = 1,
                                   .prepare = an_open_transaction,
                                   .fill = fill_markers,
                                   .error = markers_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_records_survive),
-        cmocka_unit_test(more_records_survive),
-        cmocka_unit_test(markers_survive),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Metadata: which topics are told of, which are made, and where this node says it is. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_metadata.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 struct asking {
@@ -43,8 +43,10 @@ static void asking_done(struct asking *asking)
     exchange_done(&asking->exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* null is all topics, an empty list none; in version 0 an empty list is all. */
-static void null_is_all_topics_and_empty_none(void **state)
+TEST(null_is_all_topics_and_empty_none)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "a", 2);
@@ -69,7 +71,7 @@ static void null_is_all_topics_and_empty_none(void **state)
 }
 
 /* This node's address is that of the listener asked; the cluster and its controller have names. */
-static void the_node_is_where_it_was_asked(void **state)
+TEST(the_node_is_where_it_was_asked)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -92,7 +94,7 @@ static void the_node_is_where_it_was_asked(void **state)
 }
 
 /* Each partition with its leader, epoch, replicas and in-sync replicas. */
-static void partitions_are_told_with_their_replicas(void **state)
+TEST(partitions_are_told_with_their_replicas)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -141,7 +143,7 @@ static void replicated_topic(struct broker_fixture *f)
 }
 
 /* A node that is not heard of is not told of, and its replicas are offline. */
-static void replicas_of_a_fenced_node_are_offline(void **state)
+TEST(replicas_of_a_fenced_node_are_offline)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -161,7 +163,7 @@ static void replicas_of_a_fenced_node_are_offline(void **state)
 }
 
 /* By id (KIP-516): the name comes with it; an id nobody has is UNKNOWN_TOPIC_ID without a name. */
-static void topics_are_found_by_id(void **state)
+TEST(topics_are_found_by_id)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -185,7 +187,7 @@ static void topics_are_found_by_id(void **state)
 }
 
 /* Ids are told from version 10 on. */
-static void ids_are_told_with_names(void **state)
+TEST(ids_are_told_with_names)
 {
     struct broker_fixture *f = *state;
     struct uuid id = fixture_topic(f, "orders", 1)->id;
@@ -200,7 +202,7 @@ static void ids_are_told_with_names(void **state)
 }
 
 /* Asking for a topic makes it, and the answer has it already; before version 4 always. */
-static void an_unknown_topic_is_made(void **state)
+TEST(an_unknown_topic_is_made)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -234,7 +236,7 @@ static void not_made(struct broker_fixture *f, const char *name, bool allow, enu
 }
 
 /* Not when the client, the node, or the name says no. */
-static void a_topic_is_not_made_when_anyone_objects(void **state)
+TEST(a_topic_is_not_made_when_anyone_objects)
 {
     struct broker_fixture *f = *state;
     not_made(f, "new", false, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -249,7 +251,7 @@ static void a_topic_is_not_made_when_anyone_objects(void **state)
 }
 
 /* No quorum to make it: said as unknown, and the client asks again. */
-static void a_topic_that_cannot_be_made_is_unknown(void **state)
+TEST(a_topic_that_cannot_be_made_is_unknown)
 {
     struct broker_fixture *f = *state;
     f->proposer_error = ERROR_NOT_CONTROLLER;
@@ -257,7 +259,7 @@ static void a_topic_that_cannot_be_made_is_unknown(void **state)
 }
 
 /* One request makes a hundred topics at most: the others are unknown (no flood of topics). */
-static void one_request_makes_a_hundred_topics_at_most(void **state)
+TEST(one_request_makes_a_hundred_topics_at_most)
 {
     struct broker_fixture *f = *state;
     static struct asking asking;
@@ -279,7 +281,7 @@ static void one_request_makes_a_hundred_topics_at_most(void **state)
 }
 
 /* The offsets topic is made as such, and is internal. */
-static void the_offsets_topic_is_made_with_its_own_settings(void **state)
+TEST(the_offsets_topic_is_made_with_its_own_settings)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -300,7 +302,7 @@ static void the_offsets_topic_is_made_with_its_own_settings(void **state)
 
 /* Without an authorizer everything that a resource allows, where the client asks; else INT32_MIN.
  */
-static void authorized_operations_are_told_when_asked(void **state)
+TEST(authorized_operations_are_told_when_asked)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -326,7 +328,7 @@ static void authorized_operations_are_told_when_asked(void **state)
 }
 
 /* The same topic twice: answered twice, made once. */
-static void a_topic_asked_twice_is_made_once(void **state)
+TEST(a_topic_asked_twice_is_made_once)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -339,24 +341,4 @@ static void a_topic_asked_twice_is_made_once(void **state)
         assert_kafka_error(asking.answer->topics[i].error_code, ERROR_NONE);
     asking_done(&asking);
     assert_int_equal(catalog_topic_count(f->broker.catalog), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(null_is_all_topics_and_empty_none),
-        WITH_BROKER(the_node_is_where_it_was_asked),
-        WITH_BROKER(partitions_are_told_with_their_replicas),
-        WITH_BROKER(replicas_of_a_fenced_node_are_offline),
-        WITH_BROKER(topics_are_found_by_id),
-        WITH_BROKER(ids_are_told_with_names),
-        WITH_BROKER(an_unknown_topic_is_made),
-        WITH_BROKER(a_topic_is_not_made_when_anyone_objects),
-        WITH_BROKER(a_topic_that_cannot_be_made_is_unknown),
-        WITH_BROKER(one_request_makes_a_hundred_topics_at_most),
-        WITH_BROKER(the_offsets_topic_is_made_with_its_own_settings),
-        WITH_BROKER(authorized_operations_are_told_when_asked),
-        WITH_BROKER(a_topic_asked_twice_is_made_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,12 +5,12 @@
 
 #include "handle/broker_fixture.h"
 #include "handle/records/leader_hint.h"
+#include "tests/test.h"
 #include "wire/api_describe_cluster.h"
 #include "wire/api_describe_topic_partitions.h"
 #include "wire/api_find_coordinator.h"
 #include "wire/api_metadata.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 /* Nodes 2 and 3 are inside and outside; node 4 is inside only. */
@@ -33,9 +33,11 @@ static void make_cluster(struct broker_fixture *f)
     fixture_add_node(f, 4);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Before the nodes have told anything, as in a cluster that is being upgraded, a node is where the
  * others reach it. */
-static void without_listeners_a_node_has_one_address(void **state)
+TEST(without_listeners_a_node_has_one_address)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -76,7 +78,7 @@ static void metadata_names(struct broker_fixture *f, int16_t version, const char
 }
 
 /* A node without such a listener is not there for these clients (Kafka's KRaftMetadataCache). */
-static void metadata_tells_of_the_listener_asked(void **state)
+TEST(metadata_tells_of_the_listener_asked)
 {
     struct broker_fixture *f = *state;
     make_cluster(f);
@@ -94,7 +96,7 @@ static void metadata_tells_of_the_listener_asked(void **state)
     metadata_names(f, 12, "ELSEWHERE", "", 1, ERROR_LISTENER_NOT_FOUND);
 }
 
-static void the_cluster_and_its_partitions_too(void **state)
+TEST(the_cluster_and_its_partitions_too)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -118,7 +120,7 @@ static void the_cluster_and_its_partitions_too(void **state)
 }
 
 /* Hints of Produce and Fetch (KIP-951) come from one place. */
-static void a_leader_is_hinted_at_there(void **state)
+TEST(a_leader_is_hinted_at_there)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -138,7 +140,7 @@ static void a_leader_is_hinted_at_there(void **state)
 }
 
 /* The partitions of __consumer_offsets are led by node 3. */
-static void a_coordinator_is_found_there(void **state)
+TEST(a_coordinator_is_found_there)
 {
     struct broker_fixture *f = *state;
     make_cluster(f);
@@ -164,16 +166,4 @@ static void a_coordinator_is_found_there(void **state)
         assert_slice(answer->host, i == 0 ? "outside" : "");
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(without_listeners_a_node_has_one_address),
-        WITH_BROKER(metadata_tells_of_the_listener_asked),
-        WITH_BROKER(the_cluster_and_its_partitions_too),
-        WITH_BROKER(a_leader_is_hinted_at_there),
-        WITH_BROKER(a_coordinator_is_found_there),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

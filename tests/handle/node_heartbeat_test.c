@@ -2,8 +2,7 @@
 /* NodeHeartbeat: what the controller hears and says. */
 #include "handle/cluster/cluster_view.h"
 #include "handle/membership_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct node_heartbeat_request *begin(struct broker_fixture *f, struct exchange *exchange)
 {
@@ -14,8 +13,10 @@ static struct node_heartbeat_request *begin(struct broker_fixture *f, struct exc
     return body;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The controller's opinion, its position and its clock are the answer. */
-static void the_controllers_opinion_is_the_answer(void **state)
+TEST(the_controllers_opinion_is_the_answer)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -46,7 +47,7 @@ static void the_controllers_opinion_is_the_answer(void **state)
 }
 
 /* Refusals come with the leader's id; without a controller nobody is heard. */
-static void refusals_name_the_leader(void **state)
+TEST(refusals_name_the_leader)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -70,7 +71,7 @@ static void refusals_name_the_leader(void **state)
 }
 
 /* A node gives signs of life for itself only. */
-static void a_beat_in_anothers_name_is_refused(void **state)
+TEST(a_beat_in_anothers_name_is_refused)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -84,7 +85,7 @@ static void a_beat_in_anothers_name_is_refused(void **state)
 }
 
 /* Asked for, what was heard of all nodes comes with it; of a node never heard of nothing. */
-static void all_nodes_are_told_of_on_request(void **state)
+TEST(all_nodes_are_told_of_on_request)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -110,7 +111,7 @@ static void all_nodes_are_told_of_on_request(void **state)
 }
 
 /* Each refused allocation closes the connection, or costs nothing. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -126,16 +127,4 @@ static void every_refused_allocation_is_survived(void **state)
         assert_true(answer == NULL || answer->nodes_count == 1);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_controllers_opinion_is_the_answer),
-        WITH_BROKER(refusals_name_the_leader),
-        WITH_BROKER(a_beat_in_anothers_name_is_refused),
-        WITH_BROKER(all_nodes_are_told_of_on_request),
-        WITH_BROKER(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,9 @@
 /* NodeJoin: what a node that wants in is told. */
 #include "handle/membership_fixture.h"
 #include "handle/nodes/peer_door.h"
+#include "tests/test.h"
 #include "wire/api_node_join.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static struct node_join_request *begin(struct broker_fixture *f, struct exchange *exchange)
@@ -19,8 +19,10 @@ static struct node_join_request *begin(struct broker_fixture *f, struct exchange
     return body;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A guest is taken in: its id, the cluster's, and where everybody is. */
-static void a_guest_is_taken_in(void **state)
+TEST(a_guest_is_taken_in)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -49,7 +51,7 @@ static void a_guest_is_taken_in(void **state)
 }
 
 /* Refusals say why; one without a reason says what the error means. */
-static void a_refusal_says_why(void **state)
+TEST(a_refusal_says_why)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -80,7 +82,7 @@ static void a_refusal_says_why(void **state)
 }
 
 /* Nothing that a registration cannot hold, or that is no address, reaches the controller. */
-static void nonsense_is_refused(void **state)
+TEST(nonsense_is_refused)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -109,7 +111,7 @@ static void nonsense_is_refused(void **state)
 }
 
 /* A node in no cluster takes nobody in, and clients are turned away. */
-static void who_cannot_take_in_says_so(void **state)
+TEST(who_cannot_take_in_says_so)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -130,7 +132,7 @@ static void who_cannot_take_in_says_so(void **state)
 }
 
 /* Each refused allocation closes the connection, or costs nothing. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -145,16 +147,4 @@ static void every_refused_allocation_is_survived(void **state)
         assert_true(answer == NULL || (answer->node_id == 7 && answer->members_count == 1));
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_guest_is_taken_in),
-        WITH_BROKER(a_refusal_says_why),
-        WITH_BROKER(nonsense_is_refused),
-        WITH_BROKER(who_cannot_take_in_says_so),
-        WITH_BROKER(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,9 +4,8 @@
 #include "log/append_fixture.h"
 #include "partition/table_fixture.h"
 #include "record/build.h"
+#include "tests/test.h"
 #include "wire/api_offset_for_leader_epoch.h"
-
-#include <cmocka.h>
 
 static struct offset_for_leader_epoch_response_epoch_end_offset
 ask(struct broker_fixture *f, int16_t version, const char *topic, int32_t partition,
@@ -57,9 +56,11 @@ static void ends(struct broker_fixture *f, int32_t epoch, int32_t expected_epoch
     }
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* An epoch ends where the next began; one that never was gives the one before it; the present one
  * ends with the log; a later one is not known. */
-static void an_epoch_ends_where_the_next_begins(void **state)
+TEST(an_epoch_ends_where_the_next_begins)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -75,7 +76,7 @@ static void an_epoch_ends_where_the_next_begins(void **state)
 }
 
 /* Before its first record the present epoch ends at the log's end already. */
-static void the_present_epoch_needs_no_record(void **state)
+TEST(the_present_epoch_needs_no_record)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -87,7 +88,7 @@ static void the_present_epoch_needs_no_record(void **state)
 }
 
 /* The asker's idea of who leads is held against the leader's. */
-static void a_wrong_current_epoch_is_refused(void **state)
+TEST(a_wrong_current_epoch_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -101,7 +102,7 @@ static void a_wrong_current_epoch_is_refused(void **state)
 }
 
 /* Partitions that are not here. */
-static void other_partitions_are_unknown(void **state)
+TEST(other_partitions_are_unknown)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -110,7 +111,7 @@ static void other_partitions_are_unknown(void **state)
     assert_kafka_error(ask(f, 4, "missing", 0, -1, 0).error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-static void offsets_that_compaction_removed_are_no_truncation(void **state)
+TEST(offsets_that_compaction_removed_are_no_truncation)
 {
     struct broker_fixture *f = *state;
     const struct catalog_topic *topic = fixture_topic(f, "orders", 1);
@@ -138,16 +139,4 @@ static void offsets_that_compaction_removed_are_no_truncation(void **state)
     lead_again(f, 3);
     ends(f, 0, 0, 10);
     ends(f, 2, 2, 11);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(an_epoch_ends_where_the_next_begins),
-        WITH_BROKER(the_present_epoch_needs_no_record),
-        WITH_BROKER(a_wrong_current_epoch_is_refused),
-        WITH_BROKER(offsets_that_compaction_removed_are_no_truncation),
-        WITH_BROKER(other_partitions_are_unknown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

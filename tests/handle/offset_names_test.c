@@ -3,8 +3,7 @@
 #include "handle/groups/offset_names.h"
 
 #include "handle/broker_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct slice kept_for(const struct broker_fixture *f, const char *name)
 {
@@ -26,7 +25,9 @@ static void restore(struct broker_fixture *f, const struct uuid *id, const char 
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
 }
 
-static void a_topic_keeps_its_offsets_whatever_it_is_called(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_topic_keeps_its_offsets_whatever_it_is_called)
 {
     struct broker_fixture *f = *state;
     const struct catalog *catalog = f->broker.catalog;
@@ -53,18 +54,9 @@ static void a_topic_keeps_its_offsets_whatever_it_is_called(void **state)
 }
 
 /* Offsets that Apache Kafka left for a topic that is gone are shown as they are. */
-static void what_no_topic_has_keeps_its_name(void **state)
+TEST(what_no_topic_has_keeps_its_name)
 {
     struct broker_fixture *f = *state;
     assert_slice(kept_for(f, "gone"), "gone");
     assert_slice(offsets_topic_name(f->broker.catalog, slice_of("gone")), "gone");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_topic_keeps_its_offsets_whatever_it_is_called),
-        WITH_BROKER(what_no_topic_has_keeps_its_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,12 +4,11 @@
 
 #include "base/monitor.h"
 #include "handle/handlers.h"
+#include "tests/test.h"
 #include "wire/api_cluster_query.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_peer_hello.h"
 #include "wire/api_peer_proof.h"
-
-#include <cmocka.h>
 
 static const struct peer_token token = {.bytes = "0123456789abcdef", .size = 16};
 
@@ -157,9 +156,8 @@ static void expect_misfit(struct house *house, enum error error, const char *wor
 }
 
 /* Both prove the token: the connection is node 1's. */
-static void a_node_with_the_token_gets_in(void **state)
+TEST(a_node_with_the_token_gets_in)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     assert_int_equal(hello(&house), 0);
@@ -170,9 +168,8 @@ static void a_node_with_the_token_gets_in(void **state)
 }
 
 /* The hello tells nothing that depends on the token: a stranger has nothing to try guesses on. */
-static void a_stranger_learns_nothing_of_the_token(void **state)
+TEST(a_stranger_learns_nothing_of_the_token)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     assert_int_equal(hello(&house), 0);
@@ -189,9 +186,8 @@ static void a_stranger_learns_nothing_of_the_token(void **state)
 }
 
 /* A proof heard before, over a connection with other nonces. */
-static void a_proof_cannot_be_used_again(void **state)
+TEST(a_proof_cannot_be_used_again)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     assert_int_equal(hello(&house), 0);
@@ -204,9 +200,8 @@ static void a_proof_cannot_be_used_again(void **state)
 }
 
 /* Damaged hellos, and steps out of order. */
-static void what_is_no_hello_is_refused(void **state)
+TEST(what_is_no_hello_is_refused)
 {
-    (void)state;
     static uint8_t long_address[PEER_ADDRESS_BYTES_MAX + 1];
     memset(long_address, 'a', sizeof long_address);
     for (int i = 0; i < 10; i++) {
@@ -241,9 +236,8 @@ static void what_is_no_hello_is_refused(void **state)
 }
 
 /* Once open, a door is shut by another hello: what a connection is does not change. */
-static void an_open_door_is_not_opened_again(void **state)
+TEST(an_open_door_is_not_opened_again)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     assert_int_equal(hello(&house), 0);
@@ -254,9 +248,8 @@ static void an_open_door_is_not_opened_again(void **state)
 }
 
 /* Releases that have no protocol in common. */
-static void another_release_is_told_to_upgrade(void **state)
+TEST(another_release_is_told_to_upgrade)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     struct peer_hello_request *body = hello_begin(&house);
@@ -273,9 +266,8 @@ static void another_release_is_told_to_upgrade(void **state)
 }
 
 /* Whoever knows the token and does not fit in is told why. */
-static void misfits_are_told_why(void **state)
+TEST(misfits_are_told_why)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     house.said.asking.cluster_id = (struct uuid){{9}};
@@ -300,9 +292,8 @@ static void misfits_are_told_why(void **state)
 }
 
 /* No token, or no doorkeeper at all: a cluster of one. */
-static void a_node_without_a_token_lets_nobody_in(void **state)
+TEST(a_node_without_a_token_lets_nobody_in)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     house.keeper.token = NULL;
@@ -315,9 +306,8 @@ static void a_node_without_a_token_lets_nobody_in(void **state)
 }
 
 /* Nodes that are not members yet, and this node itself, are guests. */
-static void newcomers_are_guests(void **state)
+TEST(newcomers_are_guests)
 {
-    (void)state;
     for (int i = 0; i < 4; i++) {
         struct house house;
         house_open(&house);
@@ -351,9 +341,8 @@ static int16_t refused_code(struct house *house, enum api_key key, int32_t peer_
 
 /* Requests between nodes are answered with CLUSTER_AUTHORIZATION_FAILED to anybody else, and the
  * connection is closed; a guest may not do what a member may. */
-static void requests_between_nodes_are_for_nodes(void **state)
+TEST(requests_between_nodes_are_for_nodes)
 {
-    (void)state;
     struct house house;
     house_open(&house);
     assert_int_equal(refused_code(&house, API_NODE_HEARTBEAT, PEER_CLIENT), 31);
@@ -374,9 +363,8 @@ static void note_key(void *context, const struct api *api)
 }
 
 /* Clients are not told of them. */
-static void requests_between_nodes_are_not_advertised(void **state)
+TEST(requests_between_nodes_are_not_advertised)
 {
-    (void)state;
     struct advertised advertised = {0};
     handle_each_supported(note_key, &advertised);
     assert_true(advertised.highest < 10000);
@@ -390,9 +378,8 @@ static void recovered_open(struct house *house)
     house->keeper.identity.recovery_id = (struct uuid){{5}};
 }
 
-static void the_other_side_of_a_recovery_is_a_guest_at_most(void **state)
+TEST(the_other_side_of_a_recovery_is_a_guest_at_most)
 {
-    (void)state;
     struct house house;
     recovered_open(&house);
     expect_misfit(&house, ERROR_INCONSISTENT_CLUSTER_ID, "was recovered");
@@ -414,23 +401,4 @@ static void the_other_side_of_a_recovery_is_a_guest_at_most(void **state)
     hello_begin(&house)->knows_recoveries = false;
     assert_int_equal(hello_end(&house), error_to_kafka(ERROR_UNSUPPORTED_VERSION));
     house_close(&house);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_with_the_token_gets_in),
-        cmocka_unit_test(a_stranger_learns_nothing_of_the_token),
-        cmocka_unit_test(a_proof_cannot_be_used_again),
-        cmocka_unit_test(what_is_no_hello_is_refused),
-        cmocka_unit_test(an_open_door_is_not_opened_again),
-        cmocka_unit_test(another_release_is_told_to_upgrade),
-        cmocka_unit_test(misfits_are_told_why),
-        cmocka_unit_test(a_node_without_a_token_lets_nobody_in),
-        cmocka_unit_test(newcomers_are_guests),
-        cmocka_unit_test(the_other_side_of_a_recovery_is_a_guest_at_most),
-        cmocka_unit_test(requests_between_nodes_are_for_nodes),
-        cmocka_unit_test(requests_between_nodes_are_not_advertised),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* What Produce refuses and with which code: the checks of Kafka's produce path (numbers are those
  * of handle/produce_checks.md), each by the direct way and by way of admit and prepare. */
 #include "handle/produce_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Sends it both ways: the same refusal, no offset, nothing appended. */
 static struct sent refused(struct broker_fixture *f, struct send send, enum error expected)
@@ -36,8 +35,10 @@ static struct buffer *one_record(void)
     return batch_make(1, SIMULATED_WALL_CLOCK_MS);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Check 1: a batch of a transaction needs its transactional id. */
-static void a_transaction_without_its_id_is_refused(void **state)
+TEST(a_transaction_without_its_id_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -48,7 +49,7 @@ static void a_transaction_without_its_id_is_refused(void **state)
 }
 
 /* Check 2: by name, by partition, by id. */
-static void unknown_topics_and_partitions_are_refused(void **state)
+TEST(unknown_topics_and_partitions_are_refused)
 {
     struct broker_fixture *f = *state;
     struct buffer *batch = one_record();
@@ -69,7 +70,7 @@ static void unknown_topics_and_partitions_are_refused(void **state)
 }
 
 /* Check 3: null and empty records, an old format, two batches. */
-static void anything_but_one_new_batch_is_refused(void **state)
+TEST(anything_but_one_new_batch_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -113,7 +114,7 @@ static struct buffer *with_codec(enum codec codec)
 }
 
 /* Check 4: zstd from version 7 on, the other codecs always, and no codec that never was. */
-static void zstd_needs_version_seven(void **state)
+TEST(zstd_needs_version_seven)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -137,7 +138,7 @@ static void zstd_needs_version_seven(void **state)
 }
 
 /* Check 5: acks are 0, 1 or all. */
-static void other_acks_are_refused(void **state)
+TEST(other_acks_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -153,7 +154,7 @@ static void other_acks_are_refused(void **state)
 }
 
 /* Check 6: the cluster's own topics are for Kafka's own tools. */
-static void internal_topics_are_refused_but_to_the_admin_client(void **state)
+TEST(internal_topics_are_refused_but_to_the_admin_client)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "__consumer_offsets", 1);
@@ -169,7 +170,7 @@ static void internal_topics_are_refused_but_to_the_admin_client(void **state)
 }
 
 /* Check 8: shorter than a header or than it says, or a format that never was. */
-static void torn_batches_are_refused(void **state)
+TEST(torn_batches_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -190,7 +191,7 @@ static void torn_batches_are_refused(void **state)
 }
 
 /* Check 9: offsets are given here. */
-static void a_base_offset_of_the_clients_own_is_refused(void **state)
+TEST(a_base_offset_of_the_clients_own_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -200,7 +201,7 @@ static void a_base_offset_of_the_clients_own_is_refused(void **state)
 }
 
 /* Check 10: the limit is the batch's size as sent, and again after it was compressed anew. */
-static void batches_above_the_limit_are_refused(void **state)
+TEST(batches_above_the_limit_are_refused)
 {
     struct broker_fixture *f = *state;
     struct buffer *batch = batch_make(50, SIMULATED_WALL_CLOCK_MS);
@@ -240,7 +241,7 @@ static void batches_above_the_limit_are_refused(void **state)
 }
 
 /* Check 11: any bit behind the CRC. */
-static void a_wrong_checksum_is_refused(void **state)
+TEST(a_wrong_checksum_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -267,7 +268,7 @@ static void refused_with(struct broker_fixture *f, size_t at, uint32_t value, en
 }
 
 /* Check 12: how many records there are is said twice. */
-static void counts_that_disagree_are_refused(void **state)
+TEST(counts_that_disagree_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -282,7 +283,7 @@ static void counts_that_disagree_are_refused(void **state)
 }
 
 /* Check 13: control records are the coordinator's; a producer id comes with a sequence. */
-static void control_batches_and_half_producers_are_refused(void **state)
+TEST(control_batches_and_half_producers_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -295,7 +296,7 @@ static void control_batches_and_half_producers_are_refused(void **state)
 
 /* Check 14: both counts raised alike promise a record that is not there; and bytes behind the last
  * record. */
-static void records_that_do_not_decode_are_refused(void **state)
+TEST(records_that_do_not_decode_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -331,7 +332,7 @@ static struct buffer *without_keys(int count)
 }
 
 /* Check 15: a compacted topic needs keys; the answer names the records without one. */
-static void records_without_a_key_are_named_on_a_compacted_topic(void **state)
+TEST(records_without_a_key_are_named_on_a_compacted_topic)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "log.cleanup.policy", "compact");
@@ -347,7 +348,7 @@ static void records_without_a_key_are_named_on_a_compacted_topic(void **state)
 
 /* Check 16: too old, too new, or the clock claimed to be ours; a record without a timestamp goes.
  */
-static void timestamps_out_of_range_are_refused(void **state)
+TEST(timestamps_out_of_range_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "log.message.timestamp.before.max.ms", "1000");
@@ -369,7 +370,7 @@ static void timestamps_out_of_range_are_refused(void **state)
 }
 
 /* Check 17: a batch has to fit a segment. */
-static void a_batch_larger_than_a_segment_is_refused(void **state)
+TEST(a_batch_larger_than_a_segment_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "message.max.bytes", "100000000");
@@ -402,7 +403,7 @@ static void sequence(struct broker_fixture *f, int16_t epoch, int32_t base, enum
 }
 
 /* Checks 20 and 21: epochs do not go back, sequences leave nothing out. */
-static void producers_out_of_step_are_refused(void **state)
+TEST(producers_out_of_step_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -418,7 +419,7 @@ static void producers_out_of_step_are_refused(void **state)
 }
 
 /* Check 21: after 2147483647 comes 0. */
-static void sequences_wrap_to_zero(void **state)
+TEST(sequences_wrap_to_zero)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -437,7 +438,7 @@ static void sent_once(struct broker_fixture *f, int16_t epoch, int32_t base, enu
 }
 
 /* librdkafka takes the success of a batch for that of all before it: they would be lost. */
-static void a_new_producers_batch_does_not_overtake_a_refused_one(void **state)
+TEST(a_new_producers_batch_does_not_overtake_a_refused_one)
 {
     struct broker_fixture *f = *state;
     sent_once(f, 0, 0, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -464,7 +465,7 @@ static void refused_while_full(struct broker_fixture *f, int16_t epoch, int32_t 
 }
 
 /* After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka sends stored batches again in a new epoch. */
-static void a_batch_behind_a_refused_one_is_to_be_sent_again(void **state)
+TEST(a_batch_behind_a_refused_one_is_to_be_sent_again)
 {
     struct broker_fixture *f = *state;
     void (*refusals[])(struct broker_fixture *, int16_t, int32_t) = {refused_while_fenced,
@@ -482,7 +483,7 @@ static void a_batch_behind_a_refused_one_is_to_be_sent_again(void **state)
     assert_int_equal(fixture_end_offset(f, "orders", 0), 24);
 }
 
-static void a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer(void **state)
+TEST(a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -493,32 +494,4 @@ static void a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer(void **s
     refused_while_full(f, 0, 4);
     sent_once(f, 0, 6, ERROR_NOT_LEADER_OR_FOLLOWER);
     sent_once(f, 0, 6, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_transaction_without_its_id_is_refused),
-        WITH_BROKER(unknown_topics_and_partitions_are_refused),
-        WITH_BROKER(anything_but_one_new_batch_is_refused),
-        WITH_BROKER(zstd_needs_version_seven),
-        WITH_BROKER(other_acks_are_refused),
-        WITH_BROKER(internal_topics_are_refused_but_to_the_admin_client),
-        WITH_BROKER(torn_batches_are_refused),
-        WITH_BROKER(a_base_offset_of_the_clients_own_is_refused),
-        WITH_BROKER(batches_above_the_limit_are_refused),
-        WITH_BROKER(a_wrong_checksum_is_refused),
-        WITH_BROKER(counts_that_disagree_are_refused),
-        WITH_BROKER(control_batches_and_half_producers_are_refused),
-        WITH_BROKER(records_that_do_not_decode_are_refused),
-        WITH_BROKER(records_without_a_key_are_named_on_a_compacted_topic),
-        WITH_BROKER(timestamps_out_of_range_are_refused),
-        WITH_BROKER(a_batch_larger_than_a_segment_is_refused),
-        WITH_BROKER(producers_out_of_step_are_refused),
-        WITH_BROKER(sequences_wrap_to_zero),
-        WITH_BROKER(a_new_producers_batch_does_not_overtake_a_refused_one),
-        WITH_BROKER(a_batch_behind_a_refused_one_is_to_be_sent_again),
-        WITH_BROKER(a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

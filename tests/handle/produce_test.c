@@ -6,11 +6,12 @@
 #include "handle/records/produce_effort.h"
 #include "record/walk.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 /* Offsets count up over batches; both ways to the log give the same. */
-static void batches_get_the_next_offsets_by_either_way(void **state)
+TEST(batches_get_the_next_offsets_by_either_way)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -31,7 +32,7 @@ static void batches_get_the_next_offsets_by_either_way(void **state)
 }
 
 /* The effort is enough for one of two batches, however small compression has made them. */
-static void checks_stop_at_their_effort_and_go_on_later(void **state)
+TEST(checks_stop_at_their_effort_and_go_on_later)
 {
     static const uint8_t zeros[300000];
     struct broker_fixture *f = *state;
@@ -81,7 +82,7 @@ static void checks_stop_at_their_effort_and_go_on_later(void **state)
 }
 
 /* Every version says the same of what it can say. */
-static void every_version_is_answered(void **state)
+TEST(every_version_is_answered)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -97,7 +98,7 @@ static void every_version_is_answered(void **state)
 }
 
 /* acks=0: nothing is said, and the records are there. */
-static void without_acks_nothing_is_answered(void **state)
+TEST(without_acks_nothing_is_answered)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -112,7 +113,7 @@ static void without_acks_nothing_is_answered(void **state)
 }
 
 /* acks=0 and an error: all that can be said is the end of the connection. */
-static void without_acks_an_error_closes_the_connection(void **state)
+TEST(without_acks_an_error_closes_the_connection)
 {
     struct broker_fixture *f = *state;
     struct buffer *batch = batch_make(2, SIMULATED_WALL_CLOCK_MS);
@@ -137,7 +138,7 @@ static void run_work(struct broker_fixture *f, bool until_synced)
 }
 
 /* With topicfs.durability=fsync acks=1 and acks=all wait for the disk; acks=0 never. */
-static void acks_wait_for_stable_storage(void **state)
+TEST(acks_wait_for_stable_storage)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -164,7 +165,7 @@ static void acks_wait_for_stable_storage(void **state)
 }
 
 /* With topicfs.durability=replicated memory is enough, as in Kafka. */
-static void replicated_durability_waits_for_no_disk(void **state)
+TEST(replicated_durability_waits_for_no_disk)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "topicfs.durability", "replicated");
@@ -182,7 +183,7 @@ static void replicated_durability_waits_for_no_disk(void **state)
 
 /* Several topics and partitions: each has its own answer in the order asked, and what fails keeps
  * nothing else back. */
-static void one_failing_topic_leaves_the_others_alone(void **state)
+TEST(one_failing_topic_leaves_the_others_alone)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "a", 2);
@@ -234,7 +235,7 @@ static void one_failing_topic_leaves_the_others_alone(void **state)
 }
 
 /* A request without any topic is answered at once. */
-static void an_empty_request_is_answered(void **state)
+TEST(an_empty_request_is_answered)
 {
     struct broker_fixture *f = *state;
     for (int way = 0; way < 2; way++) {
@@ -253,7 +254,7 @@ static void an_empty_request_is_answered(void **state)
 }
 
 /* A producer that repeats a batch gets the first one's offset, and nothing is appended. */
-static void a_repeated_batch_gets_its_first_offset(void **state)
+TEST(a_repeated_batch_gets_its_first_offset)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -279,7 +280,7 @@ static void a_repeated_batch_gets_its_first_offset(void **state)
 }
 
 /* message.timestamp.type=LogAppendTime: the node's clock, also in the answer. */
-static void append_time_is_the_nodes_own(void **state)
+TEST(append_time_is_the_nodes_own)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "log.message.timestamp.type", "LogAppendTime");
@@ -313,7 +314,7 @@ static enum codec stored_codec(struct broker_fixture *f)
 }
 
 /* compression.type of a topic: batches are kept in it, whatever the producer chose. */
-static void a_topics_own_compression_rewrites_batches(void **state)
+TEST(a_topics_own_compression_rewrites_batches)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "compression.type", "gzip");
@@ -331,7 +332,7 @@ static void a_topics_own_compression_rewrites_batches(void **state)
 }
 
 /* A disk that does not take the record: STORAGE, and the log is as it was. */
-static void a_failing_disk_is_reported(void **state)
+TEST(a_failing_disk_is_reported)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -381,7 +382,7 @@ static int64_t last_offset(struct exchange *exchange)
 
 /* A request for many partitions lets others in between; what its own connection sends after
  * it is appended behind it. */
-static void many_partitions_are_appended_in_turns(void **state)
+TEST(many_partitions_are_appended_in_turns)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "many", MANY);
@@ -404,25 +405,4 @@ static void many_partitions_are_appended_in_turns(void **state)
     exchange_done(&other);
     for (int i = 0; i < MANY; i++)
         buffer_unref(batches[i]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(batches_get_the_next_offsets_by_either_way),
-        WITH_BROKER(checks_stop_at_their_effort_and_go_on_later),
-        WITH_BROKER(every_version_is_answered),
-        WITH_BROKER(without_acks_nothing_is_answered),
-        WITH_BROKER(without_acks_an_error_closes_the_connection),
-        WITH_BROKER(acks_wait_for_stable_storage),
-        WITH_BROKER(replicated_durability_waits_for_no_disk),
-        WITH_BROKER(one_failing_topic_leaves_the_others_alone),
-        WITH_BROKER(an_empty_request_is_answered),
-        WITH_BROKER(a_repeated_batch_gets_its_first_offset),
-        WITH_BROKER(append_time_is_the_nodes_own),
-        WITH_BROKER(a_topics_own_compression_rewrites_batches),
-        WITH_BROKER(a_failing_disk_is_reported),
-        WITH_BROKER(many_partitions_are_appended_in_turns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

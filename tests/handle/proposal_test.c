@@ -5,12 +5,11 @@
 
 #include "base/memory.h"
 #include "handle/proposal.h"
+#include "tests/test.h"
 #include "wire/api_create_partitions.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_metadata.h"
-
-#include <cmocka.h>
 
 /* One of the three, about one topic. */
 struct admin {
@@ -102,8 +101,10 @@ static bool there_is(struct broker_fixture *f, const char *topic)
     return catalog_topic_find(f->broker.catalog, slice_of(topic)) != NULL;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* No time to wait: nothing is proposed, and whatever is asked has timed out. */
-static void without_time_nothing_is_done(void **state)
+TEST(without_time_nothing_is_done)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -126,7 +127,7 @@ static void without_time_nothing_is_done(void **state)
 }
 
 /* The quorum does not answer in time: the client is told, and it may be done later all the same. */
-static void a_late_quorum_does_it_after_the_answer(void **state)
+TEST(a_late_quorum_does_it_after_the_answer)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -149,7 +150,7 @@ static void a_late_quorum_does_it_after_the_answer(void **state)
 }
 
 /* It answers in time: what it says is told, and the deadline is forgotten. */
-static void a_quorum_in_time_is_believed(void **state)
+TEST(a_quorum_in_time_is_believed)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -165,7 +166,7 @@ static void a_quorum_in_time_is_believed(void **state)
 }
 
 /* Metadata that makes a topic does not wait for ever either: the topic is unknown yet. */
-static void metadata_waits_five_seconds_for_a_new_topic(void **state)
+TEST(metadata_waits_five_seconds_for_a_new_topic)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -186,7 +187,7 @@ static void metadata_waits_five_seconds_for_a_new_topic(void **state)
 }
 
 /* The node goes down with proposals on their way that nobody will end. */
-static void proposals_of_a_crashed_node_are_let_go_of(void **state)
+TEST(proposals_of_a_crashed_node_are_let_go_of)
 {
     struct broker_fixture *f = *state;
     f->proposals_wait = true;
@@ -196,16 +197,4 @@ static void proposals_of_a_crashed_node_are_let_go_of(void **state)
     memory_free(container_of(link, struct catalog_proposal, link)->bytes);
     proposals_drop(&f->broker);
     proposals_drop(&f->broker);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(without_time_nothing_is_done),
-        WITH_BROKER(a_late_quorum_does_it_after_the_answer),
-        WITH_BROKER(a_quorum_in_time_is_believed),
-        WITH_BROKER(metadata_waits_five_seconds_for_a_new_topic),
-        WITH_BROKER(proposals_of_a_crashed_node_are_let_go_of),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

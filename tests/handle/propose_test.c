@@ -3,9 +3,9 @@
 #include "base/memory.h"
 #include "handle/membership_fixture.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_propose.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static struct slice encoded(struct arena *arena, const struct catalog_command *command)
@@ -27,8 +27,10 @@ static const struct propose_response *propose(struct broker_fixture *f, struct e
     return exchange_run(f, exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* What the log says is the answer, with the index that says it was applied. */
-static void an_applied_command_is_answered_with_its_index(void **state)
+TEST(an_applied_command_is_answered_with_its_index)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -57,7 +59,7 @@ static void an_applied_command_is_answered_with_its_index(void **state)
 }
 
 /* A node that does not lead says who does; one that stops is as good as that. */
-static void a_node_that_does_not_lead_says_so(void **state)
+TEST(a_node_that_does_not_lead_says_so)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -84,7 +86,7 @@ static void a_node_that_does_not_lead_says_so(void **state)
 }
 
 /* Bytes that are no command do not reach the log. */
-static void garbage_is_not_proposed(void **state)
+TEST(garbage_is_not_proposed)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -109,7 +111,7 @@ static void garbage_is_not_proposed(void **state)
 }
 
 /* Clients are turned away. */
-static void clients_may_not_propose(void **state)
+TEST(clients_may_not_propose)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -126,7 +128,7 @@ static void clients_may_not_propose(void **state)
 }
 
 /* The same bytes again change nothing and answer the same. */
-static void the_same_command_again_answers_the_same(void **state)
+TEST(the_same_command_again_answers_the_same)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -141,7 +143,7 @@ static void the_same_command_again_answers_the_same(void **state)
 }
 
 /* Each refused allocation closes the connection, so that the command comes again. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct broker_fixture *f = *state;
     struct membership_fixture membership;
@@ -160,7 +162,7 @@ static void every_refused_allocation_is_survived(void **state)
 }
 
 /* Nodes of older releases send a command for each partition at once. */
-static void a_flood_is_sent_back_and_other_nodes_are_served(void **state)
+TEST(a_flood_is_sent_back_and_other_nodes_are_served)
 {
     enum { EXCESS = MEMBERSHIP_PROPOSALS_MAX, OTHER, COUNT };
     struct broker_fixture *f = *state;
@@ -186,20 +188,4 @@ static void a_flood_is_sent_back_and_other_nodes_are_served(void **state)
     assert_kafka_error(propose(f, exchanges, &command)->error_code, ERROR_NONE);
     exchange_done(exchanges);
     test_free(exchanges);
-}
-
-#define TEST(name) WITH_BROKER(name)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_applied_command_is_answered_with_its_index),
-        TEST(a_node_that_does_not_lead_says_so),
-        TEST(garbage_is_not_proposed),
-        TEST(clients_may_not_propose),
-        TEST(the_same_command_again_answers_the_same),
-        WITH_BROKER(every_refused_allocation_is_survived),
-        TEST(a_flood_is_sent_back_and_other_nodes_are_served),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

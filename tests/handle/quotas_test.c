@@ -6,12 +6,12 @@
 #include "handle/memory_sweep.h"
 #include "handle/produce_fixture.h"
 #include "handle/security/quota_entity.h"
+#include "tests/test.h"
 #include "wire/api_alter_client_quotas.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_describe_client_quotas.h"
 #include "wire/api_heartbeat.h"
 
-#include <cmocka.h>
 #include <math.h>
 
 /* Not part of the entity; NULL names the default. */
@@ -24,8 +24,7 @@ static int quotas_setup(void **state)
     return result;
 }
 
-#define WITH_QUOTAS(name_)                                                                         \
-    cmocka_unit_test_setup_teardown(name_, quotas_setup, broker_fixture_teardown)
+FIXTURE(quotas_setup, broker_fixture_teardown);
 
 /* ---- asking ---- */
 
@@ -100,7 +99,7 @@ static int32_t produce(struct broker_fixture *f, const char *user, const char *c
 
 /* ---- setting ---- */
 
-static void wrong_quotas_are_refused(void **state)
+TEST(wrong_quotas_are_refused)
 {
     struct broker_fixture *f = *state;
     const int16_t invalid = error_to_kafka(ERROR_INVALID_REQUEST);
@@ -151,7 +150,7 @@ static int found(struct broker_fixture *f, const struct asked *asked, uint32_t c
     return entities;
 }
 
-static void a_filter_finds_what_it_names(void **state)
+TEST(a_filter_finds_what_it_names)
 {
     struct broker_fixture *f = *state;
     const struct asked ann = {"user", 0, "ann"};
@@ -181,7 +180,7 @@ static void a_filter_finds_what_it_names(void **state)
     assert_int_equal(found(f, NULL, 0, false), 4);
 }
 
-static void a_quota_is_described_as_it_was_set(void **state)
+TEST(a_quota_is_described_as_it_was_set)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -203,7 +202,7 @@ static void a_quota_is_described_as_it_was_set(void **state)
 /* ---- holding ---- */
 
 /* Kafka's default windows: ten seconds' worth may be taken at once. */
-static void a_producer_waits_for_what_it_took_beyond_its_rate(void **state)
+TEST(a_producer_waits_for_what_it_took_beyond_its_rate)
 {
     struct broker_fixture *f = *state;
     assert_int_equal(produce(f, "User:ann", "x", 1000000), 0);
@@ -220,7 +219,7 @@ static void a_producer_waits_for_what_it_took_beyond_its_rate(void **state)
     assert_int_equal(produce(f, "User:ann", "x", 1000000), 0);
 }
 
-static void a_flood_is_forgotten_and_a_rate_is_not(void **state)
+TEST(a_flood_is_forgotten_and_a_rate_is_not)
 {
     struct broker_fixture *f = *state;
     set(f, "ann", absent, "producer_byte_rate", 1000);
@@ -243,7 +242,7 @@ static void a_flood_is_forgotten_and_a_rate_is_not(void **state)
 }
 
 /* The first of these that has the key counts; each step sets one before the last. */
-static void the_most_specific_entity_counts(void **state)
+TEST(the_most_specific_entity_counts)
 {
     struct broker_fixture *f = *state;
     const char *const order[][2] = {{absent, NULL}, {absent, "x"},   {NULL, absent}, {NULL, NULL},
@@ -258,7 +257,7 @@ static void the_most_specific_entity_counts(void **state)
     assert_int_equal(produce(f, "User:ann", "x", 700), 11000);
 }
 
-static void a_quota_for_the_earlier_name_of_a_certificate_counts(void **state)
+TEST(a_quota_for_the_earlier_name_of_a_certificate_counts)
 {
     struct broker_fixture *f = *state;
     set(f, "CN=a=b", absent, "producer_byte_rate", 1000);
@@ -276,7 +275,7 @@ static void a_quota_for_the_earlier_name_of_a_certificate_counts(void **state)
     }
 }
 
-static void many_clients_take_no_more_memory(void **state)
+TEST(many_clients_take_no_more_memory)
 {
     struct broker_fixture *f = *state;
     set(f, absent, NULL, "producer_byte_rate", 1000);
@@ -311,7 +310,7 @@ static int16_t create(struct broker_fixture *f, const char *name, int16_t versio
 }
 
 /* Eleven seconds' worth at once, and the one that goes beyond it (KIP-599). */
-static void topics_are_made_at_a_rate(void **state)
+TEST(topics_are_made_at_a_rate)
 {
     struct broker_fixture *f = *state;
     int32_t ms;
@@ -326,7 +325,7 @@ static void topics_are_made_at_a_rate(void **state)
     assert_in_range(ms, 12900, 13000);
 }
 
-static void addresses_connect_at_a_rate(void **state)
+TEST(addresses_connect_at_a_rate)
 {
     struct broker_fixture *f = *state;
     const struct slice near = slice_of("10.0.0.7");
@@ -382,9 +381,8 @@ static int16_t description_error(const void *answer)
     return ((const struct describe_client_quotas_response *)answer)->entries_count != 1;
 }
 
-static void refused_memory_leaves_nothing_out(void **state)
+TEST_WITH(refused_memory_leaves_nothing_out, NULL, NULL)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ALTER_CLIENT_QUOTAS,
                                   .prepare = fixture_raise_level,
                                   .fill = fill_change,
@@ -393,22 +391,4 @@ static void refused_memory_leaves_nothing_out(void **state)
                                   .prepare = prepare_description,
                                   .fill = fill_description,
                                   .error = description_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_QUOTAS(wrong_quotas_are_refused),
-        WITH_QUOTAS(a_filter_finds_what_it_names),
-        WITH_QUOTAS(a_quota_is_described_as_it_was_set),
-        WITH_QUOTAS(a_producer_waits_for_what_it_took_beyond_its_rate),
-        WITH_QUOTAS(a_flood_is_forgotten_and_a_rate_is_not),
-        WITH_QUOTAS(the_most_specific_entity_counts),
-        WITH_QUOTAS(a_quota_for_the_earlier_name_of_a_certificate_counts),
-        WITH_QUOTAS(many_clients_take_no_more_memory),
-        WITH_QUOTAS(topics_are_made_at_a_rate),
-        WITH_QUOTAS(addresses_connect_at_a_rate),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AddRaftVoter and RemoveRaftVoter: the cluster chooses for itself, and says so. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_add_raft_voter.h"
 #include "wire/api_remove_raft_voter.h"
 #include "wire/api_unregister_controller.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-static void voters_are_not_for_clients_to_choose(void **state)
+TEST(voters_are_not_for_clients_to_choose)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -32,7 +33,7 @@ static void voters_are_not_for_clients_to_choose(void **state)
     exchange_done(&exchange);
 }
 
-static void another_clusters_id_is_told_first(void **state)
+TEST(another_clusters_id_is_told_first)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -41,13 +42,4 @@ static void another_clusters_id_is_told_first(void **state)
     const struct remove_raft_voter_response *answer = exchange_run(f, &exchange);
     assert_kafka_error(answer->error_code, ERROR_INCONSISTENT_CLUSTER_ID);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(voters_are_not_for_clients_to_choose),
-        WITH_BROKER(another_clusters_id_is_told_first),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

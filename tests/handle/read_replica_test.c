@@ -3,10 +3,10 @@
 #include "handle/records/read_replica.h"
 
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 /* Node 1, which leads `orders` 0 and follows `orders` 1, is in rack a, node 2 in b, node 3 in c. */
@@ -58,7 +58,9 @@ static int32_t sent_to(struct broker_fixture *f, const char *rack, int32_t index
     return node_id;
 }
 
-static void a_consumer_is_sent_to_its_rack(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_consumer_is_sent_to_its_rack)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "replica.selector.class",
@@ -76,7 +78,7 @@ static void a_consumer_is_sent_to_its_rack(void **state)
     assert_int_equal(sent_to(f, "b", 0, ERROR_NONE), -1);
 }
 
-static void without_a_selector_the_leader_serves(void **state)
+TEST(without_a_selector_the_leader_serves)
 {
     struct broker_fixture *f = *state;
     three_racks(f);
@@ -85,7 +87,7 @@ static void without_a_selector_the_leader_serves(void **state)
 }
 
 /* A follower that left the in-sync replicas sends its consumers back. */
-static void a_follower_serves_while_it_is_in_sync(void **state)
+TEST(a_follower_serves_while_it_is_in_sync)
 {
     struct broker_fixture *f = *state;
     three_racks(f);
@@ -105,7 +107,7 @@ static void a_follower_serves_while_it_is_in_sync(void **state)
     assert_int_equal(sent_to(f, "a", 1, ERROR_NOT_LEADER_OR_FOLLOWER), -1);
 }
 
-static void every_replica_tells_a_debugging_tool_its_log_end(void **state)
+TEST(every_replica_tells_a_debugging_tool_its_log_end)
 {
     struct broker_fixture *f = *state;
     struct list_offsets_request_list_offsets_partition partitions[] = {
@@ -125,15 +127,4 @@ static void every_replica_tells_a_debugging_tool_its_log_end(void **state)
                            id == -2 ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_consumer_is_sent_to_its_rack),
-        WITH_BROKER(without_a_selector_the_leader_serves),
-        WITH_BROKER(a_follower_serves_while_it_is_in_sync),
-        WITH_BROKER(every_replica_tells_a_debugging_tool_its_log_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "handle/broker_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct waited {
     struct factor_change change;
@@ -27,8 +26,10 @@ static enum error change(struct broker_fixture *f, const char *topic, uint32_t f
     return waited.change.error;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* More replicas are added behind those there are, evenly; fewer keep the leader. */
-static void every_partition_gets_the_new_factor(void **state)
+TEST(every_partition_gets_the_new_factor)
 {
     struct broker_fixture *f = *state;
     for (int32_t id = 2; id <= 4; id++)
@@ -60,7 +61,7 @@ static void every_partition_gets_the_new_factor(void **state)
 }
 
 /* What cannot be done changes nothing. */
-static void what_cannot_be_done_changes_nothing(void **state)
+TEST(what_cannot_be_done_changes_nothing)
 {
     struct broker_fixture *f = *state;
     (void)fixture_replicated_topic(f, "orders");
@@ -77,31 +78,19 @@ static void what_cannot_be_done_changes_nothing(void **state)
     assert_int_equal(catalog_hash(f->broker.catalog), hash);
 }
 
-static void a_large_topic_is_proposed_in_a_window(void **state)
+TEST(a_large_topic_is_proposed_in_a_window)
 {
     enum { COUNT = 3 * REASSIGNMENT_WINDOW };
     struct broker_fixture *f = *state;
     struct waited waited = {.change = {.done = changed}};
-    int waiting = 0;
     fixture_add_node(f, 2);
     (void)fixture_topic(f, "orders", COUNT);
     f->proposals_wait = true;
     replication_factor_change(&f->broker, slice_of("orders"), 2, &waited.change);
-    list_for_each(link, &f->waiting) waiting++;
-    assert_int_equal(waiting, REASSIGNMENT_WINDOW);
+    assert_int_equal(list_length(&f->waiting), REASSIGNMENT_WINDOW);
     fixture_propose_waiting(f);
     simulated_executor_run_until_idle(f->executor);
     assert_int_equal(waited.done, 1);
     for (int32_t i = 0; i < COUNT; i++)
         assert_int_equal(fixture_partition(f, "orders", i).replica_count, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_partition_gets_the_new_factor),
-        WITH_BROKER(what_cannot_be_done_changes_nothing),
-        WITH_BROKER(a_large_topic_is_proposed_in_a_window),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

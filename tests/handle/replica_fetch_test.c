@@ -4,14 +4,16 @@
 #include "handle/replica_fetch_fixture.h"
 #include "record/build.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { NEWCOMER = 4 };
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The id of a new session comes at once, records with it when there are some. */
-static void a_new_session_is_answered_at_once(void **state)
+TEST(a_new_session_is_answered_at_once)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -53,7 +55,7 @@ static enum error newcomer_asks(struct broker_fixture *f)
 
 /* A node that heard of its replica before its leader did is told to ask again: it would say where
  * it is only once, and an idle partition would never take it into its ISR. */
-static void a_node_not_yet_known_as_a_replica_is_told_to_ask_again(void **state)
+TEST(a_node_not_yet_known_as_a_replica_is_told_to_ask_again)
 {
     struct broker_fixture *f = *state;
     const struct catalog_assignment target = {.replicas = {1, 2, 3, 4}, .replica_count = 4};
@@ -70,7 +72,7 @@ static void a_node_not_yet_known_as_a_replica_is_told_to_ask_again(void **state)
 }
 
 /* A request without news waits for a record and carries it; without one it ends at its wait. */
-static void a_request_waits_for_records(void **state)
+TEST(a_request_waits_for_records)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -97,7 +99,7 @@ static void a_request_waits_for_records(void **state)
 }
 
 /* The next request ends the wait of the one before, whose answer comes first. */
-static void a_newer_request_ends_the_wait_of_the_older(void **state)
+TEST(a_newer_request_ends_the_wait_of_the_older)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -119,7 +121,7 @@ static void a_newer_request_ends_the_wait_of_the_older(void **state)
 }
 
 /* Votes of both followers commit; the moved high watermark is told soon, without records. */
-static void votes_commit_and_the_high_watermark_is_told(void **state)
+TEST(votes_commit_and_the_high_watermark_is_told)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -173,7 +175,7 @@ static void records_come_and_are_committed(struct broker_fixture *f, struct fetc
 
 /* Each telling wakes two nodes: where records come one after the other the next takes the high
  * watermark along, and it waits for that, but not for long. */
-static void a_high_watermark_waits_for_records_that_are_coming(void **state)
+TEST(a_high_watermark_waits_for_records_that_are_coming)
 {
     struct broker_fixture *f = *state;
     struct fetching fetching;
@@ -190,7 +192,7 @@ static void a_high_watermark_waits_for_records_that_are_coming(void **state)
 }
 
 /* Somebody at the follower waits for it: a reader, or who wrote there. */
-static void a_high_watermark_that_is_awaited_is_told_at_once(void **state)
+TEST(a_high_watermark_that_is_awaited_is_told_at_once)
 {
     struct broker_fixture *f = *state;
     struct fetching fetching;
@@ -206,7 +208,7 @@ static void a_high_watermark_that_is_awaited_is_told_at_once(void **state)
 
 /* Named again at the same place while records are on their way there, it only votes; forgotten
  * first, it gets them again. */
-static void records_are_sent_again_only_to_one_that_forgot(void **state)
+TEST(records_are_sent_again_only_to_one_that_forgot)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -243,7 +245,7 @@ static int64_t vote_of_node_2(struct broker_fixture *f)
 }
 
 /* Behind records it still works on it may ask for more; its vote is what its log holds. */
-static void one_that_asks_ahead_votes_for_what_it_has(void **state)
+TEST(one_that_asks_ahead_votes_for_what_it_has)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -275,7 +277,7 @@ static void one_that_asks_ahead_votes_for_what_it_has(void **state)
 
 /* Nothing was sent to it in this session: what lies between its end and its place is unknown, and
  * nothing it says is believed. */
-static void one_that_asks_ahead_of_nothing_is_refused(void **state)
+TEST(one_that_asks_ahead_of_nothing_is_refused)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -299,7 +301,7 @@ static void one_that_asks_ahead_of_nothing_is_refused(void **state)
 }
 
 /* A follower whose log parts from ours is told where, and gets nothing. */
-static void a_log_that_parts_is_told_where(void **state)
+TEST(a_log_that_parts_is_told_where)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -319,7 +321,7 @@ static void a_log_that_parts_is_told_where(void **state)
 
 /* What a leader is asked in another epoch, or of another topic, it refuses, partition by partition.
  */
-static void other_epochs_and_topics_are_refused(void **state)
+TEST(other_epochs_and_topics_are_refused)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -347,7 +349,7 @@ static void other_epochs_and_topics_are_refused(void **state)
 }
 
 /* Who speaks for another node, or from an earlier life, is refused as a whole. */
-static void only_the_node_itself_speaks_for_it(void **state)
+TEST(only_the_node_itself_speaks_for_it)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -370,7 +372,7 @@ static void only_the_node_itself_speaks_for_it(void **state)
 }
 
 /* A session is known by its id and goes on in order. */
-static void a_session_goes_on_in_order(void **state)
+TEST(a_session_goes_on_in_order)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -394,7 +396,7 @@ static void a_session_goes_on_in_order(void **state)
 }
 
 /* Numbers no follower would send do no harm. */
-static void senseless_numbers_do_no_harm(void **state)
+TEST(senseless_numbers_do_no_harm)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -418,7 +420,7 @@ static void senseless_numbers_do_no_harm(void **state)
 }
 
 /* A topic deleted while its replicas wait: they hear of it, and nothing holds it. */
-static void a_deleted_topic_is_told(void **state)
+TEST(a_deleted_topic_is_told)
 {
     struct broker_fixture *f = *state;
     const struct catalog_topic *topic = fixture_replicated_topic(f, "orders");
@@ -438,7 +440,7 @@ static void a_deleted_topic_is_told(void **state)
 }
 
 /* A connection that goes takes its request along; the session's next life begins anew. */
-static void a_lost_connection_ends_the_wait(void **state)
+TEST(a_lost_connection_ends_the_wait)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -458,7 +460,7 @@ static void a_lost_connection_ends_the_wait(void **state)
 }
 
 /* Memory refused at any point: an answer or a closed connection, and nothing kept. */
-static void refused_memory_closes_the_connection_at_worst(void **state)
+TEST(refused_memory_closes_the_connection_at_worst)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -494,7 +496,7 @@ static enum error lane_votes(struct broker_fixture *f, int32_t id, int32_t lane,
     return error_from_kafka(code);
 }
 
-static void a_late_vote_in_another_lane_does_not_replace_a_newer(void **state)
+TEST(a_late_vote_in_another_lane_does_not_replace_a_newer)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -513,7 +515,7 @@ static void a_late_vote_in_another_lane_does_not_replace_a_newer(void **state)
     buffer_unref(appending.batch);
 }
 
-static void lanes_are_bounded_and_end_with_their_session(void **state)
+TEST(lanes_are_bounded_and_end_with_their_session)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -526,31 +528,4 @@ static void lanes_are_bounded_and_end_with_their_session(void **state)
     int32_t next_id = follower_session_begin(f, 0, -1);
     assert_int_equal(lane_votes(f, id, 1, 3, 0), ERROR_FETCH_SESSION_ID_NOT_FOUND);
     assert_int_equal(lane_votes(f, next_id, 32, 4, 0), ERROR_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_new_session_is_answered_at_once),
-        WITH_BROKER(a_node_not_yet_known_as_a_replica_is_told_to_ask_again),
-        WITH_BROKER(a_request_waits_for_records),
-        WITH_BROKER(a_newer_request_ends_the_wait_of_the_older),
-        WITH_BROKER(votes_commit_and_the_high_watermark_is_told),
-        WITH_BROKER(a_high_watermark_waits_for_records_that_are_coming),
-        WITH_BROKER(a_high_watermark_that_is_awaited_is_told_at_once),
-        WITH_BROKER(records_are_sent_again_only_to_one_that_forgot),
-        WITH_BROKER(one_that_asks_ahead_votes_for_what_it_has),
-        WITH_BROKER(one_that_asks_ahead_of_nothing_is_refused),
-        WITH_BROKER(a_log_that_parts_is_told_where),
-        WITH_BROKER(other_epochs_and_topics_are_refused),
-        WITH_BROKER(only_the_node_itself_speaks_for_it),
-        WITH_BROKER(a_session_goes_on_in_order),
-        WITH_BROKER(a_late_vote_in_another_lane_does_not_replace_a_newer),
-        WITH_BROKER(lanes_are_bounded_and_end_with_their_session),
-        WITH_BROKER(senseless_numbers_do_no_harm),
-        WITH_BROKER(a_deleted_topic_is_told),
-        WITH_BROKER(a_lost_connection_ends_the_wait),
-        WITH_BROKER(refused_memory_closes_the_connection_at_worst),
-    };
-    return cmocka_run_group_tests_name("replica_fetch", tests, NULL, NULL);
 }

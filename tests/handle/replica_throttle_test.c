@@ -3,8 +3,7 @@
 #include "base/memory.h"
 #include "handle/replica_fetch_fixture.h"
 #include "record/build.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* `key` of topic orders, or with `topic` false of node 1, set to `value`. */
 static void set_config(struct broker_fixture *f, bool topic, const char *key, const char *value)
@@ -42,9 +41,11 @@ static void follow_for(struct broker_fixture *f, int32_t id, int64_t *offset, in
     }
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* KIP-73: leader.replication.throttled.rate slows down followers out of the ISR of listed replicas,
  * and those alone; without the list, or the rate, they are as fast as they can. */
-static void a_throttled_leader_keeps_to_its_rate(void **state)
+TEST(a_throttled_leader_keeps_to_its_rate)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -71,7 +72,7 @@ static void a_throttled_leader_keeps_to_its_rate(void **state)
     assert_int_equal(offset, 400);
 }
 
-static void a_follower_in_sync_is_free_and_leaves_no_debt(void **state)
+TEST(a_follower_in_sync_is_free_and_leaves_no_debt)
 {
     struct broker_fixture *f = *state;
     fixture_replicated_topic(f, "orders");
@@ -91,11 +92,4 @@ static void a_follower_in_sync_is_free_and_leaves_no_debt(void **state)
         orders_append(f);
     follow_for(f, id, &offset, 1000);
     assert_int_equal(offset, 405);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {WITH_BROKER(a_throttled_leader_keeps_to_its_rate),
-                                       WITH_BROKER(a_follower_in_sync_is_free_and_leaves_no_debt)};
-    return cmocka_run_group_tests_name("replica_throttle", tests, NULL, NULL);
 }

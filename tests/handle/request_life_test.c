@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A request's life: completed once, from a clean stack, when its last part is there. */
 #include "handle/broker_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct life {
     struct request request;
@@ -36,8 +35,10 @@ static void begin(struct broker_fixture *f, struct life *life)
     life->request.cancel = life_cancelled;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* `done` is a task of its own; what nobody took is dropped, once. */
-static void done_comes_later_and_once(void **state)
+TEST(done_comes_later_and_once)
 {
     struct broker_fixture *f = *state;
     struct life life;
@@ -52,7 +53,7 @@ static void done_comes_later_and_once(void **state)
 }
 
 /* The door took the answer: it is its own to let go of. */
-static void an_answer_taken_is_not_dropped(void **state)
+TEST(an_answer_taken_is_not_dropped)
 {
     struct broker_fixture *f = *state;
     struct life life;
@@ -66,7 +67,7 @@ static void an_answer_taken_is_not_dropped(void **state)
 }
 
 /* Parts that end on their own complete it together, in whatever order. */
-static void the_last_hold_completes_it(void **state)
+TEST(the_last_hold_completes_it)
 {
     struct broker_fixture *f = *state;
     struct life life;
@@ -86,7 +87,7 @@ static void the_last_hold_completes_it(void **state)
 }
 
 /* No memory for an answer: the connection is closed. */
-static void what_cannot_be_answered_closes_the_connection(void **state)
+TEST(what_cannot_be_answered_closes_the_connection)
 {
     struct broker_fixture *f = *state;
     struct life life;
@@ -101,7 +102,7 @@ static void what_cannot_be_answered_closes_the_connection(void **state)
 }
 
 /* Cancelled while parked: once; afterwards it means nothing. */
-static void a_parked_request_is_cancelled_once(void **state)
+TEST(a_parked_request_is_cancelled_once)
 {
     struct broker_fixture *f = *state;
     struct life life;
@@ -118,16 +119,4 @@ static void a_parked_request_is_cancelled_once(void **state)
     assert_int_equal(life.cancelled, 0);
     simulated_executor_run_until_idle(f->executor);
     request_done(&life.request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(done_comes_later_and_once),
-        WITH_BROKER(an_answer_taken_is_not_dropped),
-        WITH_BROKER(the_last_hold_completes_it),
-        WITH_BROKER(what_cannot_be_answered_closes_the_connection),
-        WITH_BROKER(a_parked_request_is_cancelled_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

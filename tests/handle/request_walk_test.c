@@ -2,6 +2,7 @@
 /* Large requests take turns, and their answers are right whatever happens in between. */
 #include "group/state.h"
 #include "page/commit_fixture.h"
+#include "tests/test.h"
 #include "transaction/state.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_groups.h"
@@ -17,8 +18,6 @@
 #include "wire/api_list_transactions.h"
 #include "wire/api_metadata.h"
 #include "wire/api_offset_fetch.h"
-
-#include <cmocka.h>
 
 enum { COUNT = 5 };
 
@@ -119,7 +118,9 @@ static const int16_t readers[] = {
     API_DESCRIBE_TRANSACTIONS, API_FIND_COORDINATOR, API_METADATA,
     API_DESCRIBE_LOG_DIRS,     API_LIST_GROUPS,      API_LIST_TRANSACTIONS};
 
-static void turns_give_the_same_bytes_even_if_cancelled(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(turns_give_the_same_bytes_even_if_cancelled)
 {
     struct broker_fixture *f = prepare(state);
     for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
@@ -136,7 +137,7 @@ static void turns_give_the_same_bytes_even_if_cancelled(void **state)
     }
 }
 
-static void a_stopping_node_gives_no_half_answer(void **state)
+TEST(a_stopping_node_gives_no_half_answer)
 {
     struct broker_fixture *f = prepare(state);
     for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
@@ -152,7 +153,7 @@ static void a_stopping_node_gives_no_half_answer(void **state)
     }
 }
 
-static void groups_come_and_go_during_a_listing(void **state)
+TEST(groups_come_and_go_during_a_listing)
 {
     struct broker_fixture *f = prepare(state);
     struct exchange exchange;
@@ -169,7 +170,7 @@ static void groups_come_and_go_during_a_listing(void **state)
     exchange_done(&exchange);
 }
 
-static void ids_are_matched_and_sorted(void **state)
+TEST(ids_are_matched_and_sorted)
 {
     struct broker_fixture *f = prepare(state);
     struct exchange exchange;
@@ -184,7 +185,7 @@ static void ids_are_matched_and_sorted(void **state)
     exchange_done(&exchange);
 }
 
-static void a_listing_that_lost_a_partition_is_refused(void **state)
+TEST(a_listing_that_lost_a_partition_is_refused)
 {
     struct broker_fixture *f = prepare(state);
     struct exchange groups, ids;
@@ -203,7 +204,7 @@ static void a_listing_that_lost_a_partition_is_refused(void **state)
     exchange_done(&ids);
 }
 
-static void metadata_names_no_leader_without_an_address(void **state)
+TEST(metadata_names_no_leader_without_an_address)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -220,7 +221,7 @@ static void metadata_names_no_leader_without_an_address(void **state)
     exchange_done(&exchange);
 }
 
-static void a_turn_comes_again_after_the_disk(void **state)
+TEST(a_turn_comes_again_after_the_disk)
 {
     struct broker_fixture *f = prepare(state);
     struct exchange exchange;
@@ -240,7 +241,7 @@ static void a_turn_comes_again_after_the_disk(void **state)
     exchange_done(&exchange);
 }
 
-static void changes_start_in_turns(void **state)
+TEST(changes_start_in_turns)
 {
     struct broker_fixture *f = prepare(state);
     struct exchange exchange;
@@ -265,7 +266,7 @@ static void changes_start_in_turns(void **state)
     exchange_done(&exchange);
 }
 
-static void an_applied_topic_counts_once_towards_the_limit(void **state)
+TEST(an_applied_topic_counts_once_towards_the_limit)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -290,7 +291,7 @@ static void an_applied_topic_counts_once_towards_the_limit(void **state)
     exchange_done(&exchange);
 }
 
-static void the_ids_of_lost_partitions_are_freed_in_turns(void **state)
+TEST(the_ids_of_lost_partitions_are_freed_in_turns)
 {
     struct broker_fixture *f = prepare(state);
     struct transaction_coordinator *coordinator = f->broker.transactions;
@@ -307,21 +308,4 @@ static void the_ids_of_lost_partitions_are_freed_in_turns(void **state)
     simulated_executor_run_for(f->executor, 100);
     assert_int_equal(HASH_COUNT(coordinator->transactions), 1);
     assert_int_equal(transaction_describe(coordinator, names[2], &view), ERROR_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(turns_give_the_same_bytes_even_if_cancelled),
-        WITH_BROKER(a_stopping_node_gives_no_half_answer),
-        WITH_BROKER(groups_come_and_go_during_a_listing),
-        WITH_BROKER(ids_are_matched_and_sorted),
-        WITH_BROKER(a_listing_that_lost_a_partition_is_refused),
-        WITH_BROKER(metadata_names_no_leader_without_an_address),
-        WITH_BROKER(a_turn_comes_again_after_the_disk),
-        WITH_BROKER(changes_start_in_turns),
-        WITH_BROKER(an_applied_topic_counts_once_towards_the_limit),
-        WITH_BROKER(the_ids_of_lost_partitions_are_freed_in_turns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

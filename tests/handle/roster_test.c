@@ -4,12 +4,11 @@
 
 #include "base/executor.h"
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/api_text_stat.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 static int64_t clock_ms;
 static struct roster *roster;
@@ -46,6 +45,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static uint64_t join(int number)
 {
     return roster_join(roster,
@@ -68,9 +69,8 @@ static const struct text_stat_response_client *expect_list(uint32_t count, bool 
     return response.clients;
 }
 
-static void a_rate_is_that_of_ten_seconds(void **state)
+TEST(a_rate_is_that_of_ten_seconds)
 {
-    (void)state;
     uint64_t id = join(0);
     for (; clock_ms < 30000; clock_ms += 100) {
         if (clock_ms >= 10000)
@@ -84,9 +84,8 @@ static void a_rate_is_that_of_ten_seconds(void **state)
     assert_int_equal(expect_list(1, false)->uses->total, 150000);
 }
 
-static void requests_without_records_have_a_rate_too(void **state)
+TEST(requests_without_records_have_a_rate_too)
 {
-    (void)state;
     uint64_t id = join(0);
     for (; clock_ms < 20000; clock_ms += 2)
         roster_note_request(roster, id);
@@ -97,9 +96,8 @@ static void requests_without_records_have_a_rate_too(void **state)
     assert_int_equal(expect_list(1, false)->request_rate, 0);
 }
 
-static void a_client_stays_for_a_while_after_its_last_connection(void **state)
+TEST(a_client_stays_for_a_while_after_its_last_connection)
 {
-    (void)state;
     uint64_t id = join(0);
     roster_leave(roster, join(0));
     produce(id, 0, 1);
@@ -112,9 +110,8 @@ static void a_client_stays_for_a_while_after_its_last_connection(void **state)
     expect_list(0, false);
 }
 
-static void a_full_list_says_so_and_keeps_the_connected(void **state)
+TEST(a_full_list_says_so_and_keeps_the_connected)
 {
-    (void)state;
     uint64_t dropped = join(-1);
     roster_leave(roster, dropped);
     for (int i = 0; i < ROSTER_CLIENTS_MAX; i++)
@@ -132,9 +129,8 @@ static void a_full_list_says_so_and_keeps_the_connected(void **state)
     expect_list(ROSTER_CLIENTS_MAX, false);
 }
 
-static void topics_are_bounded_too(void **state)
+TEST(topics_are_bounded_too)
 {
-    (void)state;
     uint64_t id = join(0);
     for (int i = 0; i < ROSTER_USES_MAX; i++)
         produce(id, i, 1);
@@ -143,9 +139,8 @@ static void topics_are_bounded_too(void **state)
     assert_int_equal(expect_list(1, true)->uses_count, ROSTER_USES_MAX);
 }
 
-static void refused_memory_marks_the_list(void **state)
+TEST(refused_memory_marks_the_list)
 {
-    (void)state;
     for (uint32_t granted = 0; granted < 2; granted++) {
         memory_fault_arm(granted);
         uint64_t id = join(0);
@@ -155,19 +150,4 @@ static void refused_memory_marks_the_list(void **state)
         expect_list(granted, true);
         clock_ms += ROSTER_KEEP_MS;
     }
-}
-
-#define WITH_ROSTER(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_ROSTER(a_rate_is_that_of_ten_seconds),
-        WITH_ROSTER(requests_without_records_have_a_rate_too),
-        WITH_ROSTER(a_client_stays_for_a_while_after_its_last_connection),
-        WITH_ROSTER(a_full_list_says_so_and_keeps_the_connected),
-        WITH_ROSTER(topics_are_bounded_too),
-        WITH_ROSTER(refused_memory_marks_the_list),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

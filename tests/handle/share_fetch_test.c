@@ -4,10 +4,9 @@
 #include "secure/acl.h"
 #include "share/member_fixture.h"
 #include "share/session.h"
+#include "tests/test.h"
 #include "wire/api_alter_client_quotas.h"
 #include "wire/api_create_acls.h"
-
-#include <cmocka.h>
 
 enum { ACCEPT = ACKNOWLEDGE_ACCEPT, RELEASE = ACKNOWLEDGE_RELEASE, REJECT = ACKNOWLEDGE_REJECT };
 
@@ -32,9 +31,11 @@ static void park(struct member *member)
     assert_int_equal(member->exchange.done, 0);
 }
 
+FIXTURE(share_rig_setup, share_rig_teardown);
+
 /* ---- records ---- */
 
-static void records_are_accepted_released_and_rejected(void **state)
+TEST(records_are_accepted_released_and_rejected)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -62,7 +63,7 @@ static void records_are_accepted_released_and_rejected(void **state)
     expect_state(rig, "30 30-39x1=0");
 }
 
-static void limits_of_records_and_bytes_hold_over_partitions_in_turn(void **state)
+TEST(limits_of_records_and_bytes_hold_over_partitions_in_turn)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -85,7 +86,7 @@ static void limits_of_records_and_bytes_hold_over_partitions_in_turn(void **stat
     expect(member_fetch(&ann), "2:5-9x1");
 }
 
-static void locks_end_unless_they_are_renewed(void **state)
+TEST(locks_end_unless_they_are_renewed)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -115,7 +116,7 @@ static void locks_end_unless_they_are_renewed(void **state)
     expect(member_ack(&bob, 0, 0, ACCEPT), "0:ack=INVALID_REQUEST");
 }
 
-static void waiting_members_are_served_in_order(void **state)
+TEST(waiting_members_are_served_in_order)
 {
     struct share_rig *rig = *state;
     struct member members[] = {member_of(rig, "ann", 1), member_of(rig, "bob", 2),
@@ -143,7 +144,7 @@ static void waiting_members_are_served_in_order(void **state)
     assert_in_range(now_ms(rig) - began_ms, 0, 500);
 }
 
-static void a_full_window_opens_when_its_start_moves(void **state)
+TEST(a_full_window_opens_when_its_start_moves)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -157,7 +158,7 @@ static void a_full_window_opens_when_its_start_moves(void **state)
     expect(member_answer(&bob), "0:100-199x1");
 }
 
-static void a_wait_for_many_bytes_holds_nobody_up(void **state)
+TEST(a_wait_for_many_bytes_holds_nobody_up)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -177,7 +178,7 @@ static void a_wait_for_many_bytes_holds_nobody_up(void **state)
 
 /* ---- sessions ---- */
 
-static void misuse_of_sessions_gets_kafkas_errors(void **state)
+TEST(misuse_of_sessions_gets_kafkas_errors)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -213,7 +214,7 @@ static void misuse_of_sessions_gets_kafkas_errors(void **state)
 }
 
 /* KAFKA-19950 */
-static void only_the_sessions_own_connection_ends_it(void **state)
+TEST(only_the_sessions_own_connection_ends_it)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), again = member_of(rig, "ann", 7);
@@ -233,7 +234,7 @@ static void only_the_sessions_own_connection_ends_it(void **state)
     expect(member_fetch(&again), "SHARE_SESSION_NOT_FOUND");
 }
 
-static void a_forgotten_partition_keeps_its_locks_until_the_session_ends(void **state)
+TEST(a_forgotten_partition_keeps_its_locks_until_the_session_ends)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -252,7 +253,7 @@ static void a_forgotten_partition_keeps_its_locks_until_the_session_ends(void **
     assert_true(share_leader_idle(rig->f->broker.share_leader));
 }
 
-static void an_idle_session_of_a_mount_ends(void **state)
+TEST(an_idle_session_of_a_mount_ends)
 {
     struct share_rig *rig = *state;
     struct member mount = member_of(rig, "mount", 0), client = member_of(rig, "client", 1);
@@ -268,7 +269,7 @@ static void an_idle_session_of_a_mount_ends(void **state)
 
 /* ---- the state ---- */
 
-static void the_acknowledgements_of_a_turn_are_one_write(void **state)
+TEST(the_acknowledgements_of_a_turn_are_one_write)
 {
     struct share_rig *rig = *state;
     struct member members[] = {member_of(rig, "ann", 1), member_of(rig, "bob", 2)};
@@ -294,7 +295,7 @@ static void the_acknowledgements_of_a_turn_are_one_write(void **state)
     assert_int_equal(rig->reads, 2); /* One for each new session. */
 }
 
-static void a_write_is_repeated_until_the_coordinator_is_back(void **state)
+TEST(a_write_is_repeated_until_the_coordinator_is_back)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -316,7 +317,7 @@ static void a_write_is_repeated_until_the_coordinator_is_back(void **state)
     expect_state(rig, "4 4-5x1=0");
 }
 
-static void a_new_leader_goes_on_from_the_stored_state(void **state)
+TEST(a_new_leader_goes_on_from_the_stored_state)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -329,7 +330,7 @@ static void a_new_leader_goes_on_from_the_stored_state(void **state)
     expect(member_fetch(&bob), "0:3-7x1,13-14x1,15-16x2,17-19x1");
 }
 
-static void an_administrators_change_replaces_the_window(void **state)
+TEST(an_administrators_change_replaces_the_window)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -353,7 +354,7 @@ static void an_administrators_change_replaces_the_window(void **state)
     expect(member_fetch(&dan), "0:UNKNOWN_SERVER");
 }
 
-static void a_new_group_with_the_old_epoch_and_start_gets_all_records(void **state)
+TEST(a_new_group_with_the_old_epoch_and_start_gets_all_records)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -366,7 +367,7 @@ static void a_new_group_with_the_old_epoch_and_start_gets_all_records(void **sta
     expect(member_fetch(&bob), "0:0-9x1");
 }
 
-static void the_three_resets_place_the_start_once(void **state)
+TEST(the_three_resets_place_the_start_once)
 {
     static const char *const resets[][3] = {{"latest", "", "20"},
                                             {"earliest", "0:2-19x1", "2"},
@@ -391,7 +392,7 @@ static void the_three_resets_place_the_start_once(void **state)
 
 /* ---- the log ---- */
 
-static void the_window_follows_the_start_of_the_log(void **state)
+TEST(the_window_follows_the_start_of_the_log)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -404,7 +405,7 @@ static void the_window_follows_the_start_of_the_log(void **state)
     expect_state(rig, "150");
 }
 
-static void aborted_records_are_archived_for_a_reader_of_committed_ones(void **state)
+TEST(aborted_records_are_archived_for_a_reader_of_committed_ones)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -427,7 +428,7 @@ static void aborted_records_are_archived_for_a_reader_of_committed_ones(void **s
     expect_state(rig, "6 8-10x0=4");
 }
 
-static void a_topic_in_the_trash_keeps_its_state(void **state)
+TEST(a_topic_in_the_trash_keeps_its_state)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -454,7 +455,7 @@ static void a_topic_in_the_trash_keeps_its_state(void **state)
     expect(member_answer(&ann), "0:UNKNOWN_TOPIC_ID");
 }
 
-static void a_former_leader_names_the_new_one(void **state)
+TEST(a_former_leader_names_the_new_one)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -489,7 +490,7 @@ static void allow_reading(struct share_rig *rig, int8_t resource, const char *na
     exchange_done(&exchange);
 }
 
-static void a_member_needs_read_on_the_group_and_the_topic(void **state)
+TEST(a_member_needs_read_on_the_group_and_the_topic)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -507,7 +508,7 @@ static void a_member_needs_read_on_the_group_and_the_topic(void **state)
     expect(member_ack(&ann, 0, 9, ACCEPT), "");
 }
 
-static void records_count_against_the_consumers_quota(void **state)
+TEST(records_count_against_the_consumers_quota)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -523,33 +524,4 @@ static void records_count_against_the_consumers_quota(void **state)
     append(rig, 0, 2, 100);
     expect(member_fetch(&ann), "0:0-99x1"); /* One batch is all that ten seconds allow. */
     assert_true(ann.exchange.request.throttle_ms > 1000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_SHARES(records_are_accepted_released_and_rejected),
-        WITH_SHARES(limits_of_records_and_bytes_hold_over_partitions_in_turn),
-        WITH_SHARES(locks_end_unless_they_are_renewed),
-        WITH_SHARES(waiting_members_are_served_in_order),
-        WITH_SHARES(a_full_window_opens_when_its_start_moves),
-        WITH_SHARES(a_wait_for_many_bytes_holds_nobody_up),
-        WITH_SHARES(misuse_of_sessions_gets_kafkas_errors),
-        WITH_SHARES(only_the_sessions_own_connection_ends_it),
-        WITH_SHARES(a_forgotten_partition_keeps_its_locks_until_the_session_ends),
-        WITH_SHARES(an_idle_session_of_a_mount_ends),
-        WITH_SHARES(the_acknowledgements_of_a_turn_are_one_write),
-        WITH_SHARES(a_write_is_repeated_until_the_coordinator_is_back),
-        WITH_SHARES(a_new_leader_goes_on_from_the_stored_state),
-        WITH_SHARES(an_administrators_change_replaces_the_window),
-        WITH_SHARES(a_new_group_with_the_old_epoch_and_start_gets_all_records),
-        WITH_SHARES(the_three_resets_place_the_start_once),
-        WITH_SHARES(the_window_follows_the_start_of_the_log),
-        WITH_SHARES(aborted_records_are_archived_for_a_reader_of_committed_ones),
-        WITH_SHARES(a_topic_in_the_trash_keeps_its_state),
-        WITH_SHARES(a_former_leader_names_the_new_one),
-        WITH_SHARES(a_member_needs_read_on_the_group_and_the_topic),
-        WITH_SHARES(records_count_against_the_consumers_quota),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

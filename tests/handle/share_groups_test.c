@@ -6,11 +6,11 @@
 #include "handle/memory_sweep.h"
 #include "handle/share/share_state.h"
 #include "secure/acl.h"
+#include "tests/test.h"
 #include "wire/api_create_acls.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_describe_share_group_offsets.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const char *user; /* NULL: the node itself asks. */
@@ -296,7 +296,9 @@ static int64_t stored_start(struct broker_fixture *f, int32_t index)
     return request.error == ERROR_NONE ? request.value.start_offset : -2;
 }
 
-static void a_member_gets_partitions_soon_after_they_have_state(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_member_gets_partitions_soon_after_they_have_state)
 {
     struct broker_fixture *f = *state;
     struct member a = {.id = "a"}, b = {.id = "b"}, c = {.id = "c"};
@@ -322,7 +324,7 @@ static void a_member_gets_partitions_soon_after_they_have_state(void **state)
     assert_int_equal(beat(f, &a), ERROR_UNKNOWN_MEMBER_ID);
 }
 
-static void heartbeats_are_checked(void **state)
+TEST(heartbeats_are_checked)
 {
     struct broker_fixture *f = *state;
     prepare(f);
@@ -342,7 +344,7 @@ static void heartbeats_are_checked(void **state)
 }
 
 /* KAFKA-20742 */
-static void added_partitions_start_at_their_first_record(void **state)
+TEST(added_partitions_start_at_their_first_record)
 {
     struct broker_fixture *f = *state;
     struct member a = {.id = "a"};
@@ -366,7 +368,7 @@ static void added_partitions_start_at_their_first_record(void **state)
     assert_string_equal(offsets(f, NULL), "jobs/0=-1+-1");
 }
 
-static void offsets_are_set_and_deleted_in_an_empty_group(void **state)
+TEST(offsets_are_set_and_deleted_in_an_empty_group)
 {
     struct broker_fixture *f = *state;
     struct member a = {.id = "a"};
@@ -403,7 +405,7 @@ static void offsets_are_set_and_deleted_in_an_empty_group(void **state)
     assert_string_equal(describe(f), "GROUP_ID_NOT_FOUND");
 }
 
-static void nobody_joins_while_offsets_change(void **state)
+TEST(nobody_joins_while_offsets_change)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -464,9 +466,8 @@ static void fail_over_during(enum api_key key, int16_t (*error_of)(const void *a
     }
 }
 
-static void an_interrupted_change_is_finished_or_without_effect(void **state)
+TEST_WITH(an_interrupted_change_is_finished_or_without_effect, NULL, NULL)
 {
-    (void)state;
     fail_over_during(API_ALTER_SHARE_GROUP_OFFSETS, alter_error, fill_alter, "jobs/1=3+7");
     fail_over_during(API_DELETE_SHARE_GROUP_OFFSETS, delete_error, fill_delete, "jobs/1=-1+-1");
     fail_over_during(API_DELETE_GROUPS, delete_group_error, fill_delete_group, "jobs/1=-1+-1");
@@ -483,7 +484,7 @@ static void allow(struct broker_fixture *f, int8_t resource, const char *name, i
     assert_int_equal(end(&exchange, answer->results->error_code), ERROR_NONE);
 }
 
-static void access_rules_apply(void **state)
+TEST(access_rules_apply)
 {
     struct broker_fixture *f = *state;
     struct member a = {.id = "a"};
@@ -537,9 +538,8 @@ static int16_t offsets_error(const void *answer)
 #define SWEEP(key, ...)                                                                            \
     sweep_handler(&(struct swept){key, api_find(key)->version_max, false, false, __VA_ARGS__})
 
-static void requests_survive_each_refused_allocation(void **state)
+TEST_WITH(requests_survive_each_refused_allocation, NULL, NULL)
 {
-    (void)state;
     SWEEP(API_SHARE_GROUP_HEARTBEAT, prepare_member, fill_join, heartbeat_error);
     SWEEP(API_SHARE_GROUP_DESCRIBE, prepare_member, fill_describe, describe_error);
     SWEEP(API_DESCRIBE_SHARE_GROUP_OFFSETS, prepare_offsets, fill_offsets, offsets_error);
@@ -549,14 +549,12 @@ static void requests_survive_each_refused_allocation(void **state)
 }
 
 /* The first join starts work that no request waits for; then the group is loaded. */
-static void a_first_join_survives_each_refused_allocation(void **unused)
+TEST_WITH(a_first_join_survives_each_refused_allocation, NULL, NULL)
 {
-    (void)unused;
     for (long countdown = 0, fired = 1; fired; countdown++) {
-        void *state;
         struct exchange exchange;
-        assert_int_equal(broker_fixture_setup(&state), 0);
-        struct broker_fixture *f = state;
+        assert_int_equal(broker_fixture_setup(state), 0);
+        struct broker_fixture *f = *state;
         prepare_offsets(f);
         assert_int_equal(delete_group(f), ERROR_NONE);
         void *body = exchange_begin(f, &exchange, API_SHARE_GROUP_HEARTBEAT, 1);
@@ -572,22 +570,6 @@ static void a_first_join_survives_each_refused_allocation(void **unused)
         exchange_done(&exchange);
         beat_until(f, &(struct member){.id = "a"}, 3);
         assert_int_equal(stored_start(f, 1), -1);
-        assert_int_equal(broker_fixture_teardown(&state), 0);
+        assert_int_equal(broker_fixture_teardown(state), 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_member_gets_partitions_soon_after_they_have_state),
-        WITH_BROKER(heartbeats_are_checked),
-        WITH_BROKER(added_partitions_start_at_their_first_record),
-        WITH_BROKER(offsets_are_set_and_deleted_in_an_empty_group),
-        WITH_BROKER(nobody_joins_while_offsets_change),
-        cmocka_unit_test(an_interrupted_change_is_finished_or_without_effect),
-        WITH_BROKER(access_rules_apply),
-        cmocka_unit_test(requests_survive_each_refused_allocation),
-        cmocka_unit_test(a_first_join_survives_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,9 +7,8 @@
 #include "handle/memory_sweep.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
+#include "tests/test.h"
 #include "wire/api_delete_topics.h"
-
-#include <cmocka.h>
 
 static bool is_answered(void *context)
 {
@@ -102,7 +101,9 @@ static void expect_lost(struct partition_reporter *reporter, int level, const ch
     function_called();
 }
 
-static void lost_state_begins_again_at_the_first_record(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(lost_state_begins_again_at_the_first_record)
 {
     static struct partition_reporter reporter = {expect_lost};
     struct broker_fixture *f = *state;
@@ -134,7 +135,7 @@ static void start_set(struct broker_fixture *f, int64_t start)
     exchange_done(&exchange);
 }
 
-static void a_lost_group_keeps_its_state_and_can_set_it(void **state)
+TEST(a_lost_group_keeps_its_state_and_can_set_it)
 {
     struct broker_fixture *f = *state;
     struct uuid id = prepare(f);
@@ -147,14 +148,12 @@ static void a_lost_group_keeps_its_state_and_can_set_it(void **state)
 }
 
 /* A mount reads a partition as soon as it has state, also before the group has stored that. */
-static void an_interrupted_initialization_keeps_what_was_read(void **unused)
+TEST_WITH(an_interrupted_initialization_keeps_what_was_read, NULL, NULL)
 {
-    (void)unused;
     for (int steps = 0, is_complete = 0; !is_complete; steps++) {
-        void *state;
         assert_true(steps < 1000);
-        assert_int_equal(broker_fixture_setup(&state), 0);
-        struct broker_fixture *f = state;
+        assert_int_equal(broker_fixture_setup(state), 0);
+        struct broker_fixture *f = *state;
         struct uuid id = prepare(f);
         join(f, "a");
         for (int i = 0; i < steps; i++)
@@ -168,16 +167,6 @@ static void an_interrupted_initialization_keeps_what_was_read(void **unused)
         simulated_executor_run_for(f->executor, 1000);
         assert_true(share_group_has_state(f->broker.groups, slice_of("g"), &id, 0));
         assert_int_equal(start_after(f, id, false), was_read ? 7 : -1);
-        assert_int_equal(broker_fixture_teardown(&state), 0);
+        assert_int_equal(broker_fixture_teardown(state), 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_interrupted_initialization_keeps_what_was_read),
-        WITH_BROKER(lost_state_begins_again_at_the_first_record),
-        WITH_BROKER(a_lost_group_keeps_its_state_and_can_set_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

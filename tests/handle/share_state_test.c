@@ -5,6 +5,7 @@
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "partition/state_log.h"
+#include "tests/test.h"
 #include "wire/api_delete_share_group_state.h"
 #include "wire/api_find_coordinator.h"
 #include "wire/api_initialize_share_group_state.h"
@@ -12,7 +13,6 @@
 #include "wire/api_read_share_group_state_summary.h"
 #include "wire/api_write_share_group_state.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { PRUNE_MS = 300000, AVAILABLE = 0, ACKNOWLEDGED = 2 };
@@ -185,7 +185,9 @@ static void open_partitions(struct broker_fixture *f, int32_t count)
     }
 }
 
-static void state_is_merged_and_loaded_again(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(state_is_merged_and_loaded_again)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 2);
@@ -205,7 +207,7 @@ static void state_is_merged_and_loaded_again(void **state)
     assert_int_equal(delete_state(f, 1), ERROR_NONE);
 }
 
-static void epochs_fence_older_writers(void **state)
+TEST(epochs_fence_older_writers)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
@@ -229,7 +231,7 @@ static void epochs_fence_older_writers(void **state)
     assert_string_equal(read_state(f, 0, 4), "1 -1");
 }
 
-static void bad_input_changes_nothing(void **state)
+TEST(bad_input_changes_nothing)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
@@ -262,7 +264,7 @@ static enum error write_many(struct broker_fixture *f, int64_t first, uint32_t c
     return error;
 }
 
-static void the_ranges_of_a_key_are_limited(void **state)
+TEST(the_ranges_of_a_key_are_limited)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
@@ -274,7 +276,7 @@ static void the_ranges_of_a_key_are_limited(void **state)
     assert_string_equal(read_state(f, 0, 0), "1 0 1-1:2*1 3-3:2*1 5-5:2*1 7-7:2*1");
 }
 
-static void writes_of_one_turn_are_one_batch(void **state)
+TEST(writes_of_one_turn_are_one_batch)
 {
     struct broker_fixture *f = *state;
     struct exchange exchanges[20];
@@ -293,7 +295,7 @@ static void writes_of_one_turn_are_one_batch(void **state)
 }
 
 /* KAFKA-20845: what waits behind a failed write is not written, and memory follows the log. */
-static void a_failed_write_takes_those_behind_it_along(void **state)
+TEST(a_failed_write_takes_those_behind_it_along)
 {
     struct broker_fixture *f = *state;
     struct exchange first, second;
@@ -309,7 +311,7 @@ static void a_failed_write_takes_those_behind_it_along(void **state)
     assert_string_equal(read_state(f, 0, 0), "1 0");
 }
 
-static void only_the_loaded_leader_answers(void **state)
+TEST(only_the_loaded_leader_answers)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -325,7 +327,7 @@ static void only_the_loaded_leader_answers(void **state)
     assert_string_equal(read_state(f, 0, 0), "1 0");
 }
 
-static void the_log_is_cut_behind_new_snapshots(void **state)
+TEST(the_log_is_cut_behind_new_snapshots)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 3);
@@ -345,7 +347,7 @@ static void the_log_is_cut_behind_new_snapshots(void **state)
 }
 
 /* The updates of partition 1 lie behind the cut, and their snapshot in front of it. */
-static void many_bytes_bring_the_cut_forward(void **state)
+TEST(many_bytes_bring_the_cut_forward)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 2);
@@ -363,7 +365,7 @@ static void many_bytes_bring_the_cut_forward(void **state)
     expect_summary(f, 1, start, 0);
 }
 
-static void a_load_at_any_step_of_a_round_finds_the_same_state(void **state)
+TEST(a_load_at_any_step_of_a_round_finds_the_same_state)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
@@ -384,7 +386,7 @@ static void a_load_at_any_step_of_a_round_finds_the_same_state(void **state)
     }
 }
 
-static void state_stays_in_the_trash_and_goes_with_its_topic(void **state)
+TEST(state_stays_in_the_trash_and_goes_with_its_topic)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 2);
@@ -403,7 +405,7 @@ static void state_stays_in_the_trash_and_goes_with_its_topic(void **state)
     assert_int_equal(delete_state(f, 1), ERROR_UNKNOWN_TOPIC_OR_PARTITION); /* It has no entry. */
 }
 
-static void keys_are_placed_as_in_kafka(void **state)
+TEST(keys_are_placed_as_in_kafka)
 {
     struct broker_fixture *f = *state;
     struct slice keys[] = {slice_of("gr\xc3\xbcn:a:AAAAAAAAAAAAAAAAAAAAAQ:17"),
@@ -435,7 +437,7 @@ static void keys_are_placed_as_in_kafka(void **state)
     }
 }
 
-static void clients_need_the_right_of_nodes(void **state)
+TEST(clients_need_the_right_of_nodes)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -462,7 +464,7 @@ static void prepare_state(struct broker_fixture *f)
     assert_int_equal(write_state(f, WRITE(0, 3, {5, 9, AVAILABLE, 1, 0, 0})), ERROR_NONE);
 }
 
-static void loading_and_pruning_survive_each_refused_allocation(void **state)
+TEST(loading_and_pruning_survive_each_refused_allocation)
 {
     struct broker_fixture *f = *state;
     prepare_state(f);
@@ -501,9 +503,8 @@ FILL(read_share_group_state_summary, .partition = 0)
     sweep_handler(&(struct swept){                                                                 \
         .key = (key_), .prepare = prepare_state, .fill = fill_##api, .error = api##_error})
 
-static void requests_survive_each_refused_allocation(void **state)
+TEST_WITH(requests_survive_each_refused_allocation, NULL, NULL)
 {
-    (void)state;
     SWEEP(API_INITIALIZE_SHARE_GROUP_STATE, initialize_share_group_state);
     SWEEP(API_READ_SHARE_GROUP_STATE, read_share_group_state);
     SWEEP(API_WRITE_SHARE_GROUP_STATE, write_share_group_state);
@@ -511,7 +512,7 @@ static void requests_survive_each_refused_allocation(void **state)
     SWEEP(API_READ_SHARE_GROUP_STATE_SUMMARY, read_share_group_state_summary);
 }
 
-static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
+TEST(state_beyond_the_end_of_its_epoch_is_cut)
 {
     struct broker_fixture *f = *state;
     struct {
@@ -541,7 +542,7 @@ static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
     }
 }
 
-static void an_unread_start_and_a_log_that_comes_back_are_cut(void **state)
+TEST(an_unread_start_and_a_log_that_comes_back_are_cut)
 {
     struct broker_fixture *f = *state;
     written part = WRITE(0, 80, {85, 89, ACKNOWLEDGED, 1, 0, 0});
@@ -556,28 +557,4 @@ static void an_unread_start_and_a_log_that_comes_back_are_cut(void **state)
     setback_epoch = 4;
     assert_string_equal(read_beside_log(f, 0, 4, &(epoch_end){0, 100}, 1), "1 40 cut 40-90");
     setback_epoch = 0;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(state_is_merged_and_loaded_again),
-        WITH_BROKER(epochs_fence_older_writers),
-        WITH_BROKER(bad_input_changes_nothing),
-        WITH_BROKER(the_ranges_of_a_key_are_limited),
-        WITH_BROKER(writes_of_one_turn_are_one_batch),
-        WITH_BROKER(a_failed_write_takes_those_behind_it_along),
-        WITH_BROKER(only_the_loaded_leader_answers),
-        WITH_BROKER(the_log_is_cut_behind_new_snapshots),
-        WITH_BROKER(many_bytes_bring_the_cut_forward),
-        WITH_BROKER(a_load_at_any_step_of_a_round_finds_the_same_state),
-        WITH_BROKER(state_stays_in_the_trash_and_goes_with_its_topic),
-        WITH_BROKER(state_beyond_the_end_of_its_epoch_is_cut),
-        WITH_BROKER(an_unread_start_and_a_log_that_comes_back_are_cut),
-        WITH_BROKER(keys_are_placed_as_in_kafka),
-        WITH_BROKER(clients_need_the_right_of_nodes),
-        WITH_BROKER(loading_and_pruning_survive_each_refused_allocation),
-        cmocka_unit_test(requests_survive_each_refused_allocation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

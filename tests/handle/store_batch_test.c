@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* StoreBatch: batches copied from a log, with their offsets or without, from nodes alone. */
 #include "handle/produce_fixture.h"
+#include "tests/test.h"
 #include "wire/api_store_batch.h"
-
-#include <cmocka.h>
 
 struct asked {
     struct buffer *batch;
@@ -32,8 +31,10 @@ static int16_t store(struct broker_fixture *f, const struct asked *asked, int64_
     return code;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The first into an empty partition, each one behind the other; anybody else's record ends that. */
-static void a_copy_keeps_its_offsets_while_nobody_else_writes(void **state)
+TEST(a_copy_keeps_its_offsets_while_nobody_else_writes)
 {
     int64_t base_offset;
     struct asked asked = {.batch = batch_make(3, 1000), .keeps_offsets = true, .peer = 2};
@@ -57,7 +58,7 @@ static void a_copy_keeps_its_offsets_while_nobody_else_writes(void **state)
     buffer_unref(asked.batch);
 }
 
-static void what_no_log_may_hold_is_refused(void **state)
+TEST(what_no_log_may_hold_is_refused)
 {
     int64_t base_offset;
     struct asked asked = {.batch = batch_make(3, 1000), .peer = 2};
@@ -73,13 +74,4 @@ static void what_no_log_may_hold_is_refused(void **state)
     batch_set_crc(asked.batch->data, asked.batch->size);
     assert_kafka_error(store(*state, &asked, &base_offset), ERROR_INVALID_RECORD);
     buffer_unref(asked.batch);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_copy_keeps_its_offsets_while_nobody_else_writes),
-        WITH_BROKER(what_no_log_may_hold_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,10 +7,10 @@
 #include "handle/operations.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
+#include "tests/test.h"
 #include "wire/api_alter_client_quotas.h"
 #include "wire/api_streams_group_describe.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { INTERVAL_MS = 5000, MISSING_INTERNAL_TOPICS = 3 };
@@ -128,13 +128,15 @@ static int16_t describe(struct broker_fixture *f, int32_t operations)
     return code;
 }
 
-static void nothing_is_served_without_the_feature(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(nothing_is_served_without_the_feature)
 {
     assert_kafka_error(join(*state), ERROR_UNSUPPORTED_VERSION);
     assert_kafka_error(describe(*state, OPERATIONS_NOT_ASKED), ERROR_UNSUPPORTED_VERSION);
 }
 
-static void internal_topics_get_their_counts_and_settings(void **state)
+TEST(internal_topics_get_their_counts_and_settings)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -161,7 +163,7 @@ static void want_nonsense(struct streams_group_heartbeat_request_topic_info *inf
     info->topic_configs->value = slice_of("nonsense");
 }
 
-static void the_status_says_why_a_topic_is_missing(void **state)
+TEST(the_status_says_why_a_topic_is_missing)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -178,7 +180,7 @@ static void the_status_says_why_a_topic_is_missing(void **state)
     assert_int_equal(fixture_partition(f, "words", 0).replica_count, 1);
 }
 
-static void a_bad_setting_creates_nothing(void **state)
+TEST(a_bad_setting_creates_nothing)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -187,7 +189,7 @@ static void a_bad_setting_creates_nothing(void **state)
     assert_null(topic(f, "counts"));
 }
 
-static void a_slow_quorum_holds_no_heartbeat(void **state)
+TEST(a_slow_quorum_holds_no_heartbeat)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -201,7 +203,7 @@ static void a_slow_quorum_holds_no_heartbeat(void **state)
     assert_string_equal(detail, "");
 }
 
-static void topics_wait_for_the_quota(void **state)
+TEST(topics_wait_for_the_quota)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -235,7 +237,7 @@ static void add_event(struct audit *audit, const struct audit_event *event)
                    event->outcome == ERROR_NONE ? "done" : "refused");
 }
 
-static void the_user_needs_rights_and_is_audited(void **state)
+TEST(the_user_needs_rights_and_is_audited)
 {
     static struct audit audit = {add_event};
     struct broker_fixture *f = *state;
@@ -287,9 +289,8 @@ static void with_topics(struct broker_fixture *f)
     fixture_topic(f, "counts", 2);
 }
 
-static void heartbeats_survive(void **state)
+TEST_WITH(heartbeats_survive, NULL, NULL)
 {
-    (void)state;
     struct swept swept = {.key = API_STREAMS_GROUP_HEARTBEAT,
                           .prepare = coordinator,
                           .fill = fill_heartbeat,
@@ -314,27 +315,10 @@ static int16_t describe_error(const void *answer)
     return ((const struct streams_group_describe_response *)answer)->groups->error_code;
 }
 
-static void describing_survives(void **state)
+TEST_WITH(describing_survives, NULL, NULL)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_STREAMS_GROUP_DESCRIBE,
                                   .prepare = with_group,
                                   .fill = fill_describe,
                                   .error = describe_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(nothing_is_served_without_the_feature),
-        WITH_BROKER(internal_topics_get_their_counts_and_settings),
-        WITH_BROKER(the_status_says_why_a_topic_is_missing),
-        WITH_BROKER(a_bad_setting_creates_nothing),
-        WITH_BROKER(a_slow_quorum_holds_no_heartbeat),
-        WITH_BROKER(topics_wait_for_the_quota),
-        WITH_BROKER(the_user_needs_rights_and_is_audited),
-        cmocka_unit_test(heartbeats_survive),
-        cmocka_unit_test(describing_survives),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TextRead: batches from a text position, for nodes alone. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_text_read.h"
-
-#include <cmocka.h>
 
 /* Asks for `position` of orders 0; the answer is the exchange's. */
 static const struct text_read_response *ask(struct broker_fixture *f, struct exchange *exchange,
@@ -19,8 +18,10 @@ static const struct text_read_response *ask(struct broker_fixture *f, struct exc
     return exchange_run(f, exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* From the batch that holds the position, as much as was asked for. */
-static void batches_come_from_a_position(void **state)
+TEST(batches_come_from_a_position)
 {
     struct exchange exchange;
     fixture_topic(*state, "orders", 1);
@@ -46,7 +47,7 @@ static void batches_come_from_a_position(void **state)
 }
 
 /* Positions mean something in one leader epoch only, and sizes are checked. */
-static void what_makes_no_sense_is_refused(void **state)
+TEST(what_makes_no_sense_is_refused)
 {
     struct exchange exchange;
     static const struct {
@@ -64,13 +65,4 @@ static void what_makes_no_sense_is_refused(void **state)
         assert_kafka_error(answer->error_code, rows[i].error);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(batches_come_from_a_position),
-        WITH_BROKER(what_makes_no_sense_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

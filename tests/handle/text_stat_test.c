@@ -2,10 +2,9 @@
 /* TextStat: how far a partition reaches, where places are, and waiting for stable storage. */
 #include "handle/broker_fixture.h"
 #include "secure/acl.h"
+#include "tests/test.h"
 #include "wire/api_text_read.h"
 #include "wire/api_text_stat.h"
-
-#include <cmocka.h>
 
 enum { PLACES = 5 };
 
@@ -40,8 +39,10 @@ static const struct text_stat_response_partition_answer *run(struct broker_fixtu
     return &answer->topics[0].partitions[0];
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Offsets, text and size; nothing of a partition that nothing was stored in. */
-static void a_partition_is_measured(void **state)
+TEST(a_partition_is_measured)
 {
     struct asking asking;
     fixture_topic(*state, "orders", 1);
@@ -63,7 +64,7 @@ static void a_partition_is_measured(void **state)
 }
 
 /* Places outside are the nearest inside; a kind there is not is refused. */
-static void places_are_found(void **state)
+TEST(places_are_found)
 {
     struct asking asking;
     static const struct text_stat_request_place places[PLACES] = {
@@ -89,7 +90,7 @@ static void places_are_found(void **state)
 }
 
 /* With Sync the answer comes once everything is on stable storage. */
-static void a_sync_is_waited_for(void **state)
+TEST(a_sync_is_waited_for)
 {
     struct asking asking;
     fixture_topic(*state, "orders", 1);
@@ -146,7 +147,7 @@ static void ann_reads(struct broker_fixture *f, struct uuid topic_id, enum error
     exchange_done(&exchange);
 }
 
-static void a_client_gets_what_its_rights_allow(void **state)
+TEST(a_client_gets_what_its_rights_allow)
 {
     struct broker_fixture *f = *state;
     struct asking asking;
@@ -182,7 +183,7 @@ static void a_client_gets_what_its_rights_allow(void **state)
     ann_reads(f, id, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-static void a_client_names_1024_partitions_at_most(void **state)
+TEST(a_client_names_1024_partitions_at_most)
 {
     static struct text_stat_request_partition partitions[1025];
     struct broker_fixture *f = *state;
@@ -200,16 +201,4 @@ static void a_client_names_1024_partitions_at_most(void **state)
         assert_int_equal(answer->topics_count, fits);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_partition_is_measured),
-        WITH_BROKER(places_are_found),
-        WITH_BROKER(a_sync_is_waited_for),
-        WITH_BROKER(a_client_gets_what_its_rights_allow),
-        WITH_BROKER(a_client_names_1024_partitions_at_most),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "handle/transactions/coordination.h"
 #include "handle/transactions/enrolment.h"
 #include "handle/transactions/marker_delivery.h"
+#include "tests/test.h"
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_add_partitions_to_txn.h"
 #include "wire/api_describe_transactions.h"
@@ -13,8 +14,6 @@
 #include "wire/api_find_coordinator.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_list_transactions.h"
-
-#include <cmocka.h>
 
 struct producer {
     int64_t id;
@@ -140,8 +139,10 @@ static int16_t add_offsets(struct broker_fixture *f, int16_t version,
     return error;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* One after the other, with records' partitions and a group's offsets in each. */
-static void every_version_does_transactions(void **state)
+TEST(every_version_does_transactions)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -165,7 +166,7 @@ static void every_version_does_transactions(void **state)
 }
 
 /* KIP-588: older clients know INVALID_PRODUCER_EPOCH only. */
-static void a_fenced_producer_hears_what_its_version_knows(void **state)
+TEST(a_fenced_producer_hears_what_its_version_knows)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -189,7 +190,7 @@ static void a_fenced_producer_hears_what_its_version_knows(void **state)
     assert_kafka_error(initialise(f, 4, &old), ERROR_PRODUCER_FENCED);
 }
 
-static void one_bad_partition_refuses_all(void **state)
+TEST(one_bad_partition_refuses_all)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -203,7 +204,7 @@ static void one_bad_partition_refuses_all(void **state)
     assert_kafka_error(end(f, 3, &producer, true), ERROR_INVALID_TXN_STATE);
 }
 
-static void half_a_producer_is_refused(void **state)
+TEST(half_a_producer_is_refused)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -211,7 +212,7 @@ static void half_a_producer_is_refused(void **state)
     assert_kafka_error(initialise(f, 4, &(struct producer){-1, 5}), ERROR_INVALID_REQUEST);
 }
 
-static void transactions_are_described(void **state)
+TEST(transactions_are_described)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -258,7 +259,7 @@ static uint32_t listed(struct broker_fixture *f, const char *state_name, int64_t
     return count;
 }
 
-static void transactions_are_listed_by_what_is_asked(void **state)
+TEST(transactions_are_listed_by_what_is_asked)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -277,7 +278,7 @@ static void transactions_are_listed_by_what_is_asked(void **state)
     assert_int_equal(listed(f, NULL, -1, -1, "(", ERROR_INVALID_REGULAR_EXPRESSION), 0);
 }
 
-static void clients_find_the_coordinator(void **state)
+TEST(clients_find_the_coordinator)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -322,7 +323,7 @@ static enum error enrol(struct broker_fixture *f, const struct producer *produce
     return error;
 }
 
-static void leaders_enrol_partitions(void **state)
+TEST(leaders_enrol_partitions)
 {
     struct broker_fixture *f = *state;
     struct producer producer = {-1, -1};
@@ -342,7 +343,7 @@ static void delivery_ended(struct transaction_delivery *delivery)
 }
 
 /* One marker is being written and the other is to be tried again when the coordinator resigns. */
-static void a_cancelled_delivery_is_not_taken_up_again(void **state)
+TEST(a_cancelled_delivery_is_not_taken_up_again)
 {
     struct broker_fixture *f = *state;
     const struct transaction_partition partitions[] = {{slice_of("copies"), 0},
@@ -360,7 +361,7 @@ static void a_cancelled_delivery_is_not_taken_up_again(void **state)
 }
 
 /* The request for another node stays empty when its memory is refused. */
-static void a_delivery_survives_each_refused_allocation(void **state)
+TEST(a_delivery_survives_each_refused_allocation)
 {
     struct broker_fixture *f = *state;
     const struct transaction_partition remote = {slice_of("copies"), 1};
@@ -377,21 +378,4 @@ static void a_delivery_survives_each_refused_allocation(void **state)
         assert_int_equal(delivery.producer_id, -1);
         assert_true(batchers_idle(&f->broker));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_version_does_transactions),
-        WITH_BROKER(a_fenced_producer_hears_what_its_version_knows),
-        WITH_BROKER(one_bad_partition_refuses_all),
-        WITH_BROKER(half_a_producer_is_refused),
-        WITH_BROKER(transactions_are_described),
-        WITH_BROKER(transactions_are_listed_by_what_is_asked),
-        WITH_BROKER(clients_find_the_coordinator),
-        WITH_BROKER(leaders_enrol_partitions),
-        WITH_BROKER(a_cancelled_delivery_is_not_taken_up_again),
-        WITH_BROKER(a_delivery_survives_each_refused_allocation),
-    };
-    return cmocka_run_group_tests_name("transaction_requests", tests, NULL, NULL);
 }

@@ -3,11 +3,10 @@
  * here, read by those who want committed ones and by those who do not. */
 #include "handle/copier_fixture.h"
 #include "handle/fetch_fixture.h"
+#include "tests/test.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_write_txn_markers.h"
-
-#include <cmocka.h>
 
 struct view {
     int64_t last_stable_offset;
@@ -51,8 +50,10 @@ static int64_t offset_of(struct broker_fixture *f, int64_t timestamp, int8_t iso
     return offset;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* The whole way, for clients that add partitions themselves and for those that do not. */
-static void committed_readers_see_whole_transactions(void **state)
+TEST(committed_readers_see_whole_transactions)
 {
     struct broker_fixture *f = *state;
     copiers_begin(f);
@@ -93,7 +94,7 @@ static void committed_readers_see_whole_transactions(void **state)
 }
 
 /* A batch that comes after the end would be nobody's. */
-static void late_records_are_refused(void **state)
+TEST(late_records_are_refused)
 {
     struct broker_fixture *f = *state;
     copiers_begin(f);
@@ -113,7 +114,7 @@ static void late_records_are_refused(void **state)
 
 /* The last transaction's marker comes while the coordinator is asked for the next one's records.
  * A refusal would cost the producer its back-off. */
-static void a_marker_crosses_the_next_records(void **state)
+TEST(a_marker_crosses_the_next_records)
 {
     struct broker_fixture *f = *state;
     copiers_begin(f);
@@ -137,7 +138,7 @@ static void a_marker_crosses_the_next_records(void **state)
 
 /* A log that could not be opened a moment ago takes no records that no transaction knows of: nobody
  * would ever end them. */
-static void no_record_is_left_out_of_its_transaction(void **state)
+TEST(no_record_is_left_out_of_its_transaction)
 {
     struct broker_fixture *f = *state;
     copiers_begin(f);
@@ -156,7 +157,7 @@ static void no_record_is_left_out_of_its_transaction(void **state)
 }
 
 /* kafka-transactions.sh --abort: a marker from a client, by what DescribeProducers said. */
-static void an_operator_ends_a_transaction(void **state)
+TEST(an_operator_ends_a_transaction)
 {
     struct broker_fixture *f = *state;
     copiers_begin(f);
@@ -188,16 +189,4 @@ static void an_operator_ends_a_transaction(void **state)
     struct view view = look(f, 0, 1);
     assert_int_equal(view.last_stable_offset, 3);
     assert_int_equal(view.aborted, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(committed_readers_see_whole_transactions),
-        WITH_BROKER(late_records_are_refused),
-        WITH_BROKER(a_marker_crosses_the_next_records),
-        WITH_BROKER(no_record_is_left_out_of_its_transaction),
-        WITH_BROKER(an_operator_ends_a_transaction),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

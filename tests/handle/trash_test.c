@@ -5,10 +5,10 @@
 
 #include "handle/broker_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_restore_topic.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static void delete_from(struct broker_fixture *f, const char *name, const char *host)
@@ -58,8 +58,10 @@ static const char *discard(struct broker_fixture *f, const char *name)
     return topic->name;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Its records are here, and nobody can write more; by its name there in is deleted for good. */
-static void a_topic_with_records_is_kept(void **state)
+TEST(a_topic_with_records_is_kept)
 {
     struct broker_fixture *f = *state;
     struct partition_offsets offsets;
@@ -82,7 +84,7 @@ static void a_topic_with_records_is_kept(void **state)
     assert_non_null(catalog_topic_find(f->broker.catalog, slice_of("orders")));
 }
 
-static void it_comes_back(void **state)
+TEST(it_comes_back)
 {
     struct broker_fixture *f = *state;
     char name[TOPIC_NAME_BYTES_MAX + 1];
@@ -102,7 +104,7 @@ static void it_comes_back(void **state)
 }
 
 /* A deletion for good that was on its way when the topic came back is not meant for it. */
-static void what_came_back_is_not_deleted_by_an_old_order(void **state)
+TEST(what_came_back_is_not_deleted_by_an_old_order)
 {
     struct broker_fixture *f = *state;
     char name[TOPIC_NAME_BYTES_MAX + 1];
@@ -117,7 +119,7 @@ static void what_came_back_is_not_deleted_by_an_old_order(void **state)
 }
 
 /* Tests make and delete such topics by the thousand. */
-static void what_was_never_written_goes_at_once(void **state)
+TEST(what_was_never_written_goes_at_once)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -126,7 +128,7 @@ static void what_was_never_written_goes_at_once(void **state)
     assert_int_equal(catalog_trash_count(f->broker.catalog), 0);
 }
 
-static void nothing_is_kept_before_all_nodes_know_of_it(void **state)
+TEST(nothing_is_kept_before_all_nodes_know_of_it)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "orders", 1);
@@ -135,7 +137,7 @@ static void nothing_is_kept_before_all_nodes_know_of_it(void **state)
     assert_int_equal(catalog_trash_count(f->broker.catalog), 0);
 }
 
-static void nothing_is_kept_for_no_time(void **state)
+TEST(nothing_is_kept_for_no_time)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "topicfs.trash.retention.ms", "0");
@@ -148,7 +150,7 @@ static void nothing_is_kept_for_no_time(void **state)
 
 /* ---- the keeper ---- */
 
-static void its_time_comes(void **state)
+TEST(its_time_comes)
 {
     struct broker_fixture *f = *state;
     struct trash_keeper *keeper;
@@ -166,7 +168,7 @@ static void its_time_comes(void **state)
 }
 
 /* The oldest go, and no more than it takes. */
-static void room_comes_first(void **state)
+TEST(room_comes_first)
 {
     struct broker_fixture *f = *state;
     struct trash_keeper *keeper;
@@ -202,7 +204,7 @@ static bool is_kept(struct broker_fixture *f, const char *name)
     return catalog_trash_former(f->broker.catalog, slice_of(name)) != NULL;
 }
 
-static void many_partitions_stay_up_to_the_limit(void **state)
+TEST(many_partitions_stay_up_to_the_limit)
 {
     struct broker_fixture *f = *state;
     struct trash_keeper *keeper;
@@ -220,7 +222,7 @@ static void many_partitions_stay_up_to_the_limit(void **state)
     trash_keeper_free(keeper);
 }
 
-static void the_user_who_fills_the_disk_makes_room(void **state)
+TEST(the_user_who_fills_the_disk_makes_room)
 {
     struct broker_fixture *f = *state;
     struct trash_keeper *keeper;
@@ -237,21 +239,4 @@ static void the_user_who_fills_the_disk_makes_room(void **state)
     assert_true(is_kept(f, "mistake"));
     assert_int_equal(catalog_trash_count(f->broker.catalog), 2);
     trash_keeper_free(keeper);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_topic_with_records_is_kept),
-        WITH_BROKER(it_comes_back),
-        WITH_BROKER(what_came_back_is_not_deleted_by_an_old_order),
-        WITH_BROKER(what_was_never_written_goes_at_once),
-        WITH_BROKER(nothing_is_kept_before_all_nodes_know_of_it),
-        WITH_BROKER(nothing_is_kept_for_no_time),
-        WITH_BROKER(its_time_comes),
-        WITH_BROKER(room_comes_first),
-        WITH_BROKER(many_partitions_stay_up_to_the_limit),
-        WITH_BROKER(the_user_who_fills_the_disk_makes_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

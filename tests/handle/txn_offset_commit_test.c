@@ -4,12 +4,11 @@
 
 #include "group/group.h"
 #include "handle/transactions/coordination.h"
+#include "tests/test.h"
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_txn_offset_commit.h"
-
-#include <cmocka.h>
 
 enum { PRODUCER_ID = 5 };
 
@@ -97,8 +96,10 @@ static struct fetched fetch(struct broker_fixture *f, int16_t version, bool stab
     return fetched;
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* A client that asks for stable offsets is sent away until the marker; others read the old one. */
-static void stable_offsets_wait_for_the_transaction(void **state)
+TEST(stable_offsets_wait_for_the_transaction)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
@@ -206,7 +207,7 @@ static int16_t commit_txn(struct broker_fixture *f, int16_t version, struct prod
 }
 
 /* Clients up to version 4 say first that they will; newer ones leave it to the group. */
-static void the_group_must_be_in_the_transaction(void **state)
+TEST(the_group_must_be_in_the_transaction)
 {
     struct broker_fixture *f = *state;
     struct producer producer = copier(f);
@@ -220,7 +221,7 @@ static void the_group_must_be_in_the_transaction(void **state)
     assert_kafka_error(fetch(f, 7, true, false).errors[0], ERROR_UNSTABLE_OFFSET_COMMIT);
 }
 
-static void new_clients_leave_it_to_the_group(void **state)
+TEST(new_clients_leave_it_to_the_group)
 {
     struct broker_fixture *f = *state;
     struct producer producer = copier(f);
@@ -231,7 +232,7 @@ static void new_clients_leave_it_to_the_group(void **state)
 
 /* Its partition's log could not be opened a moment ago: offsets that no transaction knows of would
  * be pending for ever. */
-static void no_offset_is_left_out_of_its_transaction(void **state)
+TEST(no_offset_is_left_out_of_its_transaction)
 {
     struct broker_fixture *f = *state;
     struct producer producer = copier(f);
@@ -248,7 +249,7 @@ static void no_offset_is_left_out_of_its_transaction(void **state)
     assert_int_equal(view.partition_count, 1);
 }
 
-static void wrong_requests_are_refused(void **state)
+TEST(wrong_requests_are_refused)
 {
     struct broker_fixture *f = *state;
     struct producer producer = copier(f);
@@ -295,25 +296,11 @@ static int16_t sweep_error(const void *answer)
     return response->topics[0].partitions[0].error_code;
 }
 
-static void refused_memory_is_survived(void **state)
+TEST_WITH(refused_memory_is_survived, NULL, NULL)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_TXN_OFFSET_COMMIT,
                                   .version = 5,
                                   .prepare = sweep_prepare,
                                   .fill = sweep_fill,
                                   .error = sweep_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_group_must_be_in_the_transaction),
-        WITH_BROKER(new_clients_leave_it_to_the_group),
-        WITH_BROKER(no_offset_is_left_out_of_its_transaction),
-        WITH_BROKER(wrong_requests_are_refused),
-        cmocka_unit_test(refused_memory_is_survived),
-        WITH_BROKER(stable_offsets_wait_for_the_transaction),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

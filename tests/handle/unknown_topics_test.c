@@ -3,6 +3,7 @@
 #include "handle/topics/unknown_topics.h"
 
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_alter_configs.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_describe_configs.h"
@@ -10,8 +11,6 @@
 #include "wire/api_list_offsets.h"
 #include "wire/api_offset_delete.h"
 #include "wire/api_produce.h"
-
-#include <cmocka.h>
 
 struct named_request {
     struct exchange exchange;
@@ -34,8 +33,10 @@ static void assert_unknown(struct named_request *naming, bool expected)
     arena_done(&naming->exchange.arena);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* By name and by id, and partitions behind the last one. */
-static void records_are_of_partitions(void **state)
+TEST(records_are_of_partitions)
 {
     struct broker_fixture *f = *state;
     struct uuid id = fixture_topic(f, "orders", 2)->id;
@@ -65,7 +66,7 @@ static void records_are_of_partitions(void **state)
 }
 
 /* Old requests name topics in a list of strings; a node's configuration is no topic's. */
-static void others_are_of_topics(void **state)
+TEST(others_are_of_topics)
 {
     struct broker_fixture *f = *state;
     struct named_request naming;
@@ -100,13 +101,4 @@ static void others_are_of_topics(void **state)
         .resource_type = CATALOG_RESOURCE_NODE, .resource_name = slice_of("1")};
     describe->resources_count = 1;
     assert_unknown(&naming, false);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(records_are_of_partitions),
-        WITH_BROKER(others_are_of_topics),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

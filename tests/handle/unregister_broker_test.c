@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* UnregisterBroker: a node is forgotten, once. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_unregister_broker.h"
 
-#include <cmocka.h>
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-static void a_node_is_forgotten_once(void **state)
+TEST(a_node_is_forgotten_once)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -29,10 +30,4 @@ static void a_node_is_forgotten_once(void **state)
     const struct unregister_broker_response *answer = exchange_run(f, &exchange);
     assert_kafka_error(answer->error_code, ERROR_NOT_CONTROLLER);
     exchange_done(&exchange);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {WITH_BROKER(a_node_is_forgotten_once)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

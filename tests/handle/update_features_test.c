@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* UpdateFeatures: what there is may be asked for; all updates or none. */
 #include "handle/broker_fixture.h"
+#include "tests/test.h"
 #include "wire/api_update_features.h"
-
-#include <cmocka.h>
 
 struct update {
     const char *feature;
@@ -29,8 +28,10 @@ static const struct update_features_response *ask(struct broker_fixture *f,
     return exchange_run(f, exchange);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* Old versions hear of each, the newest of all in one. */
-static void the_level_there_is_may_be_asked_for(void **state)
+TEST(the_level_there_is_may_be_asked_for)
 {
     struct broker_fixture *f = *state;
     static const struct update updates[] = {{"metadata.version", 30, 1},
@@ -49,7 +50,7 @@ static void the_level_there_is_may_be_asked_for(void **state)
 }
 
 /* Each mistake has Kafka's answer. */
-static void mistakes_are_refused(void **state)
+TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
     static const struct {
@@ -72,13 +73,4 @@ static void mistakes_are_refused(void **state)
         assert_non_null(answer->error_message.data);
         exchange_done(&exchange);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(the_level_there_is_may_be_asked_for),
-        WITH_BROKER(mistakes_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

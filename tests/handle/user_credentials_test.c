@@ -3,10 +3,9 @@
 #include "handle/broker_fixture.h"
 #include "handle/memory_sweep.h"
 #include "secure/credential.h"
+#include "tests/test.h"
 #include "wire/api_alter_user_scram_credentials.h"
 #include "wire/api_describe_user_scram_credentials.h"
-
-#include <cmocka.h>
 
 static const uint8_t salted[64] = {1, 2, 3};
 
@@ -52,7 +51,9 @@ static int mechanisms_of(struct broker_fixture *f, const char *name)
     return count;
 }
 
-static void users_come_and_go(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(users_come_and_go)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -105,7 +106,7 @@ static void users_come_and_go(void **state)
 }
 
 /* Nodes of the release before would not know what it is. */
-static void users_wait_for_every_node(void **state)
+TEST(users_wait_for_every_node)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -133,21 +134,10 @@ static int16_t change_error(const void *answer)
     return 0;
 }
 
-static void refused_memory_leaves_nothing_out(void **state)
+TEST_WITH(refused_memory_leaves_nothing_out, NULL, NULL)
 {
-    (void)state;
     sweep_handler(&(struct swept){.key = API_ALTER_USER_SCRAM_CREDENTIALS,
                                   .prepare = fixture_raise_level,
                                   .fill = fill_change,
                                   .error = change_error});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(users_come_and_go),
-        WITH_BROKER(users_wait_for_every_node),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

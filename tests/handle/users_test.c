@@ -2,9 +2,8 @@
 /* Users: none has a password for SCRAM. */
 #include "handle/broker_fixture.h"
 #include "handle/memory_sweep.h"
+#include "tests/test.h"
 #include "wire/api_describe_user_scram_credentials.h"
-
-#include <cmocka.h>
 
 static void fill_users(struct broker_fixture *f, struct arena *arena, void *body)
 {
@@ -17,7 +16,7 @@ static void fill_users(struct broker_fixture *f, struct arena *arena, void *body
         request->users[i].name = slice_of(names[i]);
 }
 
-static void nobody_has_a_password(void **state)
+TEST_WITH(nobody_has_a_password, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -44,18 +43,8 @@ static int16_t error_of(const void *answer)
 }
 
 /* Any allocation refused: no answer, or all of it. */
-static void refused_memory_leaves_nothing_out(void **state)
+TEST(refused_memory_leaves_nothing_out)
 {
-    (void)state;
     sweep_handler(&(struct swept){
         .key = API_DESCRIBE_USER_SCRAM_CREDENTIALS, .fill = fill_users, .error = error_of});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(nobody_has_a_password),
-        cmocka_unit_test(refused_memory_leaves_nothing_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "handle/broker_fixture.h"
 #include "handle/cluster/backup_service.h"
 #include "health/lines_text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { MINUTE_MS = 60000 };
 
@@ -35,14 +34,16 @@ static void expect(struct broker_fixture *f, void (*write)(struct text *, const 
     text_done(&text);
 }
 
-static void without_a_bucket_there_is_nothing_to_tell(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(without_a_bucket_there_is_nothing_to_tell)
 {
     expect(*state, write_health, "");
     expect(*state, write_metrics, "");
     expect(*state, backup_write_file, "url none\n");
 }
 
-static void an_old_backup_is_a_fault(void **state)
+TEST(an_old_backup_is_a_fault)
 {
     struct broker_fixture *f = *state;
     struct bucket bucket = {.url = "s3://b/p", .requests = 7};
@@ -76,7 +77,7 @@ static void an_old_backup_is_a_fault(void **state)
     f->broker.backup = NULL;
 }
 
-static void the_backup_of_another_cluster_is_no_fault_of_an_empty_one(void **state)
+TEST(the_backup_of_another_cluster_is_no_fault_of_an_empty_one)
 {
     struct broker_fixture *f = *state;
     struct bucket bucket = {.url = "s3://b/p"};
@@ -97,14 +98,4 @@ static void the_backup_of_another_cluster_is_no_fault_of_an_empty_one(void **sta
     expect(f, write_health, "backup fails: access, on node 1: the prefix");
     expect(f, write_health, "backup behind");
     f->broker.backup = NULL;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(without_a_bucket_there_is_nothing_to_tell),
-        WITH_BROKER(an_old_backup_is_a_fault),
-        WITH_BROKER(the_backup_of_another_cluster_is_no_fault_of_an_empty_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

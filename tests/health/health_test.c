@@ -9,8 +9,8 @@
 #include "health/lines_text.h"
 #include "log/append_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { TIMEOUT_MAX_MS = 900000, RETENTION_CHECK_MS = 300000 };
@@ -42,7 +42,9 @@ static void expect(struct broker_fixture *f, const char *expected)
     text_done(&text);
 }
 
-static void a_hanging_transaction_is_named(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_hanging_transaction_is_named)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 4);
@@ -77,7 +79,7 @@ static void a_hanging_transaction_is_named(void **state)
 }
 
 /* In time for a new one to be made. */
-static void a_certificate_that_ends_soon_is_named(void **state)
+TEST(a_certificate_that_ends_soon_is_named)
 {
     struct broker_fixture *f = *state;
     const int64_t day_ms = 24 * 3600 * 1000;
@@ -96,7 +98,7 @@ static void a_certificate_that_ends_soon_is_named(void **state)
     }
 }
 
-static void a_replica_that_is_being_added_is_counted_apart(void **state)
+TEST(a_replica_that_is_being_added_is_counted_apart)
 {
     struct broker_fixture *f = *state;
     struct uuid id = fixture_replicated_topic(f, "big")->id;
@@ -121,7 +123,7 @@ static void a_replica_that_is_being_added_is_counted_apart(void **state)
     text_done(&text);
 }
 
-static void a_short_list_has_the_partitions_that_matter_most(void **state)
+TEST(a_short_list_has_the_partitions_that_matter_most)
 {
     struct broker_fixture *f = *state;
     const struct catalog_assignment alone = {{3}, 1};
@@ -163,7 +165,7 @@ static void expect_part(struct broker_fixture *f, const char *part)
     text_done(&text);
 }
 
-static void a_lost_lease_is_told_by_its_cause(void **state)
+TEST(a_lost_lease_is_told_by_its_cause)
 {
     struct broker_fixture *f = *state;
     long long index = catalog_applied_index(f->broker.catalog);
@@ -190,7 +192,7 @@ static void troubles_make(struct broker_fixture *f)
     standing = (struct cluster_standing){.lease_is_lost = true};
 }
 
-static void remedies_without_a_mount_read_as_in_the_log(void **state)
+TEST(remedies_without_a_mount_read_as_in_the_log)
 {
     struct broker_fixture *f = *state;
     struct health_survey survey = {.lines.without_mount = true};
@@ -210,7 +212,7 @@ static void remedies_without_a_mount_read_as_in_the_log(void **state)
     text_done(&unmounted);
 }
 
-static void a_lack_of_memory_never_shortens_the_text(void **state)
+TEST(a_lack_of_memory_never_shortens_the_text)
 {
     struct broker_fixture *f = *state;
     troubles_make(f);
@@ -223,18 +225,4 @@ static void a_lack_of_memory_never_shortens_the_text(void **state)
         assert_int_equal(text.failed, was_refused);
         text_done(&text);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_hanging_transaction_is_named),
-        WITH_BROKER(a_short_list_has_the_partitions_that_matter_most),
-        WITH_BROKER(a_certificate_that_ends_soon_is_named),
-        WITH_BROKER(a_replica_that_is_being_added_is_counted_apart),
-        WITH_BROKER(a_lost_lease_is_told_by_its_cause),
-        WITH_BROKER(remedies_without_a_mount_read_as_in_the_log),
-        WITH_BROKER(a_lack_of_memory_never_shortens_the_text),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

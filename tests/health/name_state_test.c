@@ -5,8 +5,8 @@
 #include "base/host_names.h"
 #include "handle/broker_fixture.h"
 #include "health/lines_text.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdatomic.h>
 #include <time.h>
 
@@ -42,7 +42,9 @@ static void answer(const char *host, const char *address)
     name_settle(host, HOST_USABLE);
 }
 
-static void a_name_is_listed_while_it_is_needed(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_name_is_listed_while_it_is_needed)
 {
     answer("bucket.test", "127.0.0.2");
     answer("bucket.test", NAME_FAILS);
@@ -58,7 +60,7 @@ static void a_name_is_listed_while_it_is_needed(void **state)
     expect(*state, true, NULL);
 }
 
-static void a_nodes_name_becomes_a_fault(void **state)
+TEST(a_nodes_name_becomes_a_fault)
 {
     struct broker_fixture *f = *state;
     struct host_question question = {0};
@@ -86,13 +88,4 @@ static void a_nodes_name_becomes_a_fault(void **state)
     expect(f, true, "node2.test (node 2) resolves to a wrong address");
     answer("node2.test", "127.0.0.2");
     expect(f, true, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_name_is_listed_while_it_is_needed),
-        WITH_BROKER(a_nodes_name_becomes_a_fault),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "handle/broker_fixture.h"
 #include "handle/cluster/quorum_describe.h"
 #include "health/lines_text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define HEADER "rack\tnodes\tvoters\tmajority\tread_only\toffline\n"
 #define MOVING "; they move to other racks automatically, see .cluster/racks\n"
@@ -65,7 +64,9 @@ static void expect(struct broker_fixture *f, void (*writer)(struct text *, const
     text_done(&text);
 }
 
-static void a_rack_is_named_while_moves_will_help(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_rack_is_named_while_moves_will_help)
 {
     static const struct quorum_describe_ops ops = {.voters = first_three_vote};
     static struct quorum_describe quorum = {&ops};
@@ -84,7 +85,7 @@ static void a_rack_is_named_while_moves_will_help(void **state)
     expect(f, write_health, "");
 }
 
-static void with_two_racks_a_copy_in_each_is_enough(void **state)
+TEST(with_two_racks_a_copy_in_each_is_enough)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -99,7 +100,7 @@ static void with_two_racks_a_copy_in_each_is_enough(void **state)
     expect(f, rack_loss_write_table, HEADER "a\t2\t0\tkept\t1\t0\nb\t2\t0\tkept\t0\t0\n");
 }
 
-static void what_will_not_move_is_in_the_table_only(void **state)
+TEST(what_will_not_move_is_in_the_table_only)
 {
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
@@ -118,14 +119,4 @@ static void what_will_not_move_is_in_the_table_only(void **state)
     expect(f, write_health, "");
     expect(f, rack_loss_write_table,
            HEADER "a\t3\t0\tkept\t0\t3\nb\t1\t0\tkept\t0\t0\nc\t1\t0\tkept\t0\t0\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_rack_is_named_while_moves_will_help),
-        WITH_BROKER(with_two_racks_a_copy_in_each_is_enough),
-        WITH_BROKER(what_will_not_move_is_in_the_table_only),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

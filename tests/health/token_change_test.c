@@ -5,8 +5,7 @@
 #include "handle/broker_fixture.h"
 #include "handle/cluster/cluster_view.h"
 #include "health/lines_text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const struct token_ids old = {1, 0}, both = {2, 1}, new = {2, 0}, another = {3, 1};
 
@@ -36,7 +35,9 @@ static void expect(struct broker_fixture *f, const char *rows, const char *healt
     text_done(&lines);
 }
 
-static void an_orderly_change_is_shown_and_healthy(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(an_orderly_change_is_shown_and_healthy)
 {
     struct broker_fixture *f = *state;
     expect(f, "", NULL);
@@ -52,7 +53,7 @@ static void an_orderly_change_is_shown_and_healthy(void **state)
     expect(f, "1\tcurrent\t-\n2\tcurrent\t-\n", NULL);
 }
 
-static void a_node_that_is_down_or_of_an_older_release_is_waited_for(void **state)
+TEST(a_node_that_is_down_or_of_an_older_release_is_waited_for)
 {
     static const char rows[] =
         "1\tboth\twait for the other nodes\n2\tunknown\tstart, upgrade or remove it\n";
@@ -65,7 +66,7 @@ static void a_node_that_is_down_or_of_an_older_release_is_waited_for(void **stat
     expect(f, rows, NULL);
 }
 
-static void mistakes_are_in_health(void **state)
+TEST(mistakes_are_in_health)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -87,14 +88,4 @@ static void mistakes_are_in_health(void **state)
            "1\tboth\twait for the other nodes\n2\tnew\t-\n3\told\tgive it the new token and "
            "restart it\n",
            "node 2 retired the old token too early, and node 3 cannot reach it");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(an_orderly_change_is_shown_and_healthy),
-        WITH_BROKER(a_node_that_is_down_or_of_an_older_release_is_waited_for),
-        WITH_BROKER(mistakes_are_in_health),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,5 +60,6 @@ def functions_of(lines: list[str]) -> Iterator[tuple[int, int, str]]:
         elif line == "}" and start is not None:
             head = " ".join(lines[start - 1:number]).split("{")[0]
             names = re.findall(r"(\w+)\s*\(", re.sub(r"__attribute__\s*\(\(.*?\)\)\)?", "", head))
+            names = re.findall(r"^TEST(?:_WITH)?\(\s*(\w+)", head) or names
             yield start, number, names[0] if names else "?"
             start = None

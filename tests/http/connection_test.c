@@ -2,9 +2,9 @@
 /* A server with an application, over real sockets: keep-alive, late answers and the limits. */
 #include "base/memory.h"
 #include "http/server.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <semaphore.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -66,6 +66,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static int say(int client, const char *text)
 {
     (void)send(client, text, strlen(text), MSG_NOSIGNAL); /* The server may refuse early. */
@@ -111,7 +113,7 @@ static int send_large(int client, const char *path)
     return client;
 }
 
-static void requests_of_a_connection_are_answered_in_order(void **state)
+TEST(requests_of_a_connection_are_answered_in_order)
 {
     struct fixture *fixture = *state;
     int client = say(client_of(fixture), "GET /hold HTTP/1.1\r\n\r\n"
@@ -133,7 +135,7 @@ static void requests_of_a_connection_are_answered_in_order(void **state)
     (void)close(other);
 }
 
-static void bodies_share_one_limit(void **state)
+TEST(bodies_share_one_limit)
 {
     struct fixture *fixture = *state;
     int first = send_large(client_of(fixture), "/hold");
@@ -152,7 +154,7 @@ static void bodies_share_one_limit(void **state)
     (void)close(small);
 }
 
-static void the_longest_idle_connection_makes_room(void **state)
+TEST(the_longest_idle_connection_makes_room)
 {
     struct fixture *fixture = *state;
     int clients[CONNECTIONS + 1];
@@ -170,7 +172,7 @@ static void the_longest_idle_connection_makes_room(void **state)
 }
 
 /* Clients that leave cannot make the application hold more and more. */
-static void waiting_calls_have_a_limit(void **state)
+TEST(waiting_calls_have_a_limit)
 {
     struct fixture *fixture = *state;
     struct http_response *held[2 * CONNECTIONS];
@@ -188,7 +190,7 @@ static void waiting_calls_have_a_limit(void **state)
     (void)close(client);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct fixture *fixture = *state;
     for (long granted = 0;; granted++) {
@@ -207,18 +209,4 @@ static void every_allocation_may_fail(void **state)
         if (!fired)
             return;
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(requests_of_a_connection_are_answered_in_order),
-        TEST(bodies_share_one_limit),
-        TEST(the_longest_idle_connection_makes_room),
-        TEST(waiting_calls_have_a_limit),
-        TEST(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decoding of targets, the choice of a route, and which hosts are this machine. */
 #include "http/route.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void a_target_is_decoded(void **state)
+TEST(a_target_is_decoded)
 {
-    (void)state;
     char target[] = "/a+b%2Fc%3f%zz%4?sort=lag&&n%61me=x+y%00%26=z&flag&sort=size&=1";
     struct http_request request = {0};
     http_request_read_target(&request, target);
@@ -18,9 +16,8 @@ static void a_target_is_decoded(void **state)
     assert_true(slice_is_null(http_request_parameter(&request, "other")));
 }
 
-static void a_path_is_split_before_it_is_decoded(void **state)
+TEST(a_path_is_split_before_it_is_decoded)
 {
-    (void)state;
     char target[] = "//subjects/a%2Fb%20c/versions/?x=1/2", deep[] = "/1/2/3/4/5/6/7/8/9/10";
     struct http_request request = {0};
     http_request_read_target(&request, target);
@@ -32,9 +29,8 @@ static void a_path_is_split_before_it_is_decoded(void **state)
     assert_int_equal(request.segment_count, 10);
 }
 
-static void parameters_beyond_the_limit_are_ignored(void **state)
+TEST(parameters_beyond_the_limit_are_ignored)
 {
-    (void)state;
     char target[] = "/?a&b&c&d&e&f&g&h&i&j&k&l&m&n&o&p&q";
     struct http_request request = {0};
     http_request_read_target(&request, target);
@@ -42,9 +38,8 @@ static void parameters_beyond_the_limit_are_ignored(void **state)
     assert_true(slice_is_null(http_request_parameter(&request, "q")));
 }
 
-static void routes_match_by_method_and_path(void **state)
+TEST(routes_match_by_method_and_path)
 {
-    (void)state;
     static const struct http_route routes[] = {
         {.path = "/"},
         {.path = "/topics/", .is_prefix = true},
@@ -62,9 +57,8 @@ static void routes_match_by_method_and_path(void **state)
     assert_null(http_table_find(&table, &request));
 }
 
-static void only_addresses_and_localhost_are_local(void **state)
+TEST(only_addresses_and_localhost_are_local)
 {
-    (void)state;
     static const char *const local[] = {"localhost",      "LocalHost:9644", "127.0.0.1",
                                         "127.0.0.1:9644", "[::1]",          "[::1]:9644"};
     static const char *const others[] = {"",           "evil.example",    "127.0.0.1.evil.example",
@@ -78,16 +72,4 @@ static void only_addresses_and_localhost_are_local(void **state)
     char longer[300];
     memset(longer, 'a', sizeof longer);
     assert_false(http_host_is_local(slice_from(longer, sizeof longer)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_target_is_decoded),
-        cmocka_unit_test(a_path_is_split_before_it_is_decoded),
-        cmocka_unit_test(parameters_beyond_the_limit_are_ignored),
-        cmocka_unit_test(routes_match_by_method_and_path),
-        cmocka_unit_test(only_addresses_and_localhost_are_local),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

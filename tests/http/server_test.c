@@ -3,9 +3,9 @@
 #include "http/server.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <poll.h>
 #include <semaphore.h>
 #include <stdlib.h>
@@ -89,6 +89,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static int send_request(struct fixture *fixture, const char *request)
 {
     int client = socket(AF_INET, SOCK_STREAM, 0);
@@ -124,7 +126,7 @@ static bool has(const struct fixture *fixture, const char *text)
     return strstr(fixture->response, text) != NULL;
 }
 
-static void handlers_get_path_query_and_body(void **state)
+TEST(handlers_get_path_query_and_body)
 {
     assert_int_equal(status_of(*state, "GET /echo/a%20b?q=c%26 HTTP/1.1\r\n\r\n"), 200);
     assert_true(has(*state, "\r\n\r\n<a b|c&|>"));
@@ -140,7 +142,7 @@ static void handlers_get_path_query_and_body(void **state)
     assert_int_equal(receive(*state, client), 200);
 }
 
-static void bad_requests_are_refused(void **state)
+TEST(bad_requests_are_refused)
 {
     struct fixture *fixture = *state;
     assert_int_equal(status_of(fixture, "GET /none HTTP/1.1\r\n\r\n"), 404);
@@ -159,7 +161,7 @@ static void bad_requests_are_refused(void **state)
 }
 
 /* A proxy in front might find the end of such a request elsewhere. */
-static void doubtful_framing_is_refused(void **state)
+TEST(doubtful_framing_is_refused)
 {
     static const char *const rests[] = {
         "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
@@ -182,7 +184,7 @@ static void doubtful_framing_is_refused(void **state)
     }
 }
 
-static void rare_forms_are_understood(void **state)
+TEST(rare_forms_are_understood)
 {
     assert_int_equal(status_of(*state, "\r\nGET http://localhost/quick HTTP/1.1\r\n\r\n"), 200);
     assert_int_equal(status_of(*state, "GET http://a/quick HTTP/1.1\nHost: localhost\n\n"), 403);
@@ -196,7 +198,7 @@ static void rare_forms_are_understood(void **state)
     assert_true(has(*state, "<||hi>"));
 }
 
-static void an_endless_chunk_size_is_cut_off(void **state)
+TEST(an_endless_chunk_size_is_cut_off)
 {
     char digits[65536];
     size_t sent = 0;
@@ -208,7 +210,7 @@ static void an_endless_chunk_size_is_cut_off(void **state)
     (void)close(client);
 }
 
-static void idle_connections_make_room(void **state)
+TEST(idle_connections_make_room)
 {
     int idle[2 * HTTP_CONNECTIONS_MAX];
     char byte;
@@ -221,7 +223,7 @@ static void idle_connections_make_room(void **state)
 }
 
 /* The handler is held for longer than a request may take, which the dripping client measures. */
-static void a_slow_handler_holds_up_only_the_worker(void **state)
+TEST(a_slow_handler_holds_up_only_the_worker)
 {
     struct fixture *fixture = *state;
     int waiting[HTTP_WAITING_MAX];
@@ -245,7 +247,7 @@ static void a_slow_handler_holds_up_only_the_worker(void **state)
         assert_int_equal(receive(fixture, waiting[i]), 200);
 }
 
-static void unread_responses_are_dropped(void **state)
+TEST(unread_responses_are_dropped)
 {
     struct fixture *fixture = *state;
     struct pollfd clients[3];
@@ -260,7 +262,7 @@ static void unread_responses_are_dropped(void **state)
     (void)close(clients[1].fd);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct fixture *fixture = *state;
     for (long granted = 0;; granted++) {
@@ -276,20 +278,4 @@ static void every_allocation_may_fail(void **state)
         if (!fired)
             return;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(handlers_get_path_query_and_body, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(bad_requests_are_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(doubtful_framing_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(rare_forms_are_understood, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_endless_chunk_size_is_cut_off, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(idle_connections_make_room, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_slow_handler_holds_up_only_the_worker, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(unread_responses_are_dropped, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(every_allocation_may_fail, set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,9 @@
  */
 #include "base/memory.h"
 #include "http/server.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <poll.h>
 #include <semaphore.h>
@@ -87,6 +87,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+FIXTURE(set_up, tear_down);
+
 static void ask(struct fixture *f, const char *request)
 {
     assert_int_equal(send(f->client, request, strlen(request), MSG_NOSIGNAL), strlen(request));
@@ -124,7 +126,7 @@ static void expect_close(struct fixture *f)
     assert_int_equal(recv(f->client, f->head, 1, 0), 0);
 }
 
-static void streams_of_all_kinds_share_a_connection(void **state)
+TEST(streams_of_all_kinds_share_a_connection)
 {
     struct fixture *f = begin(state, GET, HTTP_LENGTH_UNKNOWN);
     expect(f, "3\r\nabc\r\n");
@@ -138,27 +140,27 @@ static void streams_of_all_kinds_share_a_connection(void **state)
     expect(f, "abc");
 }
 
-static void an_abort_leaves_out_the_last_chunk(void **state)
+TEST(an_abort_leaves_out_the_last_chunk)
 {
     http_stream_abort(begin(state, GET, HTTP_LENGTH_UNKNOWN)->response);
     expect(*state, "3\r\nabc\r\n");
     expect_close(*state);
 }
 
-static void a_short_body_closes_the_connection(void **state)
+TEST(a_short_body_closes_the_connection)
 {
     http_server_answer(begin(state, GET, 4)->response);
     expect(*state, "abc");
     expect_close(*state);
 }
 
-static void a_long_body_is_not_sent(void **state)
+TEST(a_long_body_is_not_sent)
 {
     http_server_answer(begin(state, GET, 2)->response);
     expect_close(*state);
 }
 
-static void http_1_0_ends_with_a_close(void **state)
+TEST(http_1_0_ends_with_a_close)
 {
     struct fixture *f = begin(state, OLD_GET, HTTP_LENGTH_UNKNOWN);
     http_server_answer(f->response);
@@ -167,7 +169,7 @@ static void http_1_0_ends_with_a_close(void **state)
     expect_close(f);
 }
 
-static void http_1_0_fails_with_a_reset(void **state)
+TEST(http_1_0_fails_with_a_reset)
 {
     struct fixture *f = begin(state, OLD_GET, HTTP_LENGTH_UNKNOWN);
     expect(f, "abc");
@@ -176,7 +178,7 @@ static void http_1_0_fails_with_a_reset(void **state)
     assert_int_equal(errno, ECONNRESET);
 }
 
-static void a_full_stream_waits_for_its_reader(void **state)
+TEST(a_full_stream_waits_for_its_reader)
 {
     enum { SIZE = 48 << 20 }; /* The kernel's buffers hold less. */
     struct fixture *f = begin(state, GET, 3 + SIZE);
@@ -191,7 +193,7 @@ static void a_full_stream_waits_for_its_reader(void **state)
     memory_free(bytes);
 }
 
-static void a_silent_stream_lasts_until_its_client_leaves(void **state)
+TEST_WITH(a_silent_stream_lasts_until_its_client_leaves, set_up_impatient, tear_down)
 {
     struct fixture *f = begin(state, GET, 100);
     expect(f, "abc");
@@ -202,7 +204,7 @@ static void a_silent_stream_lasts_until_its_client_leaves(void **state)
     http_server_answer(f->response);
 }
 
-static void a_client_may_leave_before_the_head(void **state)
+TEST(a_client_may_leave_before_the_head)
 {
     struct fixture *f = *state;
     ask(f, GET);
@@ -212,7 +214,7 @@ static void a_client_may_leave_before_the_head(void **state)
     http_stream_abort(f->response);
 }
 
-static void headers_and_the_raw_path_pass(void **state)
+TEST(headers_and_the_raw_path_pass)
 {
     struct fixture *f = *state;
     ask(f, "GET /a%2Fb//c?d HTTP/1.1\r\nEmpty:\r\nrange: bytes=1-\r\n\r\n");
@@ -227,24 +229,4 @@ static void headers_and_the_raw_path_pass(void **state)
     http_response_header(f->response, "ETag", "a\r\n b");
     http_server_answer(f->response);
     expect(f, "HTTP/1.1 503");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(streams_of_all_kinds_share_a_connection),
-        TEST(an_abort_leaves_out_the_last_chunk),
-        TEST(a_short_body_closes_the_connection),
-        TEST(a_long_body_is_not_sent),
-        TEST(http_1_0_ends_with_a_close),
-        TEST(http_1_0_fails_with_a_reset),
-        TEST(a_full_stream_waits_for_its_reader),
-        cmocka_unit_test_setup_teardown(a_silent_stream_lasts_until_its_client_leaves,
-                                        set_up_impatient, tear_down),
-        TEST(a_client_may_leave_before_the_head),
-        TEST(headers_and_the_raw_path_pass),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "log/cleaning_fixture.h"
 #include "log/log_state.h"
+#include "tests/test.h"
 
 enum { FEW = 1000, MANY = 30000, SEGMENTS = 3, PRODUCERS = 3, FILE_BYTES_MAX = 1 << 14 };
 
@@ -133,9 +134,8 @@ static struct costs costs_of(int aborts)
     return costs;
 }
 
-static void cost_does_not_follow_their_number(void **state)
+TEST(cost_does_not_follow_their_number)
 {
-    (void)state;
     struct costs few = costs_of(FEW), many = costs_of(MANY);
     assert_in_range(many.clean_reads, 0, few.clean_reads + 300); /* For the producers. */
     /* The gaps since the last flush of the indexes are searched for. */
@@ -146,9 +146,8 @@ static void cost_does_not_follow_their_number(void **state)
 }
 
 /* Earlier releases take a `.txnindex` of more than 64 MiB for damaged. */
-static void a_segment_may_have_millions(void **state)
+TEST(a_segment_may_have_millions)
 {
-    (void)state;
     enum { COUNT = (64 << 20) / TRANSACTION_ENTRY_BYTES + 1 };
     struct fixture fixture;
     struct transaction_index index = {0};
@@ -173,9 +172,8 @@ static void a_segment_may_have_millions(void **state)
 }
 
 /* Also more than a search takes at once, and than one write of the file. */
-static void a_read_gets_a_bounded_list(void **state)
+TEST(a_read_gets_a_bounded_list)
 {
-    (void)state;
     enum { LISTED_MAX = 1 << 16, COUNT = LISTED_MAX + 100 };
     struct fixture fixture;
     struct arena arena;
@@ -246,9 +244,8 @@ static void remade_check(struct fixture *fixture, const struct copy *sound, uint
     fixture_close(fixture, true);
 }
 
-static void a_damaged_file_is_made_anew(void **state)
+TEST(a_damaged_file_is_made_anew)
 {
-    (void)state;
     struct fixture fixture;
     struct copy sound;
     history_make(&fixture, 3 * SEGMENTS);
@@ -363,9 +360,8 @@ static void moves_its_start(struct log *log)
 }
 
 /* An earlier release changes the segment, and leaves the file as it was. */
-static void an_outdated_file_is_not_believed(void **state)
+TEST(an_outdated_file_is_not_believed)
 {
-    (void)state;
     void (*const changes[])(struct log *) = {
         grows,        is_cut,      loses_a_marker,  commits_instead,  commits_in_the_next_segment,
         is_compacted, begins_anew, moves_its_start, has_other_batches};
@@ -397,9 +393,8 @@ static void an_outdated_file_is_not_believed(void **state)
 }
 
 /* Only the next segment changes: it loses the marker of a commit. */
-static void a_file_does_not_hide_an_open_transaction(void **state)
+TEST(a_file_does_not_hide_an_open_transaction)
 {
-    (void)state;
     struct fixture fixture;
     struct copy old;
     fixture_init(&fixture, 1);
@@ -417,9 +412,8 @@ static void a_file_does_not_hide_an_open_transaction(void **state)
     fixture_done(&fixture);
 }
 
-static void a_file_counts_only_from_where_it_was_made(void **state)
+TEST(a_file_counts_only_from_where_it_was_made)
 {
-    (void)state;
     struct fixture fixture;
     history_make(&fixture, LATER);
     uint32_t sum = positions_sum(fixture.log);
@@ -433,9 +427,8 @@ static void a_file_counts_only_from_where_it_was_made(void **state)
 }
 
 /* After another program has run, no sum of headers is known that could tell of a change. */
-static void a_file_counts_only_in_its_era(void **state)
+TEST(a_file_counts_only_in_its_era)
 {
-    (void)state;
     struct fixture fixture;
     history_make(&fixture, FEW);
     for (uint64_t era = 1; era < 3; era++) {
@@ -449,9 +442,8 @@ static void a_file_counts_only_in_its_era(void **state)
 
 /* ---- with the segment ---- */
 
-static void the_file_leaves_with_its_segment(void **state)
+TEST(the_file_leaves_with_its_segment)
 {
-    (void)state;
     struct fixture fixture;
     struct copy copy;
     uint32_t deleted;
@@ -470,9 +462,8 @@ static void the_file_leaves_with_its_segment(void **state)
 }
 
 /* The last batch of a producer stays without its records, and so does its abort. */
-static void compaction_writes_files_of_its_own(void **state)
+TEST(compaction_writes_files_of_its_own)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture.config = keyed_config();
@@ -493,9 +484,8 @@ static void compaction_writes_files_of_its_own(void **state)
 }
 
 /* A stored gap may be ahead of the high watermark that the node has remembered. */
-static void an_abort_counts_when_its_marker_is_visible(void **state)
+TEST(an_abort_counts_when_its_marker_is_visible)
 {
-    (void)state;
     struct fixture fixture;
     history_make(&fixture, 3 * SEGMENTS);
     int64_t end = log_end_offset(fixture.log);
@@ -516,9 +506,8 @@ static void an_abort_counts_when_its_marker_is_visible(void **state)
 }
 
 /* The file has gaps below the log start, and a truncation takes their marker. */
-static void positions_count_from_the_log_start(void **state)
+TEST(positions_count_from_the_log_start)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture_open(&fixture, false, -1);
@@ -544,9 +533,8 @@ static void positions_count_from_the_log_start(void **state)
 }
 
 /* It is listed with the short ones that end inside it, however far its marker is. */
-static void a_long_abort_is_found_among_short_ones(void **state)
+TEST(a_long_abort_is_found_among_short_ones)
 {
-    (void)state;
     struct fixture fixture;
     struct arena arena;
     fixture_init(&fixture, 1);
@@ -567,24 +555,4 @@ static void a_long_abort_is_found_among_short_ones(void **state)
     }
     arena_done(&arena);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(cost_does_not_follow_their_number),
-        cmocka_unit_test(a_segment_may_have_millions),
-        cmocka_unit_test(a_read_gets_a_bounded_list),
-        cmocka_unit_test(a_damaged_file_is_made_anew),
-        cmocka_unit_test(an_outdated_file_is_not_believed),
-        cmocka_unit_test(a_file_does_not_hide_an_open_transaction),
-        cmocka_unit_test(a_file_counts_only_from_where_it_was_made),
-        cmocka_unit_test(a_file_counts_only_in_its_era),
-        cmocka_unit_test(the_file_leaves_with_its_segment),
-        cmocka_unit_test(compaction_writes_files_of_its_own),
-        cmocka_unit_test(an_abort_counts_when_its_marker_is_visible),
-        cmocka_unit_test(positions_count_from_the_log_start),
-        cmocka_unit_test(a_long_abort_is_found_among_short_ones),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "log/batch_check.h"
 
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* A segment file with these bytes. */
 static struct segment *segment_of(struct simulated_storage *disk, const void *bytes, size_t size)
@@ -16,9 +17,8 @@ static struct segment *segment_of(struct simulated_storage *disk, const void *by
 }
 
 /* A batch behind bytes of any length is found where it begins. */
-static void a_batch_is_found_behind_garbage(void **state)
+TEST(a_batch_is_found_behind_garbage)
 {
-    (void)state;
     struct buffer *batch = fixture_batch(40, 3, CODEC_NONE);
     batch_set_base_offset(batch->data, 40);
     static const size_t lengths[] = {0, 1, 61, 511, 65530, 65536, 65600, 140000};
@@ -46,9 +46,8 @@ static void a_batch_is_found_behind_garbage(void **state)
 }
 
 /* Headers and records lie across the ends of what is read ahead. Only the rotten batch fails. */
-static void one_check_walks_many_batches(void **state)
+TEST(one_check_walks_many_batches)
 {
-    (void)state;
     enum { BATCHES = 2000, ROTTEN = 1500, BYTES_MAX = 4 << 20 };
     static size_t starts[BATCHES + 1];
     uint8_t *bytes = malloc(BYTES_MAX);
@@ -79,9 +78,8 @@ static void one_check_walks_many_batches(void **state)
 }
 
 /* Zeros where a sector's piece of a write would be are a hole; others are not. */
-static void holes_are_told_by_sectors(void **state)
+TEST(holes_are_told_by_sectors)
 {
-    (void)state;
     static const struct {
         size_t position;
         size_t end;
@@ -114,9 +112,8 @@ static void holes_are_told_by_sectors(void **state)
 
 /* A batch may begin in the last bytes of a sector: what is lost with it is then the start of its
  * base offset, which shows only where that is not zeros anyway. */
-static void a_lost_start_of_a_base_offset_is_a_hole(void **state)
+TEST(a_lost_start_of_a_base_offset_is_a_hole)
 {
-    (void)state;
     static const struct {
         int64_t offset;
         size_t lost;
@@ -143,9 +140,8 @@ static void a_lost_start_of_a_base_offset_is_a_hole(void **state)
 
 /* The last byte of a record without headers is zero, and may be all that a batch has in its last
  * sector. It tells of a lost write only where the checksum holds with something else there. */
-static void a_zero_at_the_end_is_no_hole_where_it_belongs(void **state)
+TEST(a_zero_at_the_end_is_no_hole_where_it_belongs)
 {
-    (void)state;
     static const struct {
         enum codec codec;
         size_t end;  /* Bytes in the last sector, */
@@ -176,16 +172,4 @@ static void a_zero_at_the_end_is_no_hole_where_it_belongs(void **state)
         simulated_storage_free(disk);
         buffer_unref(batch);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_batch_is_found_behind_garbage),
-        cmocka_unit_test(one_check_walks_many_batches),
-        cmocka_unit_test(holes_are_told_by_sectors),
-        cmocka_unit_test(a_lost_start_of_a_base_offset_is_a_hole),
-        cmocka_unit_test(a_zero_at_the_end_is_no_hole_where_it_belongs),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "log/cleaning_state.h"
 
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static struct file_place prepare(struct fixture *fixture, uint64_t *ret_size)
 {
@@ -14,9 +15,8 @@ static struct file_place prepare(struct fixture *fixture, uint64_t *ret_size)
     return (struct file_place){fixture->storage, FIXTURE_DIRECTORY, 0};
 }
 
-static void every_batch_comes_once(void **state)
+TEST(every_batch_comes_once)
 {
-    (void)state;
     static const size_t buffers[] = {0, 1, 100, 1000, 1 << 20};
     struct fixture fixture;
     uint64_t size;
@@ -39,9 +39,8 @@ static void every_batch_comes_once(void **state)
     fixture_done(&fixture);
 }
 
-static void rot_is_an_error(void **state)
+TEST(rot_is_an_error)
 {
-    (void)state;
     struct fixture fixture;
     uint64_t size;
     struct file_place place = prepare(&fixture, &size);
@@ -60,13 +59,4 @@ static void rot_is_an_error(void **state)
     assert_int_equal(error, ERROR_CORRUPT_MESSAGE);
     batch_source_done(&source);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_batch_comes_once),
-        cmocka_unit_test(rot_is_an_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

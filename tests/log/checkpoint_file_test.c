@@ -2,6 +2,7 @@
 /* Checkpoint text read word by word. */
 #include "log/checkpoint_file.h"
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static enum error open_text(struct simulated_storage *disk, const char *text,
                             struct checkpoint_reader *ret_reader)
@@ -12,9 +13,8 @@ static enum error open_text(struct simulated_storage *disk, const char *text,
 }
 
 /* Words and numbers, in order, to the end. */
-static void words_and_numbers_are_read(void **state)
+TEST(words_and_numbers_are_read)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct checkpoint_reader reader;
     assert_int_equal(open_text(disk, "0\n1\norders -3 9223372036854775807\n", &reader), ERROR_NONE);
@@ -36,9 +36,8 @@ static void words_and_numbers_are_read(void **state)
 }
 
 /* Heads that no checkpoint has. */
-static void other_heads_are_refused(void **state)
+TEST(other_heads_are_refused)
 {
-    (void)state;
     static const char *const texts[] = {
         "0", "0\n", "0\n1", "1\n0\n", "x\n0\n", "0\n-1\n", "0\n5\nabc", "0\n9223372036854775808\n"};
     struct simulated_storage *disk = simulated_storage_new(1);
@@ -51,13 +50,4 @@ static void other_heads_are_refused(void **state)
     assert_int_equal(checkpoint_open(simulated_storage_seam(disk), "absent", 10, &reader),
                      ERROR_NOT_FOUND);
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_and_numbers_are_read),
-        cmocka_unit_test(other_heads_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #define STARTS "log-start-offset-checkpoint"
 #define SUMS CHECKSUMS_FOLDER "/sums"
@@ -103,12 +104,11 @@ static void report_refuse(void *context, int64_t wall_clock_ms, const char *line
     fail_msg("%s", line);
 }
 
-static void crashes_and_errors_raise_no_alarm(void **state)
+TEST(crashes_and_errors_raise_no_alarm)
 {
     uint64_t era;
     /* A copy may fail, and the sums are written again. */
     struct sweep sweep = {first_run, second_run, third_run, &era, .may_succeed = true};
-    (void)state;
     (void)sweep_memory(&sweep);
     sweep.operations = SIMULATED_CHANGE & ~SIMULATED_OPEN;
     (void)sweep_faults(&sweep);
@@ -160,12 +160,11 @@ static size_t fault_try(const char *path, enum fault fault, size_t at)
     return size;
 }
 
-static void a_fault_in_one_file_changes_no_offset(void **state)
+TEST(a_fault_in_one_file_changes_no_offset)
 {
     static const char *const paths[] = {
         SUMS, WITH_COPY(STARTS), WITH_COPY("recovery-point-offset-checkpoint"),
         WITH_COPY("replication-offset-checkpoint"), WITH_COPY("cleaner-offset-checkpoint")};
-    (void)state;
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
         for (enum fault fault = MISSING; fault < FAULTS; fault++) {
             size_t size = fault_try(paths[i], fault, 0);
@@ -175,12 +174,11 @@ static void a_fault_in_one_file_changes_no_offset(void **state)
     }
 }
 
-static void a_full_disk_has_checksums_without_copies(void **state)
+TEST(a_full_disk_has_checksums_without_copies)
 {
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     struct storage_space space;
-    (void)state;
     simulated_storage_limit(disk, 1000);
     uint64_t era = run_to(storage, 10, false);
     text_put(storage, STARTS, "0\n1\nt 0 90\n");
@@ -194,11 +192,10 @@ static void a_full_disk_has_checksums_without_copies(void **state)
     simulated_storage_free(disk);
 }
 
-static void the_mark_of_an_earlier_stop_does_not_count(void **state)
+TEST(the_mark_of_an_earlier_stop_does_not_count)
 {
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
-    (void)state;
     (void)run_to(storage, 10, true);
     log_directory_close(opened(storage));
     text_put(storage, MARK, "{}");
@@ -210,14 +207,8 @@ static void the_mark_of_an_earlier_stop_does_not_count(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(crashes_and_errors_raise_no_alarm),
-        cmocka_unit_test(a_fault_in_one_file_changes_no_offset),
-        cmocka_unit_test(a_full_disk_has_checksums_without_copies),
-        cmocka_unit_test(the_mark_of_an_earlier_stop_does_not_count),
-    };
     events = simulated_executor_new(1, NULL);
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = tests_run(NULL, NULL);
     simulated_executor_free(events);
     return failed;
 }

@@ -2,13 +2,13 @@
 /* The table of checkpointed offsets: many rows come and go. */
 #include "log/checkpoint_table.h"
 #include "log/fixture.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
 /* Rows set, changed and forgotten in any order are what a plain array says. */
-static void rows_come_and_go(void **state)
+TEST(rows_come_and_go)
 {
-    (void)state;
     enum { TOPICS = 17, PARTITIONS = 23 };
     int64_t model[TOPICS][PARTITIONS];
     memset(model, 0xff, sizeof model);
@@ -40,9 +40,8 @@ static void rows_come_and_go(void **state)
 }
 
 /* A file with one bad row gives none of its rows. */
-static void a_bad_row_spoils_the_file(void **state)
+TEST(a_bad_row_spoils_the_file)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     static const char text[] = "0\n2\na 0 5\nb 0 x\n";
@@ -54,13 +53,4 @@ static void a_bad_row_spoils_the_file(void **state)
     assert_int_equal(checkpoint_table_get(&table, "a", 0, CHECKPOINT_RECOVERY_POINT), -1);
     checkpoint_table_done(&table);
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rows_come_and_go),
-        cmocka_unit_test(a_bad_row_spoils_the_file),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

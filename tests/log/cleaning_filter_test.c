@@ -2,6 +2,7 @@
 /* What stays though a newer record is there, and for how long. */
 #include "log/cleaning_fixture.h"
 #include "log/file_name.h"
+#include "tests/test.h"
 
 static struct keyed_records written;
 static struct keyed_records found;
@@ -9,9 +10,8 @@ static struct keyed_records found;
 enum { DELETE_RETENTION_MS = 1000 };
 
 /* KIP-534: its batch is told when it may go the first time it is all that is left of its key. */
-static void tombstones_stay_for_delete_retention_ms(void **state)
+TEST(tombstones_stay_for_delete_retention_ms)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 2);
@@ -34,9 +34,8 @@ static void tombstones_stay_for_delete_retention_ms(void **state)
 }
 
 /* The last batch of a producer that is still known tells its sequence, emptied or not. */
-static void producers_go_on_after_their_records_went(void **state)
+TEST(producers_go_on_after_their_records_went)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 5);
@@ -68,13 +67,4 @@ static void producers_go_on_after_their_records_went(void **state)
     assert_int_equal(log_producer_check(fixture.log, &next, &duplicate, &error),
                      LOG_PRODUCER_REFUSE);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tombstones_stay_for_delete_retention_ms),
-        cmocka_unit_test(producers_go_on_after_their_records_went),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "log/cleaning_fixture.h"
 
 #include "tests/rounds.h"
+#include "tests/test.h"
 
 enum { KEYS = 12, LIVES = 300, STEPS = 250, DELETE_RETENTION_MS = 300, MAP_BYTES_MOST = 4000 };
 
@@ -196,9 +197,8 @@ static int live(uint64_t seed)
 }
 
 /* SEED and SEEDS in the environment choose others. */
-static void nothing_is_lost_and_nothing_comes_back(void **state)
+TEST(nothing_is_lost_and_nothing_comes_back)
 {
-    (void)state;
     const char *first = getenv("SEED");
     uint64_t seed = first == NULL ? 1 : strtoull(first, NULL, 10);
     const char *lives = getenv("SEEDS");
@@ -210,12 +210,4 @@ static void nothing_is_lost_and_nothing_comes_back(void **state)
         cleanings += live(seed + i);
     }
     assert_true(count < 20 || cleanings > (int)count);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_lost_and_nothing_comes_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

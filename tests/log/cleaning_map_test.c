@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which keys a cleaning knows: no more than fit, and none of what was aborted. */
 #include "log/cleaning_fixture.h"
+#include "tests/test.h"
 
 static struct keyed_records written;
 static struct keyed_records found;
 
 /* What the map cannot take waits for the next time; a map for less than a batch says so. */
-static void a_small_map_takes_more_cleanings(void **state)
+TEST(a_small_map_takes_more_cleanings)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 3);
@@ -32,9 +32,8 @@ static void a_small_map_takes_more_cleanings(void **state)
 }
 
 /* Aborted records are nobody's newest; committed ones are. */
-static void aborted_records_replace_nothing(void **state)
+TEST(aborted_records_replace_nothing)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 8);
@@ -56,13 +55,4 @@ static void aborted_records_replace_nothing(void **state)
         assert_int_equal(found.each[base].is_there, commits);
     }
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_small_map_takes_more_cleanings),
-        cmocka_unit_test(aborted_records_replace_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

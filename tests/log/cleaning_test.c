@@ -2,14 +2,14 @@
 /* Compaction: of each key the newest record stays, at its offset. */
 #include "log/cleaning_fixture.h"
 #include "log/purges.h"
+#include "tests/test.h"
 
 static struct keyed_records written;
 static struct keyed_records found;
 
 /* Round after round, and across restarts of both kinds. */
-static void the_newest_record_of_each_key_stays(void **state)
+TEST(the_newest_record_of_each_key_stays)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 1);
@@ -38,9 +38,8 @@ static void the_newest_record_of_each_key_stays(void **state)
 }
 
 /* Never the active segment, nothing uncommitted, unsynced or too young. */
-static void what_is_not_settled_is_left_alone(void **state)
+TEST(what_is_not_settled_is_left_alone)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     struct log_cleanable cleanable;
@@ -104,9 +103,8 @@ static bool compacts_after(struct fixture *fixture, int64_t hours, int64_t *clea
     return true;
 }
 
-static void a_quiet_log_loses_a_deleted_key_by_default(void **state)
+TEST(a_quiet_log_loses_a_deleted_key_by_default)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     int64_t cleaned = -1;
@@ -132,9 +130,8 @@ static void a_quiet_log_loses_a_deleted_key_by_default(void **state)
     fixture_done(&fixture);
 }
 
-static void rare_records_do_not_keep_an_expired_one(void **state)
+TEST(rare_records_do_not_keep_an_expired_one)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     int64_t cleaned = -1;
@@ -155,15 +152,4 @@ static void rare_records_do_not_keep_an_expired_one(void **state)
         assert_in_range(offset - log_start_offset(fixture.log), 0, 2);
     }
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_newest_record_of_each_key_stays),
-        cmocka_unit_test(what_is_not_settled_is_left_alone),
-        cmocka_unit_test(a_quiet_log_loses_a_deleted_key_by_default),
-        cmocka_unit_test(rare_records_do_not_keep_an_expired_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "log/file_name.h"
+#include "tests/test.h"
 
 enum { PRODUCER = 7, TRANSACTIONS = 40, DELETE_RETENTION_MS = 1000, CHANGES_MAX = 4000 };
 
@@ -84,9 +85,8 @@ static void reopen_by_scan(struct fixture *fixture)
 
 /* What stays are the markers of the three newest committed records, and of the producer's last
  * batch, which is aborted and emptied. */
-static void markers_go_when_their_records_went(void **state)
+TEST(markers_go_when_their_records_went)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 1);
@@ -110,9 +110,8 @@ static void markers_go_when_their_records_went(void **state)
     fixture_done(&fixture);
 }
 
-static void a_marker_stays_with_the_last_record(void **state)
+TEST(a_marker_stays_with_the_last_record)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 2);
@@ -139,9 +138,8 @@ static void a_marker_stays_with_the_last_record(void **state)
 }
 
 /* A coordinator that raises the epoch with the marker fences whoever had the old one. */
-static void the_marker_that_began_an_epoch_stays(void **state)
+TEST(the_marker_that_began_an_epoch_stays)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 3);
@@ -188,9 +186,8 @@ static void check_after_cut(struct log *log)
 }
 
 /* The disk stops after each change that the cleanings make, one after the other. */
-static void a_power_cut_leaves_no_transaction_open(void **state)
+TEST(a_power_cut_leaves_no_transaction_open)
 {
-    (void)state;
     bool is_through = false;
     for (long changes = 0; !is_through; changes++) {
         assert_true(changes < CHANGES_MAX);
@@ -220,15 +217,4 @@ static void a_power_cut_leaves_no_transaction_open(void **state)
         check_after_cut(fixture.log);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(markers_go_when_their_records_went),
-        cmocka_unit_test(a_marker_stays_with_the_last_record),
-        cmocka_unit_test(the_marker_that_began_an_epoch_stays),
-        cmocka_unit_test(a_power_cut_leaves_no_transaction_open),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

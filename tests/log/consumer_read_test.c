@@ -6,6 +6,7 @@
 #include "log/cleaning_fixture.h"
 #include "log/tier_fixture.h"
 #include "record/filter.h"
+#include "tests/test.h"
 
 #include <sys/param.h>
 
@@ -121,9 +122,8 @@ static void random_batch_add(struct twins *twins, struct model *model, bool open
         model_add(model, SPAN, shape == FULL ? SPAN : shape == THINNED);
 }
 
-static void every_offset_gets_its_next_record_on_the_disk_and_in_the_bucket(void **state)
+TEST(every_offset_gets_its_next_record_on_the_disk_and_in_the_bucket)
 {
-    (void)state;
     static struct model model;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         struct twins *twins = twins_new(seed);
@@ -185,9 +185,8 @@ static int64_t first_read(struct fixture *f, uint32_t grows_from, uint32_t *ret_
     return base_offset_take(&slice);
 }
 
-static void a_long_run_takes_few_attempts(void **state)
+TEST(a_long_run_takes_few_attempts)
 {
-    (void)state;
     for (int batches = 1; batches <= 2; batches++) {
         struct fixture f;
         uint32_t rounds;
@@ -201,9 +200,8 @@ static void a_long_run_takes_few_attempts(void **state)
     }
 }
 
-static void a_record_that_comes_during_the_search_is_not_passed_over(void **state)
+TEST(a_record_that_comes_during_the_search_is_not_passed_over)
 {
-    (void)state;
     for (uint32_t grows_from = 1; grows_from <= 9; grows_from++) {
         struct fixture f;
         uint32_t rounds;
@@ -223,9 +221,8 @@ static enum error read_at(struct log *log, int64_t offset, int64_t *ret_base_off
 }
 
 /* The third segment has an empty batch, and then a record whose count rots to 0. */
-static void damage_is_not_passed_over(void **state)
+TEST(damage_is_not_passed_over)
 {
-    (void)state;
     struct fixture f;
     struct log_damage damage;
     int64_t base_offset;
@@ -299,9 +296,8 @@ static int misjudged_count(struct twins *twins, struct log *log, int64_t offset,
     return misjudged;
 }
 
-static void a_client_that_takes_one_abort_at_each_record_drops_the_right_ones(void **state)
+TEST(a_client_that_takes_one_abort_at_each_record_drops_the_right_ones)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct twins *twins = twins_new(seed);
         struct log *plain = twins->plain.log, *tiered = twins->tiered.log;
@@ -324,16 +320,4 @@ static void a_client_that_takes_one_abort_at_each_record_drops_the_right_ones(vo
         arena_done(&arena);
         twins_free(twins);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_offset_gets_its_next_record_on_the_disk_and_in_the_bucket),
-        cmocka_unit_test(a_long_run_takes_few_attempts),
-        cmocka_unit_test(a_record_that_comes_during_the_search_is_not_passed_over),
-        cmocka_unit_test(damage_is_not_passed_over),
-        cmocka_unit_test(a_client_that_takes_one_abort_at_each_record_drops_the_right_ones),
-    };
-    return cmocka_run_group_tests_name("consumer_read", tests, NULL, NULL);
 }

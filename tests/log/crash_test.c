@@ -2,6 +2,7 @@
 /* Power cuts: whatever call they hit and whatever subset of unsynced sectors and names the disk
  * keeps, every synced record is there afterwards, equal, and none is that was not appended. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -178,21 +179,12 @@ static void run(uint64_t seed, unsigned operations)
 
 /* Many lives of four crashes each, the power going at any changing call. SEED and SEEDS in the
  * environment choose others. */
-static void a_power_cut_loses_nothing_synced(void **state)
+TEST(a_power_cut_loses_nothing_synced)
 {
-    (void)state;
     const char *first = getenv("SEED");
     uint64_t seed = first == NULL ? 1 : strtoull(first, NULL, 10);
     uint64_t count = getenv("SEEDS") == NULL ? 400 : strtoull(getenv("SEEDS"), NULL, 10);
     for (uint64_t i = 0; i < count; i++) {
         run(seed + i, SIMULATED_CHANGE);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_power_cut_loses_nothing_synced),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

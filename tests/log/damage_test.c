@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -364,15 +365,13 @@ static void sweep_run(bool compacts)
     trial_free(trial);
 }
 
-static void no_fault_changes_an_answer_of_a_log_with_transactions(void **state)
+TEST(no_fault_changes_an_answer_of_a_log_with_transactions)
 {
-    (void)state;
     sweep_run(false);
 }
 
-static void no_fault_changes_an_answer_of_a_compacted_log(void **state)
+TEST(no_fault_changes_an_answer_of_a_compacted_log)
 {
-    (void)state;
     sweep_run(true);
 }
 
@@ -389,9 +388,8 @@ static int64_t segments_lose(struct trial *trial, uint32_t first, uint32_t count
     return end;
 }
 
-static void an_accepted_loss_shows_no_aborted_record(void **state)
+TEST(an_accepted_loss_shows_no_aborted_record)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     int64_t end = segments_lose(trial, 1, 2), got;
     struct log *log = trial_open(trial);
@@ -414,9 +412,8 @@ static void an_accepted_loss_shows_no_aborted_record(void **state)
     trial_free(trial);
 }
 
-static void appends_go_on_behind_a_lost_active_segment(void **state)
+TEST(appends_go_on_behind_a_lost_active_segment)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     uint32_t count = log_segment_count(trial_open(trial));
     trial_close(trial);
@@ -433,9 +430,8 @@ static void appends_go_on_behind_a_lost_active_segment(void **state)
     trial_free(trial);
 }
 
-static void no_record_goes_into_a_file_that_is_gone(void **state)
+TEST(no_record_goes_into_a_file_that_is_gone)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     struct log *log = trial_open(trial);
     int64_t next, end = trial->end + 1;
@@ -450,9 +446,8 @@ static void no_record_goes_into_a_file_that_is_gone(void **state)
     trial_free(trial);
 }
 
-static void fresh_records_are_read_only_after_a_failed_send(void **state)
+TEST(fresh_records_are_read_only_after_a_failed_send)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     struct log *log = trial_open(trial);
     struct log_slice slice;
@@ -469,9 +464,8 @@ static void fresh_records_are_read_only_after_a_failed_send(void **state)
     trial_free(trial);
 }
 
-static void an_older_copy_stays_a_hole_if_its_patch_fails(void **state)
+TEST(an_older_copy_stays_a_hole_if_its_patch_fails)
 {
-    (void)state;
     struct trial *trial = trial_new(true);
     const struct file *file = trial->image.files;
     while (!is_segment(file))
@@ -491,9 +485,8 @@ static void an_older_copy_stays_a_hole_if_its_patch_fails(void **state)
     trial_free(trial);
 }
 
-static void a_segment_that_is_put_back_ends_the_damage(void **state)
+TEST(a_segment_that_is_put_back_ends_the_damage)
 {
-    (void)state;
     struct trial *trial = trial_new(true);
     (void)segments_lose(trial, 0, 1);
     HOLDS(log_damage(trial_open(trial)).offset == START);
@@ -506,9 +499,8 @@ static void a_segment_that_is_put_back_ends_the_damage(void **state)
     trial_free(trial);
 }
 
-static void another_programs_retention_is_no_damage(void **state)
+TEST(another_programs_retention_is_no_damage)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     int64_t start = segments_lose(trial, 0, 1);
     trial->era = 2;
@@ -523,9 +515,8 @@ static void another_programs_retention_is_no_damage(void **state)
     trial_free(trial);
 }
 
-static void retention_frees_a_disk_that_refuses_the_list(void **state)
+TEST(retention_frees_a_disk_that_refuses_the_list)
 {
-    (void)state;
     struct trial *trial = trial_new(false);
     trial->config.retention_bytes = 1000;
     struct log *log = trial_open(trial);
@@ -541,21 +532,4 @@ static void retention_frees_a_disk_that_refuses_the_list(void **state)
     log = trial_open(trial);
     HOLDS(log_damage(log).offset < 0 && log_start_offset(log) == start);
     trial_free(trial);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_fault_changes_an_answer_of_a_log_with_transactions),
-        cmocka_unit_test(no_fault_changes_an_answer_of_a_compacted_log),
-        cmocka_unit_test(an_accepted_loss_shows_no_aborted_record),
-        cmocka_unit_test(appends_go_on_behind_a_lost_active_segment),
-        cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
-        cmocka_unit_test(fresh_records_are_read_only_after_a_failed_send),
-        cmocka_unit_test(an_older_copy_stays_a_hole_if_its_patch_fails),
-        cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
-        cmocka_unit_test(another_programs_retention_is_no_damage),
-        cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

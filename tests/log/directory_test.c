@@ -4,6 +4,7 @@
 #include "log/fixture.h"
 
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 struct data {
     struct simulated_storage *disk;
@@ -40,9 +41,8 @@ static void data_done(struct data *data)
 }
 
 /* A fresh directory has no identity; a given one stays. */
-static void the_identity_stays(void **state)
+TEST(the_identity_stays)
 {
-    (void)state;
     struct data data;
     data_init(&data);
     assert_true(uuid_is_zero(&log_directory_identity(data.directory)->cluster_id));
@@ -57,9 +57,8 @@ static void the_identity_stays(void **state)
 }
 
 /* What Kafka's Properties.store writes is read; what is damaged or older is refused by name. */
-static void foreign_identities_are_read_or_refused(void **state)
+TEST(foreign_identities_are_read_or_refused)
 {
-    (void)state;
     static const struct {
         const char *text;
         enum error error;
@@ -99,9 +98,8 @@ static void foreign_identities_are_read_or_refused(void **state)
 }
 
 /* Checkpoints come back as Kafka's text; forgetting removes the rows. */
-static void checkpoints_come_back(void **state)
+TEST(checkpoints_come_back)
 {
-    (void)state;
     struct data data;
     data_init(&data);
     assert_int_equal(log_directory_recovery_point(data.directory, "orders", 3), -1);
@@ -147,9 +145,8 @@ static int64_t reopened_point(struct data *data)
 
 /* A checkpoint on its way to the disk is taken up at its end, unless a later one was written at
  * once meanwhile; one that failed is written with the next. */
-static void a_checkpoint_is_written_beside_the_monitor(void **state)
+TEST(a_checkpoint_is_written_beside_the_monitor)
 {
-    (void)state;
     struct data data;
     struct log_checkpoint checkpoint;
     data_init(&data);
@@ -183,9 +180,8 @@ static void a_checkpoint_is_written_beside_the_monitor(void **state)
 }
 
 /* A damaged checkpoint counts as none. */
-static void a_damaged_checkpoint_is_ignored(void **state)
+TEST(a_damaged_checkpoint_is_ignored)
 {
-    (void)state;
     static const char *const texts[] = {
         "", "1\n0\n", "0\n2\nt 0 5\n", "0\n1\nt 0 -5\n", "0\n1\nt x 5\n", "0\n1\nt 0 5\nu 0 6\n"};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
@@ -201,9 +197,8 @@ static void a_damaged_checkpoint_is_ignored(void **state)
 }
 
 /* The clean mark is taken at open, and gone even if the power goes right afterwards. */
-static void the_clean_mark_counts_once(void **state)
+TEST(the_clean_mark_counts_once)
 {
-    (void)state;
     struct data data;
     data_init(&data);
     assert_false(log_directory_was_clean(data.directory));
@@ -233,9 +228,8 @@ static void partition_seen(void *context, const char *topic, int32_t partition)
 }
 
 /* Partition directories are named, deleted ones removed, others left alone. */
-static void partitions_are_found(void **state)
+TEST(partitions_are_found)
 {
-    (void)state;
     static const char *const names[] = {"orders-3",
                                         "a-b-12",
                                         "__consumer_offsets-49",
@@ -294,9 +288,8 @@ static void sweep_check(struct storage *storage, void *context, enum error got)
     log_directory_close(directory);
 }
 
-static void every_fault_is_reported(void **state)
+TEST(every_fault_is_reported)
 {
-    (void)state;
     struct simulated_executor *time = simulated_executor_new(1, NULL);
     /* The copies of the checkpoints may fail, and their checksums are written again. */
     struct sweep sweep = {.scenario = sweep_run,
@@ -308,19 +301,4 @@ static void every_fault_is_reported(void **state)
     (void)sweep_memory(&sweep);
     (void)sweep_crashes(&sweep, 20);
     simulated_executor_free(time);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_identity_stays),
-        cmocka_unit_test(foreign_identities_are_read_or_refused),
-        cmocka_unit_test(checkpoints_come_back),
-        cmocka_unit_test(a_checkpoint_is_written_beside_the_monitor),
-        cmocka_unit_test(a_damaged_checkpoint_is_ignored),
-        cmocka_unit_test(the_clean_mark_counts_once),
-        cmocka_unit_test(partitions_are_found),
-        cmocka_unit_test(every_fault_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Damage that looks sound, or like a crash: a changed header of the last batch, for which neither a
  * seal nor a later batch vouches, and the segment of another log. */
 #include "log/cleaning_fixture.h"
+#include "tests/test.h"
 
 #define FIRST_PATH FIXTURE_DIRECTORY "/00000000000000000000.log"
 
@@ -35,9 +36,8 @@ static void expect_damage(bool is_compacted, bool has_own_segment, uint64_t byte
     fixture_done(&fixture);
 }
 
-static void any_changed_bit_of_the_header_is_damage(void **state)
+TEST(any_changed_bit_of_the_header_is_damage)
 {
-    (void)state;
     for (unsigned shape = 0; shape < 4; shape++) {
         for (unsigned bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++)
             expect_damage((shape & 1) != 0, (shape & 2) != 0, bit / 8, bit % 8);
@@ -63,9 +63,8 @@ static void segment_overwrite(struct fixture *fixture, int batch_count)
     storage_close(file);
 }
 
-static void the_segment_of_another_log_is_damage(void **state)
+TEST(the_segment_of_another_log_is_damage)
 {
-    (void)state;
     for (int batch_count = 2; batch_count <= 4; batch_count++) {
         struct fixture fixture;
         fixture_init(&fixture, 1);
@@ -87,9 +86,8 @@ static void the_segment_of_another_log_is_damage(void **state)
     }
 }
 
-static void a_first_batch_that_its_leader_has_stamped_is_sound(void **state)
+TEST(a_first_batch_that_its_leader_has_stamped_is_sound)
 {
-    (void)state;
     struct fixture fixture;
     struct codec_context context;
     struct batch_facts facts;
@@ -129,9 +127,8 @@ static void compacted_log_make(struct fixture *fixture)
     assert_int_equal(log_segment_count(fixture->log), 3);
 }
 
-static void an_interrupted_cut_of_a_compacted_log_is_no_damage(void **state)
+TEST(an_interrupted_cut_of_a_compacted_log_is_no_damage)
 {
-    (void)state;
     for (int resets = 0; resets < 2; resets++) {
         struct fixture fixture;
         struct simulated_fault fault = {SIMULATED_REMOVE, "03.log", 0, ERROR_STORAGE, true};
@@ -145,15 +142,4 @@ static void an_interrupted_cut_of_a_compacted_log_is_no_damage(void **state)
         assert_int_equal(log_damage(fixture.log).offset, -1);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_changed_bit_of_the_header_is_damage),
-        cmocka_unit_test(the_segment_of_another_log_is_damage),
-        cmocka_unit_test(a_first_batch_that_its_leader_has_stamped_is_sound),
-        cmocka_unit_test(an_interrupted_cut_of_a_compacted_log_is_no_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

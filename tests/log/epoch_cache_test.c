@@ -2,6 +2,7 @@
 /* Leader epochs: Kafka's rules, and the file. */
 #include "log/epoch_cache.h"
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static struct epoch_cache cache_of(void)
 {
@@ -23,9 +24,8 @@ static void end_is(const struct epoch_cache *cache, int32_t asked, int32_t epoch
 }
 
 /* Kafka's LeaderEpochFileCache.endOffsetFor, case by case. */
-static void the_end_of_an_epoch_is_kafkas(void **state)
+TEST(the_end_of_an_epoch_is_kafkas)
 {
-    (void)state;
     struct epoch_cache cache = cache_of();
     end_is(&cache, -1, -1, -1);
     end_is(&cache, 1, 1, 0); /* Below all: where the first one begins. */
@@ -39,9 +39,8 @@ static void the_end_of_an_epoch_is_kafkas(void **state)
 }
 
 /* The epoch of an offset. */
-static void an_offset_has_the_epoch_that_began_before_it(void **state)
+TEST(an_offset_has_the_epoch_that_began_before_it)
 {
-    (void)state;
     struct epoch_cache cache = cache_of();
     assert_int_equal(epoch_cache_at(&cache, 0), 2);
     assert_int_equal(epoch_cache_at(&cache, 9), 2);
@@ -52,9 +51,8 @@ static void an_offset_has_the_epoch_that_began_before_it(void **state)
 }
 
 /* Cutting either end. */
-static void cutting_keeps_what_is_left(void **state)
+TEST(cutting_keeps_what_is_left)
 {
-    (void)state;
     struct epoch_cache cache = cache_of();
     assert_false(epoch_cache_truncate_end(&cache, 31));
     assert_true(epoch_cache_truncate_end(&cache, 30));
@@ -68,9 +66,8 @@ static void cutting_keeps_what_is_left(void **state)
 }
 
 /* What contradicts a new epoch goes. */
-static void a_contradicted_epoch_is_forgotten(void **state)
+TEST(a_contradicted_epoch_is_forgotten)
 {
-    (void)state;
     struct epoch_cache cache = cache_of();
     assert_int_equal(epoch_cache_assign(&cache, 8, 20), ERROR_NONE);
     assert_int_equal(cache.count, 3);
@@ -80,9 +77,8 @@ static void a_contradicted_epoch_is_forgotten(void **state)
 }
 
 /* The file is Kafka's text, and comes back; anything else is refused. */
-static void the_file_is_kafkas(void **state)
+TEST(the_file_is_kafkas)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     assert_int_equal(storage_make_directory(storage, "t-0"), ERROR_NONE);
@@ -117,9 +113,8 @@ static void the_file_is_kafkas(void **state)
     simulated_storage_free(disk);
 }
 
-static void the_copy_of_the_last_entry_follows_every_change(void **state)
+TEST(the_copy_of_the_last_entry_follows_every_change)
 {
-    (void)state;
     struct epoch_cache cache = cache_of();
     uint64_t random = 1;
     for (int step = 0; step < 2000; step++) {
@@ -139,17 +134,4 @@ static void the_copy_of_the_last_entry_follows_every_change(void **state)
         assert_int_equal(cache.last.start_offset, cache.entries[cache.count - 1].start_offset);
     }
     epoch_cache_done(&cache);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_end_of_an_epoch_is_kafkas),
-        cmocka_unit_test(an_offset_has_the_epoch_that_began_before_it),
-        cmocka_unit_test(cutting_keeps_what_is_left),
-        cmocka_unit_test(a_contradicted_epoch_is_forgotten),
-        cmocka_unit_test(the_file_is_kafkas),
-        cmocka_unit_test(the_copy_of_the_last_entry_follows_every_change),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

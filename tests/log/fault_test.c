@@ -3,6 +3,7 @@
  * there is lost, and the log goes on or opens again. */
 #include "log/fixture.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 struct scene {
     struct simulated_executor *time;
@@ -97,9 +98,8 @@ static void scene_sweep(struct scene *scene, bool may_succeed)
 }
 
 /* Opening after a clean stop and, with scanning, without one. */
-static void opening_reports_every_fault(void **state)
+TEST(opening_reports_every_fault)
 {
-    (void)state;
     for (int clean = 0; clean < 2; clean++) {
         struct scene scene = scene_make();
         scene.clean = clean != 0;
@@ -119,9 +119,8 @@ static enum error act_append(struct log *log)
 }
 
 /* Appends, rolls and syncs: a failed one leaves whole batches only. */
-static void appending_survives_every_fault(void **state)
+TEST(appending_survives_every_fault)
 {
-    (void)state;
     struct scene scene = scene_make();
     scene.act = act_append;
     scene.clean = true;
@@ -143,9 +142,8 @@ static enum error act_retain(struct log *log)
 }
 
 /* Deleting old segments half-way leaves a log that begins later, never one with a hole. */
-static void retention_survives_every_fault(void **state)
+TEST(retention_survives_every_fault)
 {
-    (void)state;
     struct scene scene = scene_make();
     scene.act = act_retain;
     scene.clean = true;
@@ -175,9 +173,8 @@ static void check_truncate(struct storage *storage, void *context, enum error go
 }
 
 /* A truncation that fails half-way leaves a log that ends somewhere above, whole. */
-static void truncation_survives_every_fault(void **state)
+TEST(truncation_survives_every_fault)
 {
-    (void)state;
     struct scene scene = scene_make();
     struct sweep sweep = {.prepare = scene_prepare,
                           .scenario = run_truncate,
@@ -192,9 +189,8 @@ static void truncation_survives_every_fault(void **state)
 
 /* A full disk refuses appends, keeps the log readable, and takes appends again when there is
  * space. */
-static void a_full_disk_heals(void **state)
+TEST(a_full_disk_heals)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 9);
     fixture_open(&fixture, false, -1);
@@ -222,9 +218,8 @@ static void a_full_disk_heals(void **state)
 }
 
 /* After a failed sync nothing is appended or called synced until the log is opened again. */
-static void a_failed_sync_is_final(void **state)
+TEST(a_failed_sync_is_final)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 10);
     fixture_open(&fixture, false, -1);
@@ -250,9 +245,8 @@ static void a_failed_sync_is_final(void **state)
 
 /* What a refused write left is off the disk before anything is written in its place: a power cut
  * could mix the two. Where that sync fails, it is final as every one is. */
-static void a_refused_write_is_cut_off_for_good_before_the_next(void **state)
+TEST(a_refused_write_is_cut_off_for_good_before_the_next)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 11);
     fixture_open(&fixture, false, -1);
@@ -276,18 +270,4 @@ static void a_refused_write_is_cut_off_for_good_before_the_next(void **state)
     assert_int_equal(fixture_try_append(fixture.log, 5, 0), ERROR_STORAGE);
     fixture_close(&fixture, false);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(opening_reports_every_fault),
-        cmocka_unit_test(appending_survives_every_fault),
-        cmocka_unit_test(retention_survives_every_fault),
-        cmocka_unit_test(truncation_survives_every_fault),
-        cmocka_unit_test(a_full_disk_heals),
-        cmocka_unit_test(a_failed_sync_is_final),
-        cmocka_unit_test(a_refused_write_is_cut_off_for_good_before_the_next),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* File names of a partition directory. */
 #include "log/file_name.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 /* What is made is taken apart again. */
-static void a_name_is_taken_apart_as_it_was_made(void **state)
+TEST(a_name_is_taken_apart_as_it_was_made)
 {
-    (void)state;
     struct file_place place = {NULL, "orders-3", INT64_C(4096)};
     char path[FILE_PATH_BYTES];
     file_path(&place, ".index", path);
@@ -22,9 +21,8 @@ static void a_name_is_taken_apart_as_it_was_made(void **state)
 }
 
 /* Names that are no offset and suffix are not taken for one. */
-static void other_names_are_refused(void **state)
+TEST(other_names_are_refused)
 {
-    (void)state;
     static const char *const names[] = {"",
                                         "leader-epoch-checkpoint",
                                         "0000000000000000409.log",
@@ -37,13 +35,4 @@ static void other_names_are_refused(void **state)
         const char *suffix;
         assert_false(file_name_parse(names[i], &offset, &suffix));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_is_taken_apart_as_it_was_made),
-        cmocka_unit_test(other_names_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* A disk error stops a change of segments half way, and the log is still read and checked. That
  * never counts as damage, neither at once nor after the next opening. */
 #include "log/cleaning_fixture.h"
+#include "tests/test.h"
 
 enum { BATCHES = 120, KEYS = 7, CUT_OFFSET = 10, CHANGES_MAX = 4000 };
 
@@ -72,30 +73,17 @@ static void sweep(enum error (*change)(struct log *log), int64_t kept_end)
     assert_true(failed_logs > 0);
 }
 
-static void a_failed_compaction_is_no_damage(void **state)
+TEST(a_failed_compaction_is_no_damage)
 {
-    (void)state;
     sweep(compact, BATCHES);
 }
 
-static void a_failed_truncation_is_no_damage(void **state)
+TEST(a_failed_truncation_is_no_damage)
 {
-    (void)state;
     sweep(cut, CUT_OFFSET);
 }
 
-static void a_failed_reset_is_no_damage(void **state)
+TEST(a_failed_reset_is_no_damage)
 {
-    (void)state;
     sweep(reset, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_failed_compaction_is_no_damage),
-        cmocka_unit_test(a_failed_truncation_is_no_damage),
-        cmocka_unit_test(a_failed_reset_is_no_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

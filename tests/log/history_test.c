@@ -10,6 +10,7 @@
 #include "log/tier_state.h"
 
 #include "sim/random.h"
+#include "tests/test.h"
 
 #include <signal.h>
 #include <sys/mman.h>
@@ -140,9 +141,8 @@ static void upkeep(struct log *log)
     log->config.compact_enabled = false;
 }
 
-static void no_work_walks_all_segments(void **state)
+TEST(no_work_walks_all_segments)
 {
-    (void)state;
     void (*const works[])(struct log *) = {segment_append, figures_ask, start_fetch, time_search,
                                            upkeep};
     enum { WORKS = sizeof works / sizeof *works };
@@ -227,9 +227,8 @@ static void event_draw(struct fixture *fixture, struct random *random)
     }
 }
 
-static void a_long_list_follows_each_change(void **state)
+TEST(a_long_list_follows_each_change)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     random_seed(&random, 1);
@@ -291,9 +290,8 @@ static void record_append(struct log *log, int64_t timestamp)
     buffer_unref(batch);
 }
 
-static void times_in_any_order_are_found(void **state)
+TEST(times_in_any_order_are_found)
 {
-    (void)state;
     enum { RECORDS = 40 };
     for (uint64_t seed = 0; seed < 8; seed++) {
         struct fixture fixture;
@@ -336,9 +334,8 @@ static uint32_t last_attempts(struct log *log, enum log_view view, int64_t count
 }
 
 /* Each segment has one transaction of one record, and only each hundredth is committed. */
-static void a_long_way_back_takes_few_attempts(void **state)
+TEST(a_long_way_back_takes_few_attempts)
 {
-    (void)state;
     enum { SEGMENTS = 500 };
     struct fixture fixture;
     struct log_last last;
@@ -363,9 +360,8 @@ static void a_long_way_back_takes_few_attempts(void **state)
     fixture_done(&fixture);
 }
 
-static void the_way_back_ends_at_its_record(void **state)
+TEST(the_way_back_ends_at_its_record)
 {
-    (void)state;
     struct fixture fixture;
     struct log_last last;
     uint64_t reads[2];
@@ -399,9 +395,8 @@ static struct piece_array *pieces_make(uint32_t count)
     return array;
 }
 
-static void no_work_walks_all_pieces(void **state)
+TEST(no_work_walks_all_pieces)
 {
-    (void)state;
     enum { PIECES = 100000, PAGES_MAX = 40 };
     struct fixture fixture;
     fixture_init(&fixture, 1);
@@ -431,17 +426,4 @@ static void no_work_walks_all_pieces(void **state)
     piece_array_unref(array);
     piece_array_unref(mended);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_work_walks_all_segments),
-        cmocka_unit_test(a_long_list_follows_each_change),
-        cmocka_unit_test(times_in_any_order_are_found),
-        cmocka_unit_test(a_long_way_back_takes_few_attempts),
-        cmocka_unit_test(the_way_back_ends_at_its_record),
-        cmocka_unit_test(no_work_walks_all_pieces),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

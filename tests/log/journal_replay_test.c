@@ -5,6 +5,7 @@
 #include "log/journal_fixture.h"
 #include "log/properties.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,7 +48,7 @@ static void crash_again(struct crashed *c)
     writer_leave_crash(&c->writer, c->disk.storage, c->disk.executor);
 }
 
-static void a_sound_journal_is_replayed_and_removed(void **state)
+TEST(a_sound_journal_is_replayed_and_removed)
 {
     struct crashed *c = *state;
     struct properties found;
@@ -67,7 +68,7 @@ static void a_sound_journal_is_replayed_and_removed(void **state)
     assert_false(writer_was_reported(&c->writer, "event="));
 }
 
-static void records_of_an_earlier_turn_do_not_count(void **state)
+TEST(records_of_an_earlier_turn_do_not_count)
 {
     struct crashed *c = *state;
     fixture_done(&c->disk);
@@ -90,7 +91,7 @@ static void records_of_an_earlier_turn_do_not_count(void **state)
 }
 
 /* A write to a part of an uncached page would make the kernel read that page first. */
-static void small_entries_are_written_a_page_at_a_time(void **state)
+TEST(small_entries_are_written_a_page_at_a_time)
 {
     struct crashed *c = *state;
     bool is_damaged;
@@ -102,7 +103,7 @@ static void small_entries_are_written_a_page_at_a_time(void **state)
     assert_int_equal(recovered_end(c->disk.storage, c->disk.executor), CRASH_END);
 }
 
-static void any_bad_byte_of_the_last_record_is_named(void **state)
+TEST(any_bad_byte_of_the_last_record_is_named)
 {
     struct crashed *c = *state;
     for (uint64_t at = 0; at < JOURNAL_RECORD_HEADER_BYTES + ENTRY_HEADER_BYTES; at++) {
@@ -114,7 +115,7 @@ static void any_bad_byte_of_the_last_record_is_named(void **state)
     }
 }
 
-static void any_bad_byte_of_an_earlier_record_is_damage(void **state)
+TEST(any_bad_byte_of_an_earlier_record_is_damage)
 {
     struct crashed *c = *state;
     for (uint64_t at = 0; at < JOURNAL_RECORD_HEADER_BYTES + ENTRY_HEADER_BYTES; at++) {
@@ -126,7 +127,7 @@ static void any_bad_byte_of_an_earlier_record_is_damage(void **state)
     }
 }
 
-static void a_rotten_file_header_costs_no_record(void **state)
+TEST(a_rotten_file_header_costs_no_record)
 {
     struct crashed *c = *state;
     simulated_storage_rot(c->disk.disk, FIRST_JOURNAL_FILE, FILE_ID_AT, 0);
@@ -134,7 +135,7 @@ static void a_rotten_file_header_costs_no_record(void **state)
     expect_damaged(c);
 }
 
-static void a_shortened_file_is_damage(void **state)
+TEST(a_shortened_file_is_damage)
 {
     struct crashed *c = *state;
     for (uint64_t size = 1; size < LAST_RECORD_AT + 100; size += 1030) {
@@ -145,7 +146,7 @@ static void a_shortened_file_is_damage(void **state)
     }
 }
 
-static void a_rotten_ticket_is_damage(void **state)
+TEST(a_rotten_ticket_is_damage)
 {
     struct crashed *c = *state;
     simulated_storage_rot(c->disk.disk, TICKET_PATH, 15, 1);
@@ -154,7 +155,7 @@ static void a_rotten_ticket_is_damage(void **state)
     expect_damaged(c);
 }
 
-static void a_shortened_segment_gets_no_hole(void **state)
+TEST(a_shortened_segment_gets_no_hole)
 {
     struct crashed *c = *state;
     file_resize(c->disk.storage, FIRST_SEGMENT, 0);
@@ -176,7 +177,7 @@ static struct log_damage damage_after_replay(struct crashed *c)
     return log_damage(c->disk.log);
 }
 
-static void a_loss_before_an_entry_does_not_pass_for_a_torn_write(void **state)
+TEST(a_loss_before_an_entry_does_not_pass_for_a_torn_write)
 {
     struct crashed *c = *state;
     assert_int_equal(damage_after_replay(c).offset, -1);
@@ -198,7 +199,7 @@ static void a_loss_before_an_entry_does_not_pass_for_a_torn_write(void **state)
     assert_int_equal(damage_after_replay(c).end_offset, CRASH_END);
 }
 
-static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **state)
+TEST(a_missing_file_stops_the_start_until_the_loss_is_accepted)
 {
     struct crashed *c = *state;
     char *text;
@@ -216,7 +217,7 @@ static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **sta
     assert_int_equal(replay(c), CRASH_IN_PLACE);
 }
 
-static void a_file_of_another_node_or_place_stops_the_start(void **state)
+TEST(a_file_of_another_node_or_place_stops_the_start)
 {
     struct crashed *c = *state;
     struct storage_file *file;
@@ -232,7 +233,7 @@ static void a_file_of_another_node_or_place_stops_the_start(void **state)
     expect_refusal(c, ERROR_MALFORMED, FIRST_JOURNAL_FILE " is from another node");
 }
 
-static void a_segment_that_cannot_be_synced_stops_the_start(void **state)
+TEST(a_segment_that_cannot_be_synced_stops_the_start)
 {
     struct crashed *c = *state;
     struct simulated_fault fault = {SIMULATED_SYNC, ".log", 0, ERROR_STORAGE, true};
@@ -260,7 +261,7 @@ static void leave_little_room(struct crashed *c)
 }
 
 /* A filesystem that copies on write needs space to overwrite. */
-static void a_disk_with_little_room_gets_no_bytes_that_it_has(void **state)
+TEST(a_disk_with_little_room_gets_no_bytes_that_it_has)
 {
     struct crashed *c = *state;
     struct simulated_fault fault = {SIMULATED_WRITE, ".log", 0, ERROR_DISK_FULL, true};
@@ -272,7 +273,7 @@ static void a_disk_with_little_room_gets_no_bytes_that_it_has(void **state)
     assert_int_equal(replay(c), CRASH_END);
 }
 
-static void a_quota_refuses_no_start_if_the_bytes_are_there(void **state)
+TEST(a_quota_refuses_no_start_if_the_bytes_are_there)
 {
     struct crashed *c = *state;
     struct simulated_fault fault = {SIMULATED_WRITE, ".log", 0, ERROR_DISK_QUOTA, true};
@@ -283,7 +284,7 @@ static void a_quota_refuses_no_start_if_the_bytes_are_there(void **state)
     assert_int_equal(replay(c), CRASH_END);
 }
 
-static void a_disk_with_little_room_gets_the_bytes_that_only_the_cache_has(void **state)
+TEST(a_disk_with_little_room_gets_the_bytes_that_only_the_cache_has)
 {
     struct crashed *c = *state;
     replay_until_sync_fails(c, ".log");
@@ -318,7 +319,7 @@ static void sweep_check(struct storage *storage, void *context, enum error got)
     assert_false(writer_was_reported(&c->writer, "event="));
 }
 
-static void a_replay_that_fails_or_crashes_is_repeated(void **state)
+TEST(a_replay_that_fails_or_crashes_is_repeated)
 {
     struct sweep sweep = {sweep_prepare, sweep_replay_alone, sweep_check, *state, .seed = 1};
     sweep.operations = SIMULATED_ANY & ~SIMULATED_SPACE; /* A replay can do without that answer. */
@@ -346,28 +347,4 @@ static int teardown(void **state)
     return 0;
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_sound_journal_is_replayed_and_removed),
-        TEST(records_of_an_earlier_turn_do_not_count),
-        TEST(small_entries_are_written_a_page_at_a_time),
-        TEST(any_bad_byte_of_the_last_record_is_named),
-        TEST(any_bad_byte_of_an_earlier_record_is_damage),
-        TEST(a_rotten_file_header_costs_no_record),
-        TEST(a_shortened_file_is_damage),
-        TEST(a_rotten_ticket_is_damage),
-        TEST(a_shortened_segment_gets_no_hole),
-        TEST(a_loss_before_an_entry_does_not_pass_for_a_torn_write),
-        TEST(a_missing_file_stops_the_start_until_the_loss_is_accepted),
-        TEST(a_file_of_another_node_or_place_stops_the_start),
-        TEST(a_segment_that_cannot_be_synced_stops_the_start),
-        TEST(a_disk_with_little_room_gets_no_bytes_that_it_has),
-        TEST(a_quota_refuses_no_start_if_the_bytes_are_there),
-        TEST(a_disk_with_little_room_gets_the_bytes_that_only_the_cache_has),
-        TEST(a_replay_that_fails_or_crashes_is_repeated),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+FIXTURE(setup, teardown);

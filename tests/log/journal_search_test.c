@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "log/journal/search.h"
 #include "log/journal_fixture.h"
+#include "tests/test.h"
 
 enum {
     ID = 0x1d,
@@ -187,9 +188,8 @@ static void dead_files_check(struct ring *ring)
     }
 }
 
-static void dead_files_are_only_probed_however_far_they_are_erased(void **state)
+TEST(dead_files_are_only_probed_however_far_they_are_erased)
 {
-    (void)state;
     ring_run(dead_files_check);
 }
 
@@ -206,9 +206,8 @@ static void runs_check(struct ring *ring)
     }
 }
 
-static void no_run_of_bad_blocks_hides_a_record(void **state)
+TEST(no_run_of_bad_blocks_hides_a_record)
 {
-    (void)state;
     ring_run(runs_check);
 }
 
@@ -226,9 +225,8 @@ static void beginnings_check(struct ring *ring)
     }
 }
 
-static void all_live_files_may_lose_their_first_records(void **state)
+TEST(all_live_files_may_lose_their_first_records)
 {
-    (void)state;
     ring_run(beginnings_check);
 }
 
@@ -243,9 +241,8 @@ static void newest_file_check(struct ring *ring)
     }
 }
 
-static void a_newest_file_that_has_lost_all_records_is_damage(void **state)
+TEST(a_newest_file_that_has_lost_all_records_is_damage)
 {
-    (void)state;
     ring_run(newest_file_check);
 }
 
@@ -259,20 +256,7 @@ static void headless_check(struct ring *ring)
     assert_true(expect_all_found(ring, &image).bytes_read > (uint64_t)FILES * FILE_BYTES);
 }
 
-static void the_journal_of_an_earlier_release_is_read_whole(void **state)
+TEST(the_journal_of_an_earlier_release_is_read_whole)
 {
-    (void)state;
     ring_run(headless_check);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(dead_files_are_only_probed_however_far_they_are_erased),
-        cmocka_unit_test(no_run_of_bad_blocks_hides_a_record),
-        cmocka_unit_test(all_live_files_may_lose_their_first_records),
-        cmocka_unit_test(a_newest_file_that_has_lost_all_records_is_damage),
-        cmocka_unit_test(the_journal_of_an_earlier_release_is_read_whole),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

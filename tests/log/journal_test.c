@@ -2,6 +2,7 @@
 /* The journal's files, records and tickets, whatever fails or crashes while they are written. */
 #include "log/journal_fixture.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 struct run {
     struct executor *executor;
@@ -43,7 +44,7 @@ static void nothing_is_lost(struct storage *storage, void *context, enum error g
     assert_false(writer_was_reported(&run->writer, "level=error"));
 }
 
-static void what_was_acknowledged_survives_a_cut_or_a_fault_at_any_call(void **state)
+TEST(what_was_acknowledged_survives_a_cut_or_a_fault_at_any_call)
 {
     struct run run = {.executor = ((struct fixture *)*state)->executor};
     struct sweep sweep = {
@@ -68,7 +69,7 @@ static void file_is_whole_or_gone(struct storage *storage, void *context, enum e
     assert_int_equal(file_exists(storage, FIRST_JOURNAL_FILE), got == ERROR_NONE);
 }
 
-static void a_file_that_cannot_be_made_takes_no_space(void **state)
+TEST(a_file_that_cannot_be_made_takes_no_space)
 {
     struct fixture *f = *state;
     struct sweep sweep = {.scenario = make_file, .check = file_is_whole_or_gone};
@@ -79,7 +80,7 @@ static void a_file_that_cannot_be_made_takes_no_space(void **state)
     assert_false(file_exists(f->storage, FIRST_JOURNAL_FILE));
 }
 
-static void bytes_that_are_not_batches_stay_out_of_a_record(void **state)
+TEST(bytes_that_are_not_batches_stay_out_of_a_record)
 {
     struct fixture *f = *state;
     struct journal_writer writer;
@@ -92,7 +93,7 @@ static void bytes_that_are_not_batches_stay_out_of_a_record(void **state)
     assert_int_equal(log_synced_offset(f->log), CRASH_IN_PLACE);
 }
 
-static void a_rotten_ticket_is_told_from_a_torn_one(void **state)
+TEST(a_rotten_ticket_is_told_from_a_torn_one)
 {
     struct fixture *f = *state;
     uint64_t ticket, size;
@@ -115,7 +116,7 @@ static void a_rotten_ticket_is_told_from_a_torn_one(void **state)
     }
 }
 
-static void a_directory_that_leaves_keeps_its_records(void **state)
+TEST(a_directory_that_leaves_keeps_its_records)
 {
     struct fixture *f = *state;
     struct journal_writer writer;
@@ -144,16 +145,4 @@ static int teardown(void **state)
     return 0;
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(what_was_acknowledged_survives_a_cut_or_a_fault_at_any_call),
-        TEST(a_file_that_cannot_be_made_takes_no_space),
-        TEST(bytes_that_are_not_batches_stay_out_of_a_record),
-        TEST(a_rotten_ticket_is_told_from_a_torn_one),
-        TEST(a_directory_that_leaves_keeps_its_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+FIXTURE(setup, teardown);

@@ -3,16 +3,15 @@
 #include "log/key_map.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const struct key_hash seed = {0x0706050403020100, 0x0f0e0d0c0b0a0908};
 
 /* The first of the test vectors that SipHash's authors publish for 128 bits. */
-static void the_hash_is_siphash(void **state)
+TEST(the_hash_is_siphash)
 {
-    (void)state;
     static const uint8_t in[] = {0, 1};
     static const struct key_hash expected[] = {{0xe6a825ba047f81a3, 0x930255c71472f66d},
                                                {0x44af996bd8c187da, 0x45fc229b11597634},
@@ -31,9 +30,8 @@ static struct slice key_of(int number, char text[32])
 }
 
 /* Until it is full, and what it has is right then, too. */
-static void every_key_has_its_newest_offset(void **state)
+TEST(every_key_has_its_newest_offset)
 {
-    (void)state;
     struct key_map map;
     char text[32];
     key_map_init(&map, seed);
@@ -51,9 +49,8 @@ static void every_key_has_its_newest_offset(void **state)
 }
 
 /* No more memory than there are keys, nor than is allowed. */
-static void room_is_made_for_the_keys_there_are(void **state)
+TEST(room_is_made_for_the_keys_there_are)
 {
-    (void)state;
     struct key_map map;
     char text[32];
     for (int keys = 0; keys < 50; keys++) {
@@ -67,14 +64,4 @@ static void room_is_made_for_the_keys_there_are(void **state)
     memory_fault_arm(0);
     assert_false(key_map_reserve(&map, 10, 1 << 20));
     memory_fault_arm(-1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_hash_is_siphash),
-        cmocka_unit_test(every_key_has_its_newest_offset),
-        cmocka_unit_test(room_is_made_for_the_keys_there_are),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "log/fixture.h"
 #include "log/log_state.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 enum { RUN_BATCHES = 60, RUN_BYTES_MAX = 64 * 1024 };
 
@@ -40,9 +41,8 @@ static void run_fill(struct run *run, bool epochs)
 }
 
 /* Without an index entry to flush the run is a single call of the storage. */
-static void a_run_is_one_write(void **state)
+TEST(a_run_is_one_write)
 {
-    (void)state;
     struct fixture fixture;
     struct run run;
     run_fill(&run, false);
@@ -79,9 +79,8 @@ static void assert_same_segments(const struct log *one, const struct log *other)
 
 /* Segments and index entries are where they are when every batch comes alone: by size, by time, by
  * a full index, with a new epoch in the run. */
-static void a_run_makes_the_log_that_its_batches_make(void **state)
+TEST(a_run_makes_the_log_that_its_batches_make)
 {
-    (void)state;
     struct run run;
     run_fill(&run, true);
     for (int i = 0; i < 4; i++) {
@@ -115,9 +114,8 @@ static void a_run_makes_the_log_that_its_batches_make(void **state)
 }
 
 /* A batch that does not belong behind the others is refused, and they stay. */
-static void a_run_ends_before_the_batch_that_is_refused(void **state)
+TEST(a_run_ends_before_the_batch_that_is_refused)
 {
-    (void)state;
     struct fixture fixture;
     struct run run;
     run_fill(&run, false);
@@ -184,9 +182,8 @@ static void scene_check(struct storage *storage, void *context, enum error got)
 
 /* Every storage call and every allocation refused once: whole batches are left, and no rest of a
  * run behind them. */
-static void a_run_survives_every_fault(void **state)
+TEST(a_run_survives_every_fault)
 {
-    (void)state;
     struct scene scene = {.time = simulated_executor_new(5, NULL), .config = fixture_config()};
     scene.config.segment_bytes = 2000;
     scene.config.index_interval_bytes = 200;
@@ -202,15 +199,4 @@ static void a_run_survives_every_fault(void **state)
     (void)sweep_faults(&sweep);
     (void)sweep_memory(&sweep);
     simulated_executor_free(scene.time);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_run_is_one_write),
-        cmocka_unit_test(a_run_makes_the_log_that_its_batches_make),
-        cmocka_unit_test(a_run_ends_before_the_batch_that_is_refused),
-        cmocka_unit_test(a_run_survives_every_fault),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Appending: what a follower may bring, what is written, what a write leaves. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static struct batch_facts facts_at(struct buffer *batch)
 {
@@ -26,9 +27,8 @@ static enum error replica_append(struct log *log, int64_t offset, int count, int
 }
 
 /* A follower keeps offsets and epochs, gaps too, and refuses what lies below its end. */
-static void a_replica_keeps_its_leaders_offsets(void **state)
+TEST(a_replica_keeps_its_leaders_offsets)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 84);
     fixture.config.segment_bytes = 2000;
@@ -54,9 +54,8 @@ static void a_replica_keeps_its_leaders_offsets(void **state)
 }
 
 /* A batch costs one write, but where an index is flushed or a segment made. */
-static void a_batch_is_one_write(void **state)
+TEST(a_batch_is_one_write)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 85);
     fixture_open(&fixture, false, -1);
@@ -72,9 +71,8 @@ static void a_batch_is_one_write(void **state)
 /* What came first in an epoch may have been compacted away at the leader: here the epoch begins
  * where the one before ended, so that another replica's records between the two are known to be
  * foreign. So it is when the epochs are found in the batches again. */
-static void an_epoch_begins_where_the_last_batch_ended(void **state)
+TEST(an_epoch_begins_where_the_last_batch_ended)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 9);
     fixture.config.compact_enabled = true;
@@ -98,9 +96,8 @@ static void an_epoch_begins_where_the_last_batch_ended(void **state)
 }
 
 /* A write that stops half-way is cut off, at once or before the next one. */
-static void a_half_written_batch_is_cut_off(void **state)
+TEST(a_half_written_batch_is_cut_off)
 {
-    (void)state;
     for (int also_truncate = 0; also_truncate < 2; also_truncate++) {
         struct fixture fixture;
         fixture_init(&fixture, 85);
@@ -126,9 +123,8 @@ static void a_half_written_batch_is_cut_off(void **state)
 
 /* Until a write has ended the log is as it was, for readers and for retention; one that does not
  * count leaves nothing, though it began a segment and an epoch. */
-static void a_write_joins_at_its_end(void **state)
+TEST(a_write_joins_at_its_end)
 {
-    (void)state;
     for (int counts = 0; counts < 2; counts++) {
         struct fixture fixture;
         fixture_init(&fixture, 86);
@@ -168,9 +164,8 @@ static void a_write_joins_at_its_end(void **state)
 
 /* One that does not count is gone from the file before another segment begins: the next start would
  * find its records below those of that segment. */
-static void a_write_that_does_not_count_is_not_sealed(void **state)
+TEST(a_write_that_does_not_count_is_not_sealed)
 {
-    (void)state;
     for (int survives = 0; survives < 2; survives++) {
         struct fixture fixture;
         fixture_init(&fixture, 87);
@@ -209,17 +204,4 @@ static void a_write_that_does_not_count_is_not_sealed(void **state)
         assert_int_equal(size, sealed);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_half_written_batch_is_cut_off),
-        cmocka_unit_test(a_write_joins_at_its_end),
-        cmocka_unit_test(a_write_that_does_not_count_is_not_sealed),
-        cmocka_unit_test(a_replica_keeps_its_leaders_offsets),
-        cmocka_unit_test(a_batch_is_one_write),
-        cmocka_unit_test(an_epoch_begins_where_the_last_batch_ended),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "record/walk.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -245,9 +246,8 @@ static void reopen(struct fixture *fixture, struct model *model, bool clean)
 
 /* Whatever comes, and in whatever order: committed records are all there, with the others left out,
  * and whoever goes on from a byte position goes on at the same record. */
-static void readers_of_committed_records_see_them_alone(void **state)
+TEST(readers_of_committed_records_see_them_alone)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 30; seed++) {
         struct fixture fixture;
         struct model *model = memory_allocate(sizeof *model);
@@ -291,9 +291,8 @@ static void readers_of_committed_records_see_them_alone(void **state)
 }
 
 /* The marker of a transaction is often the newest record of all. */
-static void a_marker_may_be_the_newest_record(void **state)
+TEST(a_marker_may_be_the_newest_record)
 {
-    (void)state;
     struct fixture fixture;
     struct model *model = memory_allocate(sizeof *model);
     struct log_found found;
@@ -312,9 +311,8 @@ static void a_marker_may_be_the_newest_record(void **state)
 }
 
 /* More aborted transactions than one location or one question holds. */
-static void many_aborted_transactions_cost_few_reads(void **state)
+TEST(many_aborted_transactions_cost_few_reads)
 {
-    (void)state;
     const int32_t transactions = 3 * LOG_HOLES_MAX;
     struct fixture fixture;
     fixture_init(&fixture, 5);
@@ -351,9 +349,8 @@ static void many_aborted_transactions_cost_few_reads(void **state)
 
 /* ---- compaction ---- */
 
-static void the_last_records_are_those_that_compaction_left(void **state)
+TEST(the_last_records_are_those_that_compaction_left)
 {
-    (void)state;
     static struct keyed_records written, found;
     struct fixture fixture;
     struct random random;
@@ -417,9 +414,8 @@ static void read_through(struct log *log)
 }
 
 /* Compaction takes aborted records away for good: positions behind them stay all the same. */
-static void compaction_moves_nothing_behind_it(void **state)
+TEST(compaction_moves_nothing_behind_it)
 {
-    (void)state;
     static struct keyed_records written;
     struct fixture fixture;
     struct random random;
@@ -458,16 +454,4 @@ static void compaction_moves_nothing_behind_it(void **state)
         read_through(fixture.log);
     }
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(readers_of_committed_records_see_them_alone),
-        cmocka_unit_test(a_marker_may_be_the_newest_record),
-        cmocka_unit_test(many_aborted_transactions_cost_few_reads),
-        cmocka_unit_test(the_last_records_are_those_that_compaction_left),
-        cmocka_unit_test(compaction_moves_nothing_behind_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The log's epochs: in their file before their first batch, on stable storage with it. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* A power cut; what the epoch file on the disk is then. */
 static void lose_unsynced(struct fixture *fixture, const char *expected_epochs)
@@ -45,9 +46,8 @@ static void reopen(struct fixture *fixture, int64_t recovery_point, int32_t lead
 
 /* A new epoch of a log that holds records syncs nothing by itself; the sync of its first batch
  * takes it along, so that after a power cut that loses all unsynced both are there. */
-static void an_epoch_is_synced_with_its_first_batch(void **state)
+TEST(an_epoch_is_synced_with_its_first_batch)
 {
-    (void)state;
     struct fixture fixture;
     open_synced(&fixture, 121);
     struct simulated_fault fault = {.operations = SIMULATED_SYNC | SIMULATED_SYNC_DIRECTORY,
@@ -71,9 +71,8 @@ static void an_epoch_is_synced_with_its_first_batch(void **state)
 }
 
 /* Nothing but an epoch has begun: that is synced, too, when somebody asks. */
-static void an_epoch_without_a_batch_can_be_synced(void **state)
+TEST(an_epoch_without_a_batch_can_be_synced)
 {
-    (void)state;
     struct fixture fixture;
     open_synced(&fixture, 124);
     assert_int_equal(log_epoch_assign(fixture.log, 8, 5), ERROR_NONE);
@@ -84,9 +83,8 @@ static void an_epoch_without_a_batch_can_be_synced(void **state)
 
 /* The disk kept a batch that no sync had covered and not the file with its epoch, alone or with a
  * torn one behind it: no damage, and the epoch is known again. */
-static void an_unsynced_batch_tells_its_epoch(void **state)
+TEST(an_unsynced_batch_tells_its_epoch)
 {
-    (void)state;
     for (int torn = 0; torn < 2; torn++) {
         struct fixture fixture;
         open_synced(&fixture, 125);
@@ -112,9 +110,8 @@ static void an_unsynced_batch_tells_its_epoch(void **state)
 }
 
 /* The same batch, when its owner never heard of such an epoch: rot. */
-static void an_epoch_that_nobody_knows_is_damage(void **state)
+TEST(an_epoch_that_nobody_knows_is_damage)
 {
-    (void)state;
     struct fixture fixture;
     open_synced(&fixture, 126);
     fixture_append(fixture.log, 2, 8);
@@ -127,9 +124,8 @@ static void an_epoch_that_nobody_knows_is_damage(void **state)
 
 /* The disk kept an epoch whose batches were truncated away, and not the file written then: where
  * other batches came in their place it is forgotten. */
-static void an_epoch_that_was_truncated_away_does_not_come_back(void **state)
+TEST(an_epoch_that_was_truncated_away_does_not_come_back)
 {
-    (void)state;
     for (int32_t epoch = 3; epoch <= 9; epoch++) {
         if (epoch == 8)
             continue; /* One leader wrote it. */
@@ -159,9 +155,8 @@ static void an_epoch_that_was_truncated_away_does_not_come_back(void **state)
 
 /* A new log, its directory, whose it is and its first epoch are on stable storage with the first
  * records, by the one sync. */
-static void a_new_log_is_synced_with_its_first_records(void **state)
+TEST(a_new_log_is_synced_with_its_first_records)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 123);
     struct simulated_fault fault = {.operations = SIMULATED_SYNC | SIMULATED_SYNC_DIRECTORY,
@@ -183,9 +178,8 @@ static void a_new_log_is_synced_with_its_first_records(void **state)
 
 /* The making of a log that failed half way, at any call, leaves nothing that a later one takes for
  * synced: not after a clean stop either, which knew nothing of a log that it could not open. */
-static void a_log_that_was_half_made_keeps_what_it_syncs(void **state)
+TEST(a_log_that_was_half_made_keeps_what_it_syncs)
 {
-    (void)state;
     bool failed = true;
     for (long countdown = 0; failed; countdown++) {
         struct fixture fixture;
@@ -213,9 +207,8 @@ static void a_log_that_was_half_made_keeps_what_it_syncs(void **state)
 }
 
 /* An epoch that cannot be stored is not assigned, and its batch not written. */
-static void an_epoch_that_cannot_be_stored_writes_nothing(void **state)
+TEST(an_epoch_that_cannot_be_stored_writes_nothing)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 122);
     fixture_open(&fixture, false, -1);
@@ -228,19 +221,4 @@ static void an_epoch_that_cannot_be_stored_writes_nothing(void **state)
     fixture_append(fixture.log, 5, 4);
     assert_int_equal(log_epoch_at(fixture.log, 5), 4);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_epoch_is_synced_with_its_first_batch),
-        cmocka_unit_test(an_epoch_without_a_batch_can_be_synced),
-        cmocka_unit_test(an_unsynced_batch_tells_its_epoch),
-        cmocka_unit_test(an_epoch_that_nobody_knows_is_damage),
-        cmocka_unit_test(an_epoch_that_was_truncated_away_does_not_come_back),
-        cmocka_unit_test(a_new_log_is_synced_with_its_first_records),
-        cmocka_unit_test(a_log_that_was_half_made_keeps_what_it_syncs),
-        cmocka_unit_test(an_epoch_that_cannot_be_stored_writes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

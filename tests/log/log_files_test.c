@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a crash leaves in a partition directory, and whose directory it is. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static bool is_there(struct fixture *fixture, const char *path)
 {
@@ -38,9 +39,8 @@ static void closed_log(struct fixture *fixture)
 #define FIRST "00000000000000000000"
 
 /* Temporary files, deleted segments and indexes without a .log go; others stay. */
-static void leftovers_are_removed(void **state)
+TEST(leftovers_are_removed)
 {
-    (void)state;
     static const char *const gone[] = {AT(FIRST ".log.cleaned"),
                                        AT(FIRST ".index.cleaned"),
                                        AT("00000000000000000077.log.deleted"),
@@ -65,9 +65,8 @@ static void leftovers_are_removed(void **state)
 }
 
 /* A swap that was complete is finished; one that was not is undone. */
-static void a_swap_is_finished_or_undone(void **state)
+TEST(a_swap_is_finished_or_undone)
 {
-    (void)state;
     for (int complete = 0; complete < 2; complete++) {
         struct fixture fixture;
         closed_log(&fixture);
@@ -87,9 +86,8 @@ static void a_swap_is_finished_or_undone(void **state)
 }
 
 /* The topic id is written once, kept, and another one refused. */
-static void another_topics_directory_is_refused(void **state)
+TEST(another_topics_directory_is_refused)
 {
-    (void)state;
     struct fixture fixture;
     closed_log(&fixture);
     struct log_open_options options = {.storage = fixture.storage,
@@ -128,9 +126,8 @@ static void another_topics_directory_is_refused(void **state)
 
 /* A power cut has taken a log that was never synced, but not its start. Deleted offsets count as
  * synced, so the new log has a recovery point at once. */
-static void a_log_with_a_recovery_point_survives_a_power_cut(void **state)
+TEST(a_log_with_a_recovery_point_survives_a_power_cut)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 93);
     struct log_open_options options = {.storage = fixture.storage,
@@ -155,9 +152,8 @@ static void a_log_with_a_recovery_point_survives_a_power_cut(void **state)
 }
 
 /* Without `create` an absent directory is NOT_FOUND and stays absent. */
-static void an_absent_directory_is_not_made_unasked(void **state)
+TEST(an_absent_directory_is_not_made_unasked)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 92);
     struct log_open_options options = {.storage = fixture.storage,
@@ -169,16 +165,4 @@ static void an_absent_directory_is_not_made_unasked(void **state)
     assert_int_equal(log_open(&options, &fixture.log, NULL), ERROR_NOT_FOUND);
     assert_int_equal(storage_make_directory(fixture.storage, "absent-0"), ERROR_NONE);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(leftovers_are_removed),
-        cmocka_unit_test(a_swap_is_finished_or_undone),
-        cmocka_unit_test(another_topics_directory_is_refused),
-        cmocka_unit_test(a_log_with_a_recovery_point_survives_a_power_cut),
-        cmocka_unit_test(an_absent_directory_is_not_made_unasked),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

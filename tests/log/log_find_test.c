@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records found by their timestamp, compared with a look at all of them. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static int64_t first_at_or_after(int64_t timestamp, int64_t from, int64_t to)
 {
@@ -28,9 +29,8 @@ static void finds_check(struct log *log, int64_t end)
 }
 
 /* Timestamps that rise, and some late ones; before and after reopening and cutting. */
-static void the_first_record_at_a_time_is_found(void **state)
+TEST(the_first_record_at_a_time_is_found)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 31);
     fixture.config.segment_bytes = 2500;
@@ -57,9 +57,8 @@ static void the_first_record_at_a_time_is_found(void **state)
 }
 
 /* Only visible records count, also for the largest timestamp. */
-static void the_largest_timestamp_is_of_what_is_visible(void **state)
+TEST(the_largest_timestamp_is_of_what_is_visible)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 32);
     fixture.config.segment_bytes = 2500;
@@ -78,13 +77,4 @@ static void the_largest_timestamp_is_of_what_is_visible(void **state)
         assert_int_equal(found.offset, best);
     }
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_record_at_a_time_is_found),
-        cmocka_unit_test(the_largest_timestamp_is_of_what_is_visible),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

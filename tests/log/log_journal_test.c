@@ -2,6 +2,7 @@
 /* Which bytes of a log go through the journal, and that a replay undoes no later change. */
 #include "log/cleaning_fixture.h"
 #include "log/journal_fixture.h"
+#include "tests/test.h"
 
 /* A log with a ticket, whose last records only the journal has made durable. */
 struct journaled {
@@ -32,7 +33,7 @@ static int64_t end_after_power_cut(struct journaled *j)
     return recovered_end(j->disk.storage, j->disk.executor);
 }
 
-static void a_new_epoch_or_segment_is_synced_in_place(void **state)
+TEST(a_new_epoch_or_segment_is_synced_in_place)
 {
     struct journaled *j = *state;
     struct journal_entry entry;
@@ -55,7 +56,7 @@ static void a_new_epoch_or_segment_is_synced_in_place(void **state)
     assert_true(log_journal_qualifies(j->log));
 }
 
-static void a_truncation_is_not_undone(void **state)
+TEST(a_truncation_is_not_undone)
 {
     struct journaled *j = *state;
     assert_int_equal(log_truncate(j->log, 3), ERROR_NONE);
@@ -63,7 +64,7 @@ static void a_truncation_is_not_undone(void **state)
     assert_int_equal(end_after_power_cut(j), 3);
 }
 
-static void entries_of_the_old_ticket_stay_void(void **state)
+TEST(entries_of_the_old_ticket_stay_void)
 {
     struct journaled *j = *state;
     assert_int_equal(log_truncate(j->log, 0), ERROR_NONE);
@@ -72,7 +73,7 @@ static void entries_of_the_old_ticket_stay_void(void **state)
     assert_int_equal(end_after_power_cut(j), CRASH_IN_PLACE + 1);
 }
 
-static void a_reset_is_not_undone(void **state)
+TEST(a_reset_is_not_undone)
 {
     struct journaled *j = *state;
     assert_int_equal(log_reset(j->log, 0), ERROR_NONE);
@@ -80,7 +81,7 @@ static void a_reset_is_not_undone(void **state)
     assert_int_equal(end_after_power_cut(j), 0);
 }
 
-static void an_entry_from_before_a_truncation_acknowledges_nothing(void **state)
+TEST(an_entry_from_before_a_truncation_acknowledges_nothing)
 {
     struct journaled *j = *state;
     struct journal_entry entry;
@@ -92,7 +93,7 @@ static void an_entry_from_before_a_truncation_acknowledges_nothing(void **state)
     assert_int_equal(log_synced_offset(j->log), 3);
 }
 
-static void a_compaction_is_not_undone(void **state)
+TEST(a_compaction_is_not_undone)
 {
     struct journaled *j = *state;
     struct log_config config = keyed_config();
@@ -112,7 +113,7 @@ static void a_compaction_is_not_undone(void **state)
     assert_int_equal(after, compacted);
 }
 
-static void a_new_log_of_the_same_name_gets_nothing(void **state)
+TEST(a_new_log_of_the_same_name_gets_nothing)
 {
     struct journaled *j = *state;
     log_discard(j->log);
@@ -122,7 +123,7 @@ static void a_new_log_of_the_same_name_gets_nothing(void **state)
     assert_int_equal(end_after_power_cut(j), CRASH_IN_PLACE);
 }
 
-static void a_failed_log_keeps_its_entries(void **state)
+TEST(a_failed_log_keeps_its_entries)
 {
     struct journaled *j = *state;
     struct simulated_fault fault = {SIMULATED_SYNC, ".log", 0, ERROR_STORAGE, false};
@@ -133,7 +134,7 @@ static void a_failed_log_keeps_its_entries(void **state)
 }
 
 /* The segment would come back short after a crash, and recovery would cut the log there. */
-static void a_segment_that_retention_could_not_rename_still_needs_the_journal(void **state)
+TEST(a_segment_that_retention_could_not_rename_still_needs_the_journal)
 {
     struct journaled *j = *state;
     struct simulated_fault fault = {SIMULATED_RENAME, NULL, 0, ERROR_STORAGE, true};
@@ -176,20 +177,4 @@ static int teardown(void **state)
     return 0;
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_epoch_or_segment_is_synced_in_place),
-        TEST(a_truncation_is_not_undone),
-        TEST(entries_of_the_old_ticket_stay_void),
-        TEST(a_reset_is_not_undone),
-        TEST(an_entry_from_before_a_truncation_acknowledges_nothing),
-        TEST(a_compaction_is_not_undone),
-        TEST(a_new_log_of_the_same_name_gets_nothing),
-        TEST(a_failed_log_keeps_its_entries),
-        TEST(a_segment_that_retention_could_not_rename_still_needs_the_journal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+FIXTURE(setup, teardown);

@@ -4,6 +4,7 @@
 #include "log/file_name.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 static void last_sequence_take(void *context, const struct log_producer *producer)
 {
@@ -29,9 +30,8 @@ static void state_check(struct log *log)
 
 /* A client that was not answered before the stop sends up to five batches again: each is known,
  * with its offset, though a snapshot names the last one alone. */
-static void unanswered_batches_are_known_after_a_stop(void **state)
+TEST(unanswered_batches_are_known_after_a_stop)
 {
-    (void)state;
     for (int clean = 0; clean < 2; clean++) {
         struct fixture fixture;
         filled(&fixture);
@@ -55,9 +55,8 @@ static void unanswered_batches_are_known_after_a_stop(void **state)
 }
 
 /* The state is the same after a clean stop, a kill, and with every snapshot lost. */
-static void the_state_survives(void **state)
+TEST(the_state_survives)
 {
-    (void)state;
     for (int how = 0; how < 3; how++) {
         struct fixture fixture;
         filled(&fixture);
@@ -87,9 +86,8 @@ static void the_state_survives(void **state)
 }
 
 /* Snapshots: one a segment and the newest, no more. */
-static void old_snapshots_go(void **state)
+TEST(old_snapshots_go)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     for (int i = 0; i < 5; i++) {
@@ -113,9 +111,8 @@ static void old_snapshots_go(void **state)
 }
 
 /* Producers not heard of for long are forgotten. */
-static void silent_producers_are_forgotten(void **state)
+TEST(silent_producers_are_forgotten)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     log_producer_expire(fixture.log, fixture_timestamp(120));
@@ -127,9 +124,8 @@ static void silent_producers_are_forgotten(void **state)
 }
 
 /* A power cut can tear the newer snapshot, and bring back the older one. */
-static void a_snapshot_from_before_the_first_segment_is_not_used(void **state)
+TEST(a_snapshot_from_before_the_first_segment_is_not_used)
 {
-    (void)state;
     struct fixture fixture;
     struct log_producer producer;
     uint32_t deleted;
@@ -149,16 +145,4 @@ static void a_snapshot_from_before_the_first_segment_is_not_used(void **state)
     fixture_open(&fixture, false, 2);
     assert_false(log_oldest_transaction(fixture.log, &producer));
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_state_survives),
-        cmocka_unit_test(unanswered_batches_are_known_after_a_stop),
-        cmocka_unit_test(old_snapshots_go),
-        cmocka_unit_test(silent_producers_are_forgotten),
-        cmocka_unit_test(a_snapshot_from_before_the_first_segment_is_not_used),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads: their limits, their sizes, what they cost. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* Out of range below the start and above the end; empty at the end. */
-static void reads_are_within_start_and_end(void **state)
+TEST(reads_are_within_start_and_end)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 41);
     fixture_open(&fixture, false, -1);
@@ -31,9 +31,8 @@ static void reads_are_within_start_and_end(void **state)
 
 /* The first batch comes whole whatever max_bytes is, or not at all: a reader cannot get past a part
  * of it. A later one may be cut. */
-static void sizes_are_as_asked(void **state)
+TEST(sizes_are_as_asked)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 42);
     fixture_open(&fixture, false, -1);
@@ -75,9 +74,8 @@ static void sizes_are_as_asked(void **state)
 }
 
 /* What a replica gets ends with a whole batch, of which it would throw a part away. */
-static void a_replicas_read_ends_with_a_whole_batch(void **state)
+TEST(a_replicas_read_ends_with_a_whole_batch)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 45);
     fixture.config.index_interval_bytes = 0;
@@ -104,9 +102,8 @@ static void a_replicas_read_ends_with_a_whole_batch(void **state)
 }
 
 /* Who reads behind the writer costs one header read a time. */
-static void reading_at_the_tail_costs_one_read(void **state)
+TEST(reading_at_the_tail_costs_one_read)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 43);
     fixture_open(&fixture, false, -1);
@@ -128,9 +125,8 @@ static void reading_at_the_tail_costs_one_read(void **state)
 }
 
 /* A slice is readable after its segment was deleted and after the log was closed. */
-static void a_slice_outlives_its_segment(void **state)
+TEST(a_slice_outlives_its_segment)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 44);
     fixture.config.segment_bytes = 1000;
@@ -157,16 +153,4 @@ static void a_slice_outlives_its_segment(void **state)
     assert_int_equal(header.base_offset, 0);
     log_slice_release(&slice);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_are_within_start_and_end),
-        cmocka_unit_test(sizes_are_as_asked),
-        cmocka_unit_test(a_replicas_read_ends_with_a_whole_batch),
-        cmocka_unit_test(reading_at_the_tail_costs_one_read),
-        cmocka_unit_test(a_slice_outlives_its_segment),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Files torn, rotten, cut short, missing: what can be made anew is, what cannot is never served. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -68,9 +69,8 @@ static int64_t served(struct fixture *fixture)
 }
 
 /* A log that a crash cut at any byte ends with the last batch that is whole. */
-static void a_log_cut_at_any_byte_keeps_its_whole_batches(void **state)
+TEST(a_log_cut_at_any_byte_keeps_its_whole_batches)
 {
-    (void)state;
     struct fixture first;
     int64_t end = closed_log(&first, 6);
     uint64_t size = size_of(&first, SEGMENT_ZERO ".log");
@@ -97,9 +97,8 @@ static void a_log_cut_at_any_byte_keeps_its_whole_batches(void **state)
 
 /* What was synced cannot be missing after a crash: a file cut below the recovery point is damage
  * there, and none of the offsets that were given is given again, however often it is opened. */
-static void a_log_cut_below_the_recovery_point_is_damaged(void **state)
+TEST(a_log_cut_below_the_recovery_point_is_damaged)
 {
-    (void)state;
     struct fixture first;
     int64_t end = closed_log(&first, 6);
     uint64_t size = size_of(&first, SEGMENT_ZERO ".log");
@@ -126,9 +125,8 @@ static void a_log_cut_below_the_recovery_point_is_damaged(void **state)
 
 /* Rot in the last batch, of which every byte is there, is no torn tail: not below the recovery
  * point, and not above it where the checkpoint is older than the last sync. */
-static void rot_in_the_last_batch_is_damage(void **state)
+TEST(rot_in_the_last_batch_is_damage)
 {
-    (void)state;
     struct fixture first;
     int64_t end = closed_log(&first, 6);
     uint64_t size = size_of(&first, SEGMENT_ZERO ".log");
@@ -156,9 +154,8 @@ static void rot_in_the_last_batch_is_damage(void **state)
 }
 
 /* The same in the last batch of a sealed segment: the segments behind it are kept. */
-static void rot_at_the_end_of_a_sealed_segment_is_damage(void **state)
+TEST(rot_at_the_end_of_a_sealed_segment_is_damage)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 13);
     fixture.config.segment_bytes = 600;
@@ -199,9 +196,8 @@ static void append_behind_gap(struct fixture *fixture, int64_t offset, int count
 
 /* Of a compacted segment may be left what begins far behind the batch before it, or behind the
  * segment's own offset: rot in it is no torn tail, and the segments behind it are kept. */
-static void rot_behind_a_gap_is_damage(void **state)
+TEST(rot_behind_a_gap_is_damage)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 15);
     fixture.config.compact_enabled = true;
@@ -228,9 +224,8 @@ static void rot_behind_a_gap_is_damage(void **state)
 }
 
 /* A torn batch says nothing against the one before it, which a sync may have covered. */
-static void a_batch_behind_a_gap_stays_before_a_torn_one(void **state)
+TEST(a_batch_behind_a_gap_stays_before_a_torn_one)
 {
-    (void)state;
     for (uint64_t torn = 0; torn < 100; torn++) {
         struct fixture fixture;
         fixture_init(&fixture, 16);
@@ -270,9 +265,8 @@ static void open_from(struct fixture *fixture, int64_t recovery_point, int64_t s
 
 /* The first batch of an epoch, with a torn one behind it and the log's start inside it (so that the
  * epochs on record begin there): it was synced, and stays. */
-static void a_synced_batch_of_a_new_epoch_stays_before_a_torn_one(void **state)
+TEST(a_synced_batch_of_a_new_epoch_stays_before_a_torn_one)
 {
-    (void)state;
     for (int64_t start = 3; start <= 9; start++) {
         for (int known = 0; known < 2; known++) {
             struct fixture fixture;
@@ -324,9 +318,8 @@ static void begun_anew(struct fixture *fixture, int64_t start)
 
 /* Records were deleted up to a start above what a crash left of the log: it begins anew there, and
  * no offset is given again. */
-static void an_end_below_the_checkpointed_start_begins_anew_at_the_start(void **state)
+TEST(an_end_below_the_checkpointed_start_begins_anew_at_the_start)
 {
-    (void)state;
     struct fixture first;
     int64_t end = closed_log(&first, 6);
     uint64_t size = size_of(&first, SEGMENT_ZERO ".log");
@@ -342,9 +335,8 @@ static void an_end_below_the_checkpointed_start_begins_anew_at_the_start(void **
 }
 
 /* Also below a recovery point, when nothing that is missing was there to be read. */
-static void a_shortened_log_of_deleted_records_begins_anew_at_the_start(void **state)
+TEST(a_shortened_log_of_deleted_records_begins_anew_at_the_start)
 {
-    (void)state;
     struct fixture fixture;
     int64_t end = closed_log(&fixture, 6);
     file_truncate(&fixture, SEGMENT_ZERO ".log", 0);
@@ -354,9 +346,8 @@ static void a_shortened_log_of_deleted_records_begins_anew_at_the_start(void **s
 }
 
 /* A start at the end of the log takes nothing away from it. */
-static void a_start_at_the_end_is_no_start_above_it(void **state)
+TEST(a_start_at_the_end_is_no_start_above_it)
 {
-    (void)state;
     struct fixture fixture;
     int64_t end = closed_log(&fixture, 6);
     uint64_t size = size_of(&fixture, SEGMENT_ZERO ".log");
@@ -369,9 +360,8 @@ static void a_start_at_the_end_is_no_start_above_it(void **state)
 /* A power cut may take whole batches off a sealed segment and keep the next one. The log ends
  * there, also one that is compacted: a replica that passed over them would vote for records it
  * lost. */
-static void what_a_sealed_segment_lost_is_not_passed_over(void **state)
+TEST(what_a_sealed_segment_lost_is_not_passed_over)
 {
-    (void)state;
     for (int compacted = 0; compacted < 2; compacted++) {
         struct fixture fixture;
         fixture_init(&fixture, 14);
@@ -392,9 +382,8 @@ static void what_a_sealed_segment_lost_is_not_passed_over(void **state)
 }
 
 /* Any one bit wrong in the .log file, opened with a scan: nothing wrong is served. */
-static void any_flipped_bit_is_found_or_harmless(void **state)
+TEST(any_flipped_bit_is_found_or_harmless)
 {
-    (void)state;
     struct fixture first;
     int64_t end = closed_log(&first, 5);
     uint64_t size = size_of(&first, SEGMENT_ZERO ".log");
@@ -472,18 +461,16 @@ static void side_file_is_made_anew(const char *path, bool clean)
 }
 
 /* Index, snapshot and epoch files deleted, cut at any byte, followed by zeros or garbage. */
-static void spoilt_indexes_are_made_anew_after_an_unclean_stop(void **state)
+TEST(spoilt_indexes_are_made_anew_after_an_unclean_stop)
 {
-    (void)state;
     side_file_is_made_anew(SEGMENT_ZERO ".index", false);
     side_file_is_made_anew(SEGMENT_ZERO ".timeindex", false);
     side_file_is_made_anew(SEGMENT_ZERO ".lineindex", false);
 }
 
 /* Also after a clean stop, where only a look is taken. */
-static void missing_indexes_are_made_anew_after_a_clean_stop(void **state)
+TEST(missing_indexes_are_made_anew_after_a_clean_stop)
 {
-    (void)state;
     static const char *const paths[] = {SEGMENT_ZERO ".index", SEGMENT_ZERO ".timeindex",
                                         SEGMENT_ZERO ".lineindex"};
     for (int i = 0; i < 3; i++) {
@@ -500,16 +487,14 @@ static void missing_indexes_are_made_anew_after_a_clean_stop(void **state)
     }
 }
 
-static void a_spoilt_epoch_file_is_made_anew(void **state)
+TEST(a_spoilt_epoch_file_is_made_anew)
 {
-    (void)state;
     side_file_is_made_anew(FIXTURE_DIRECTORY "/leader-epoch-checkpoint", false);
 }
 
 /* Damage with sound batches behind it is kept, told, and never served. The rest is served. */
-static void damage_is_contained(void **state)
+TEST(damage_is_contained)
 {
-    (void)state;
     struct fixture fixture;
     int64_t end = closed_log(&fixture, 30);
     simulated_storage_rot(fixture.disk, SEGMENT_ZERO ".log",
@@ -539,9 +524,8 @@ static void damage_is_contained(void **state)
 }
 
 /* A message of magic 1 as the first thing in a segment refuses the log, by name. */
-static void an_old_message_format_is_refused(void **state)
+TEST(an_old_message_format_is_refused)
 {
-    (void)state;
     uint8_t message[12 + 22 + 5] = {0};
     store_be32(message + 8, 22 + 5);
     message[16] = 1;
@@ -556,28 +540,4 @@ static void an_old_message_format_is_refused(void **state)
 
     assert_int_equal(fixture_try_open(&fixture, true, -1), ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_cut_at_any_byte_keeps_its_whole_batches),
-        cmocka_unit_test(a_log_cut_below_the_recovery_point_is_damaged),
-        cmocka_unit_test(rot_in_the_last_batch_is_damage),
-        cmocka_unit_test(rot_at_the_end_of_a_sealed_segment_is_damage),
-        cmocka_unit_test(rot_behind_a_gap_is_damage),
-        cmocka_unit_test(a_batch_behind_a_gap_stays_before_a_torn_one),
-        cmocka_unit_test(an_end_below_the_checkpointed_start_begins_anew_at_the_start),
-        cmocka_unit_test(a_shortened_log_of_deleted_records_begins_anew_at_the_start),
-        cmocka_unit_test(a_start_at_the_end_is_no_start_above_it),
-        cmocka_unit_test(a_synced_batch_of_a_new_epoch_stays_before_a_torn_one),
-        cmocka_unit_test(what_a_sealed_segment_lost_is_not_passed_over),
-        cmocka_unit_test(any_flipped_bit_is_found_or_harmless),
-        cmocka_unit_test(spoilt_indexes_are_made_anew_after_an_unclean_stop),
-        cmocka_unit_test(missing_indexes_are_made_anew_after_a_clean_stop),
-        cmocka_unit_test(a_spoilt_epoch_file_is_made_anew),
-        cmocka_unit_test(damage_is_contained),
-        cmocka_unit_test(an_old_message_format_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

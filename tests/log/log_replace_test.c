@@ -2,6 +2,7 @@
 /* Segments that were compacted take the place of the old ones, whatever fails on the way. */
 #include "log/cleaning_fixture.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -11,9 +12,8 @@ static struct keyed_records found;
 enum { DELETE_RETENTION_MS = 1000 };
 
 /* Text positions behind what was compacted stay; before it they close up, as when the head goes. */
-static void text_positions_never_shrink(void **state)
+TEST(text_positions_never_shrink)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 6);
@@ -52,9 +52,8 @@ static void text_positions_never_shrink(void **state)
 }
 
 /* What was emptied has no time: the newest record left is found. */
-static void records_are_found_by_their_time(void **state)
+TEST(records_are_found_by_their_time)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 9);
@@ -81,9 +80,8 @@ static void records_are_found_by_their_time(void **state)
 }
 
 /* A reader's slice is of a file that is there until it is released. */
-static void readers_of_old_segments_go_on(void **state)
+TEST(readers_of_old_segments_go_on)
 {
-    (void)state;
     struct fixture fixture;
     struct random random;
     keyed_init(&fixture, &written, &random, 7);
@@ -182,9 +180,8 @@ static void scene_check(struct storage *storage, void *context, enum error got)
     }
 }
 
-static void a_cleaning_survives_every_fault_and_power_cut(void **state)
+TEST(a_cleaning_survives_every_fault_and_power_cut)
 {
-    (void)state;
     struct scene scene = {.time = simulated_executor_new(5, NULL), .config = keyed_config()};
     scene.config.file_delete_delay_ms = 0;
     scene.config.delete_retention_ms = DELETE_RETENTION_MS;
@@ -202,15 +199,4 @@ static void a_cleaning_survives_every_fault_and_power_cut(void **state)
     (void)sweep_memory(&sweep);
     assert_true(sweep_crashes(&sweep, 4) > 100);
     simulated_executor_free(scene.time);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_positions_never_shrink),
-        cmocka_unit_test(records_are_found_by_their_time),
-        cmocka_unit_test(readers_of_old_segments_go_on),
-        cmocka_unit_test(a_cleaning_survives_every_fault_and_power_cut),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "log/resume_point.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 #define POINT FIXTURE_DIRECTORY "/" RESUME_POINT_FILE_NAME
 #define SEGMENT FIXTURE_DIRECTORY "/00000000000000000000"
@@ -120,9 +121,8 @@ static uint32_t digest_after_whole_scan(uint64_t seed)
     return digest;
 }
 
-static void a_resumed_log_answers_as_a_scanned_one(void **state)
+TEST(a_resumed_log_answers_as_a_scanned_one)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct fixture fixture;
         history_write(&fixture, seed);
@@ -137,9 +137,8 @@ static void a_resumed_log_answers_as_a_scanned_one(void **state)
     }
 }
 
-static void the_cost_follows_the_tail(void **state)
+TEST(the_cost_follows_the_tail)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture_open(&fixture, false, -1);
@@ -163,9 +162,8 @@ static void the_cost_follows_the_tail(void **state)
     fixture_done(&fixture);
 }
 
-static void a_clean_stop_leaves_a_point(void **state)
+TEST(a_clean_stop_leaves_a_point)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture_open(&fixture, false, -1);
@@ -191,9 +189,8 @@ static void file_cut(struct fixture *fixture, const char *path, uint64_t size)
     storage_close(file);
 }
 
-static void no_fault_beside_the_segment_changes_an_answer(void **state)
+TEST(no_fault_beside_the_segment_changes_an_answer)
 {
-    (void)state;
     static const char *const paths[] = {POINT,
                                         SEGMENT ".index",
                                         SEGMENT ".timeindex",
@@ -235,9 +232,8 @@ static void plain_write(struct fixture *fixture)
 }
 
 /* Zeros would pass for a torn write, if the point did not prove that they were synced. */
-static void skipped_damage_is_neither_served_nor_cut(void **state)
+TEST(skipped_damage_is_neither_served_nor_cut)
 {
-    (void)state;
     static const uint8_t zeros[SIMULATED_SECTOR_BYTES];
     struct fixture fixture;
     struct storage_file *file;
@@ -263,9 +259,8 @@ static void skipped_damage_is_neither_served_nor_cut(void **state)
     fixture_done(&fixture);
 }
 
-static void a_point_of_other_records_is_not_believed(void **state)
+TEST(a_point_of_other_records_is_not_believed)
 {
-    (void)state;
     struct fixture fixture;
     char *old;
     size_t size;
@@ -285,9 +280,8 @@ static void a_point_of_other_records_is_not_believed(void **state)
     fixture_done(&fixture);
 }
 
-static void the_point_outlives_deleted_records(void **state)
+TEST(the_point_outlives_deleted_records)
 {
-    (void)state;
     struct fixture fixture;
     plain_write(&fixture);
     log_visible_advance(fixture.log, 1000);
@@ -301,9 +295,8 @@ static void the_point_outlives_deleted_records(void **state)
     fixture_done(&fixture);
 }
 
-static void only_a_successful_sync_writes_a_point(void **state)
+TEST(only_a_successful_sync_writes_a_point)
 {
-    (void)state;
     static const struct simulated_fault faults[] = {
         {SIMULATED_SYNC, ".log", 0, ERROR_STORAGE, true},
         {SIMULATED_SYNC, ".lineindex", 0, ERROR_STORAGE, true},
@@ -327,19 +320,4 @@ static void only_a_successful_sync_writes_a_point(void **state)
         assert_int_equal(size_of(&fixture, POINT) > 0, i > 0);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_resumed_log_answers_as_a_scanned_one),
-        cmocka_unit_test(the_cost_follows_the_tail),
-        cmocka_unit_test(a_clean_stop_leaves_a_point),
-        cmocka_unit_test(no_fault_beside_the_segment_changes_an_answer),
-        cmocka_unit_test(skipped_damage_is_neither_served_nor_cut),
-        cmocka_unit_test(a_point_of_other_records_is_not_believed),
-        cmocka_unit_test(the_point_outlives_deleted_records),
-        cmocka_unit_test(only_a_successful_sync_writes_a_point),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

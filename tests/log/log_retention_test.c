@@ -4,6 +4,7 @@
 
 #include "log/log_state.h"
 #include "record/walk.h"
+#include "tests/test.h"
 
 static void filled(struct fixture *fixture)
 {
@@ -23,9 +24,8 @@ static uint32_t retain(struct fixture *fixture, int64_t now_ms)
 }
 
 /* retention.ms: segments whose newest record is older, up to the active one, which is rolled. */
-static void old_segments_go(void **state)
+TEST(old_segments_go)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     fixture.config.retention_ms = 1000;
@@ -51,9 +51,8 @@ static void old_segments_go(void **state)
 
 /* Apache Kafka's compaction leaves gaps between segments. The start moves to the next one's base.
  */
-static void the_start_does_not_cross_a_gap_above_the_visible_offset(void **state)
+TEST(the_start_does_not_cross_a_gap_above_the_visible_offset)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     struct file_place first = fixture.log->segments[0]->place;
@@ -98,9 +97,8 @@ static void append_without_timestamp(struct log *log)
     codec_context_done(&context);
 }
 
-static void records_without_timestamps_age_from_the_last_append(void **state)
+TEST(records_without_timestamps_age_from_the_last_append)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 71);
     fixture.config.retention_ms = 1000;
@@ -115,9 +113,8 @@ static void records_without_timestamps_age_from_the_last_append(void **state)
 }
 
 /* A clock that says 1970, or any time before the records, deletes none. */
-static void a_clock_in_the_past_deletes_nothing(void **state)
+TEST(a_clock_in_the_past_deletes_nothing)
 {
-    (void)state;
     struct fixture fixture;
     static const int64_t clocks_ms[] = {0, 1, -1, INT64_MIN / 2, 1000};
     filled(&fixture);
@@ -132,9 +129,8 @@ static void a_clock_in_the_past_deletes_nothing(void **state)
 }
 
 /* retention.bytes: the newest segments that make up the size stay. */
-static void large_logs_shrink(void **state)
+TEST(large_logs_shrink)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     fixture.config.retention_bytes = 3500;
@@ -148,9 +144,8 @@ static void large_logs_shrink(void **state)
 }
 
 /* Nothing that is not visible goes, whatever its age. */
-static void what_is_not_visible_stays(void **state)
+TEST(what_is_not_visible_stays)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     fixture.config.retention_ms = 0;
@@ -166,9 +161,8 @@ static void what_is_not_visible_stays(void **state)
 }
 
 /* Without "delete" only what DeleteRecords gave up goes. */
-static void the_start_can_be_moved(void **state)
+TEST(the_start_can_be_moved)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     fixture.config.delete_enabled = false;
@@ -188,9 +182,8 @@ static void the_start_can_be_moved(void **state)
 }
 
 /* Files are renamed at once and removed after the delay, or when the log is opened again. */
-static void files_go_after_the_delay(void **state)
+TEST(files_go_after_the_delay)
 {
-    (void)state;
     static const char deleted[] = FIXTURE_DIRECTORY "/00000000000000000000.log.deleted";
     for (int reopen = 0; reopen < 2; reopen++) {
         struct fixture fixture;
@@ -219,9 +212,8 @@ static void files_go_after_the_delay(void **state)
 
 /* Files that cannot be renamed are renamed by a later retention, though their segment has left the
  * log; a log that begins anew does not meet them. */
-static void left_overs_go_later(void **state)
+TEST(left_overs_go_later)
 {
-    (void)state;
     static const char segment[] = FIXTURE_DIRECTORY "/00000000000000000000.log";
     static const char deleted[] = FIXTURE_DIRECTORY "/00000000000000000000.log.deleted";
     static const struct simulated_fault fault = {.operations = SIMULATED_RENAME,
@@ -252,9 +244,8 @@ static void left_overs_go_later(void **state)
 }
 
 /* How old a sealed segment's records are is read from its time index once the log is open again. */
-static void the_age_is_known_after_a_restart(void **state)
+TEST(the_age_is_known_after_a_restart)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     fixture.config.retention_ms = 1000;
@@ -271,9 +262,8 @@ static void the_age_is_known_after_a_restart(void **state)
 }
 
 /* Damage goes with its segment: what is behind it can be read then, and appended to. */
-static void retention_takes_damage_along(void **state)
+TEST(retention_takes_damage_along)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 95);
     fixture.config.segment_bytes = 700;
@@ -303,22 +293,4 @@ static void retention_takes_damage_along(void **state)
     log_visible_advance(fixture.log, 41);
     assert_int_equal(fixture_read_from(fixture.log, start, LOG_READ_VISIBLE, &error), 41);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(old_segments_go),
-        cmocka_unit_test(the_start_does_not_cross_a_gap_above_the_visible_offset),
-        cmocka_unit_test(large_logs_shrink),
-        cmocka_unit_test(records_without_timestamps_age_from_the_last_append),
-        cmocka_unit_test(what_is_not_visible_stays),
-        cmocka_unit_test(the_start_can_be_moved),
-        cmocka_unit_test(a_clock_in_the_past_deletes_nothing),
-        cmocka_unit_test(files_go_after_the_delay),
-        cmocka_unit_test(left_overs_go_later),
-        cmocka_unit_test(the_age_is_known_after_a_restart),
-        cmocka_unit_test(retention_takes_damage_along),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a fresh segment begins, and what is left when making it fails. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* segment.bytes: a segment is never larger, but for one batch that is. */
-static void a_full_segment_is_rolled(void **state)
+TEST(a_full_segment_is_rolled)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 81);
     fixture.config.segment_bytes = 200;
@@ -22,9 +22,8 @@ static void a_full_segment_is_rolled(void **state)
 }
 
 /* segment.ms, by the records' own timestamps. */
-static void an_old_segment_is_rolled(void **state)
+TEST(an_old_segment_is_rolled)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 82);
     fixture.config.segment_ms = 100; /* Records are 10 ms apart. */
@@ -37,9 +36,8 @@ static void an_old_segment_is_rolled(void **state)
 }
 
 /* segment.index.bytes. */
-static void a_full_index_rolls_the_segment(void **state)
+TEST(a_full_index_rolls_the_segment)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 83);
     fixture.config.segment_index_bytes = 80;
@@ -53,9 +51,8 @@ static void a_full_index_rolls_the_segment(void **state)
 }
 
 /* A roll that fails half-way leaves the log as it was, and is done with the next batch. */
-static void a_failed_roll_is_tried_again(void **state)
+TEST(a_failed_roll_is_tried_again)
 {
-    (void)state;
     for (long countdown = 0; countdown < 8; countdown++) {
         struct fixture fixture;
         fixture_init(&fixture, 84);
@@ -80,15 +77,4 @@ static void a_failed_roll_is_tried_again(void **state)
         assert_int_equal(fixture_verify(fixture.log, 0), end);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_segment_is_rolled),
-        cmocka_unit_test(an_old_segment_is_rolled),
-        cmocka_unit_test(a_full_index_rolls_the_segment),
-        cmocka_unit_test(a_failed_roll_is_tried_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

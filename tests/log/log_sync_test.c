@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a sync covers, and what it costs. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* Nothing to sync: no call; one batch: one sync of one file. */
-static void a_sync_costs_what_it_must(void **state)
+TEST(a_sync_costs_what_it_must)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 111);
     fixture_open(&fixture, false, -1);
@@ -25,9 +25,8 @@ static void a_sync_costs_what_it_must(void **state)
 }
 
 /* What is appended while a sync is under way is not covered by it. */
-static void a_sync_covers_what_was_there_when_it_began(void **state)
+TEST(a_sync_covers_what_was_there_when_it_began)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 112);
     fixture_open(&fixture, false, -1);
@@ -44,9 +43,8 @@ static void a_sync_covers_what_was_there_when_it_began(void **state)
 }
 
 /* More segments than one sync takes: several, each with its own end. */
-static void many_segments_take_several_syncs(void **state)
+TEST(many_segments_take_several_syncs)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 113);
     fixture.config.segment_bytes = 300;
@@ -73,9 +71,8 @@ static void many_segments_take_several_syncs(void **state)
 
 /* Written back and synced as a whole, a log is as if it had been synced alone: records, sealed
  * indexes, names. */
-static void a_sync_of_everything_takes_a_log_along(void **state)
+TEST(a_sync_of_everything_takes_a_log_along)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 114);
     simulated_storage_syncs_all(fixture.disk, true);
@@ -124,9 +121,8 @@ static uint64_t pieces_written(struct fixture *fixture, uint64_t piece_bytes, en
     return simulated_storage_counters(fixture->disk).write_backs - before;
 }
 
-static void only_new_bytes_are_written_ahead_in_pieces(void **state)
+TEST(only_new_bytes_are_written_ahead_in_pieces)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 116);
     fixture_open(&fixture, false, -1);
@@ -149,9 +145,8 @@ static void only_new_bytes_are_written_ahead_in_pieces(void **state)
 }
 
 /* Any file of the log that cannot be written back fails the log, for good. */
-static void a_failed_write_back_fails_the_log(void **state)
+TEST(a_failed_write_back_fails_the_log)
 {
-    (void)state;
     for (long nth = 0; nth < 8; nth++) {
         struct fixture fixture;
         fixture_init(&fixture, 115);
@@ -177,9 +172,8 @@ static void a_failed_write_back_fails_the_log(void **state)
 
 /* A finished log is closed without another sync after the one that covered it, and the next open
  * trusts it after a power cut. */
-static void a_finished_log_is_closed_without_a_sync(void **state)
+TEST(a_finished_log_is_closed_without_a_sync)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 116);
     fixture.config.index_interval_bytes = 150;
@@ -200,9 +194,8 @@ static void a_finished_log_is_closed_without_a_sync(void **state)
 }
 
 /* Finished too early, a log goes on as any other. */
-static void a_finished_log_can_be_appended_to(void **state)
+TEST(a_finished_log_can_be_appended_to)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 117);
     fixture.config.index_interval_bytes = 150;
@@ -222,11 +215,10 @@ static void a_finished_log_can_be_appended_to(void **state)
 }
 
 /* After a failed sync the page cache shows bytes that the disk lacks, also to the next process. */
-static void a_restart_does_not_believe_the_pages_of_a_failed_sync(void **state)
+TEST(a_restart_does_not_believe_the_pages_of_a_failed_sync)
 {
     const struct simulated_fault fault = {
         .operations = SIMULATED_SYNC, .path_part = ".log", .error = ERROR_STORAGE};
-    (void)state;
     for (int batches = 1; batches <= 8; batches++) {
         struct fixture fixture;
         fixture_init(&fixture, 11);
@@ -254,20 +246,4 @@ static void a_restart_does_not_believe_the_pages_of_a_failed_sync(void **state)
         assert_int_equal(error, ERROR_NONE);
         fixture_done(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_sync_costs_what_it_must),
-        cmocka_unit_test(a_sync_covers_what_was_there_when_it_began),
-        cmocka_unit_test(many_segments_take_several_syncs),
-        cmocka_unit_test(a_sync_of_everything_takes_a_log_along),
-        cmocka_unit_test(only_new_bytes_are_written_ahead_in_pieces),
-        cmocka_unit_test(a_failed_write_back_fails_the_log),
-        cmocka_unit_test(a_finished_log_is_closed_without_a_sync),
-        cmocka_unit_test(a_finished_log_can_be_appended_to),
-        cmocka_unit_test(a_restart_does_not_believe_the_pages_of_a_failed_sync),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A log opened, filled, closed and opened again. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 /* What was appended is read back, across segments, in pieces of any size. */
-static void appended_batches_are_read_back(void **state)
+TEST(appended_batches_are_read_back)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture.config.segment_bytes = 20000;
@@ -23,9 +23,8 @@ static void appended_batches_are_read_back(void **state)
 }
 
 /* A clean stop and start keeps everything and reads next to nothing. */
-static void clean_reopening_keeps_everything(void **state)
+TEST(clean_reopening_keeps_everything)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 2);
     fixture.config.segment_bytes = 20000;
@@ -53,9 +52,8 @@ static void clean_reopening_keeps_everything(void **state)
 }
 
 /* A kill without a clean stop: the log is scanned and is what it was. */
-static void unclean_reopening_keeps_everything(void **state)
+TEST(unclean_reopening_keeps_everything)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 3);
     fixture.config.segment_bytes = 20000;
@@ -75,14 +73,4 @@ static void unclean_reopening_keeps_everything(void **state)
     assert_int_equal(log_text_end(fixture.log), fixture_text_between(0, end));
     fixture_close(&fixture, true);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(appended_batches_are_read_back),
-        cmocka_unit_test(clean_reopening_keeps_everything),
-        cmocka_unit_test(unclean_reopening_keeps_everything),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

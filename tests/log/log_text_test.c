@@ -3,6 +3,7 @@
 #include "log/fixture.h"
 
 #include "record/walk.h"
+#include "tests/test.h"
 
 static void filled(struct fixture *fixture, int batches)
 {
@@ -36,9 +37,8 @@ static void location_check(struct log *log, uint64_t text)
 }
 
 /* Every text position leads to its batch, in all segments, before and after reopening. */
-static void every_position_leads_to_its_batch(void **state)
+TEST(every_position_leads_to_its_batch)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture, 150);
     int64_t end = log_end_offset(fixture.log);
@@ -62,9 +62,8 @@ static void every_position_leads_to_its_batch(void **state)
 }
 
 /* Every offset, also inside compressed batches, has the sum of what is before it. */
-static void every_offset_has_its_position(void **state)
+TEST(every_offset_has_its_position)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture, 60);
     for (int64_t offset = 0; offset <= log_end_offset(fixture.log); offset++) {
@@ -79,9 +78,8 @@ static void every_offset_has_its_position(void **state)
 }
 
 /* The text ends at the visible offset, wherever that is. */
-static void the_text_ends_at_the_visible_offset(void **state)
+TEST(the_text_ends_at_the_visible_offset)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture, 0);
     int64_t ends[100];
@@ -97,9 +95,8 @@ static void the_text_ends_at_the_visible_offset(void **state)
 }
 
 /* When the start moves, positions stay what they were until the log is opened again. */
-static void positions_stay_when_the_start_moves(void **state)
+TEST(positions_stay_when_the_start_moves)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture, 100);
     int64_t end = log_end_offset(fixture.log);
@@ -132,15 +129,4 @@ static void positions_stay_when_the_start_moves(void **state)
                      fixture_text_between(201, end));
     assert_true(log_text_start(fixture.log) < 600); /* Less than a batch. */
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_position_leads_to_its_batch),
-        cmocka_unit_test(every_offset_has_its_position),
-        cmocka_unit_test(the_text_ends_at_the_visible_offset),
-        cmocka_unit_test(positions_stay_when_the_start_moves),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/memory.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
 enum { PRODUCERS = 5, BATCHES_MAX = 400 };
 
@@ -221,9 +222,8 @@ static void disturb(struct fixture *fixture, struct model *model, struct random 
     }
 }
 
-static void readers_see_what_is_over(void **state)
+TEST(readers_see_what_is_over)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         struct fixture fixture;
         struct model model = {.end = 0};
@@ -247,9 +247,8 @@ static void readers_see_what_is_over(void **state)
 }
 
 /* A log whose start has passed the beginning of an open transaction is stable from its start on. */
-static void the_start_is_stable(void **state)
+TEST(the_start_is_stable)
 {
-    (void)state;
     struct fixture fixture;
     struct model model = {.end = 0};
     fixture_init(&fixture, 7);
@@ -269,9 +268,8 @@ static void the_start_is_stable(void **state)
 }
 
 /* The file of a sealed segment is Kafka's, whole, and lost without harm once it is scanned. */
-static void the_file_follows_the_segment(void **state)
+TEST(the_file_follows_the_segment)
 {
-    (void)state;
     struct fixture fixture;
     struct model model = {.end = 0};
     fixture_init(&fixture, 102);
@@ -298,14 +296,4 @@ static void the_file_follows_the_segment(void **state)
     log_visible_advance(fixture.log, 12);
     assert_int_equal(log_text_end(fixture.log), 6 * 9); /* Markers have no text. */
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(readers_see_what_is_over),
-        cmocka_unit_test(the_start_is_stable),
-        cmocka_unit_test(the_file_follows_the_segment),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

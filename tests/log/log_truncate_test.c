@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Truncation and reset: records, epochs, producers and text go back together. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static void filled(struct fixture *fixture)
 {
@@ -13,9 +14,8 @@ static void filled(struct fixture *fixture)
 }
 
 /* Any offset, also inside a batch (which goes whole); then the log goes on and reopens equal. */
-static void any_offset_can_be_cut(void **state)
+TEST(any_offset_can_be_cut)
 {
-    (void)state;
     for (int64_t offset = 0; offset <= 120; offset++) {
         struct fixture fixture;
         filled(&fixture);
@@ -46,9 +46,8 @@ static void any_offset_can_be_cut(void **state)
 }
 
 /* Each call of the disk fails once. Readers then find no offset that the log has lost. */
-static void a_failed_reset_leaves_a_readable_log(void **state)
+TEST(a_failed_reset_leaves_a_readable_log)
 {
-    (void)state;
     enum error error = ERROR_STORAGE;
     for (long countdown = 0; error != ERROR_NONE; countdown++) {
         struct fixture fixture;
@@ -72,9 +71,8 @@ static void producer_count(void *context, const struct log_producer *producer)
 }
 
 /* The producer state is as if the cut batches had never been. */
-static void producers_go_back(void **state)
+TEST(producers_go_back)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 62);
     fixture.config.segment_bytes = 600;
@@ -93,9 +91,8 @@ static void producers_go_back(void **state)
 }
 
 /* Reset drops everything and begins at any offset; positions in the text do not shrink. */
-static void a_reset_begins_anywhere(void **state)
+TEST(a_reset_begins_anywhere)
 {
-    (void)state;
     static const int64_t offsets[] = {0, 50, 120, 5000000000};
     for (size_t i = 0; i < sizeof offsets / sizeof offsets[0]; i++) {
         struct fixture fixture;
@@ -123,9 +120,8 @@ static void a_reset_begins_anywhere(void **state)
 }
 
 /* A mirror's rewind notes that it has emptied the log, and never cuts it again. */
-static void a_power_cut_does_not_undo_a_reset(void **state)
+TEST(a_power_cut_does_not_undo_a_reset)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
@@ -138,9 +134,8 @@ static void a_power_cut_does_not_undo_a_reset(void **state)
 }
 
 /* A follower votes with this offset, and may be the next leader. */
-static void a_power_cut_keeps_the_offset_of_a_reset(void **state)
+TEST(a_power_cut_keeps_the_offset_of_a_reset)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     assert_int_equal(log_reset(fixture.log, 5000), ERROR_NONE);
@@ -154,9 +149,8 @@ static void a_power_cut_keeps_the_offset_of_a_reset(void **state)
 
 /* The first batch lies so far behind the log's start (a compacted leader's may) that its segment
  * begins there: a cut between the two empties the log. */
-static void a_cut_before_the_first_segment_empties_the_log(void **state)
+TEST(a_cut_before_the_first_segment_empties_the_log)
 {
-    (void)state;
     const int64_t far = INT64_C(1) << 36;
     const int64_t cuts[] = {0, 1, INT16_MAX, far - 1, far};
     for (size_t i = 0; i < sizeof cuts / sizeof cuts[0]; i++) {
@@ -185,9 +179,8 @@ static void a_cut_before_the_first_segment_empties_the_log(void **state)
 }
 
 /* A truncation while a sync is under way: what is appended afterwards is not called synced. */
-static void a_sync_under_way_does_not_cover_what_comes_after_a_cut(void **state)
+TEST(a_sync_under_way_does_not_cover_what_comes_after_a_cut)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     struct log_sync sync = {0};
@@ -200,19 +193,4 @@ static void a_sync_under_way_does_not_cover_what_comes_after_a_cut(void **state)
     assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
     assert_int_equal(log_synced_offset(fixture.log), 120);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_offset_can_be_cut),
-        cmocka_unit_test(a_failed_reset_leaves_a_readable_log),
-        cmocka_unit_test(a_cut_before_the_first_segment_empties_the_log),
-        cmocka_unit_test(producers_go_back),
-        cmocka_unit_test(a_reset_begins_anywhere),
-        cmocka_unit_test(a_power_cut_does_not_undo_a_reset),
-        cmocka_unit_test(a_power_cut_keeps_the_offset_of_a_reset),
-        cmocka_unit_test(a_sync_under_way_does_not_cover_what_comes_after_a_cut),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records that rot after they were written: found, and found again by the next open. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 enum { RECORDS = 100, ROTTEN_AT = 500 };
 
@@ -26,9 +27,8 @@ static int64_t damage_from(struct log *log, int64_t offset, size_t max_bytes)
 }
 
 /* From anywhere at or before it, and no further than asked. */
-static void rot_is_found_where_it_is(void **state)
+TEST(rot_is_found_where_it_is)
 {
-    (void)state;
     struct fixture fixture;
     filled(&fixture);
     assert_int_equal(damage_from(fixture.log, 0, SIZE_MAX), -1);
@@ -43,9 +43,8 @@ static void rot_is_found_where_it_is(void **state)
 
 /* A sealed segment is trusted by the next open, unless it is told not to: after a clean stop as
  * after a crash. */
-static void the_next_open_finds_it_again(void **state)
+TEST(the_next_open_finds_it_again)
 {
-    (void)state;
     for (int clean = 0; clean < 2; clean++) {
         for (int remembered = 0; remembered < 2; remembered++) {
             struct fixture fixture;
@@ -64,13 +63,4 @@ static void the_next_open_finds_it_again(void **state)
             fixture_done(&fixture);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rot_is_found_where_it_is),
-        cmocka_unit_test(the_next_open_finds_it_again),
-    };
-    return cmocka_run_group_tests_name("log_verify", tests, NULL, NULL);
 }

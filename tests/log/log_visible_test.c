@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The visible offset: moved by the ring without I/O, and by the index after opening. */
 #include "log/fixture.h"
+#include "tests/test.h"
 
 static int64_t visible_end(struct log *log)
 {
@@ -11,9 +12,8 @@ static int64_t visible_end(struct log *log)
 }
 
 /* Moving it over batches appended since open reads nothing. */
-static void moving_it_costs_no_io(void **state)
+TEST(moving_it_costs_no_io)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 51);
     fixture.config.segment_bytes = 2000;
@@ -34,9 +34,8 @@ static void moving_it_costs_no_io(void **state)
 }
 
 /* After opening nothing is visible until declared, then any offset is found, in any steps. */
-static void any_offset_is_found_after_opening(void **state)
+TEST(any_offset_is_found_after_opening)
 {
-    (void)state;
     for (int step = 1; step < 40; step += 3) {
         struct fixture fixture;
         fixture_init(&fixture, 52);
@@ -67,9 +66,8 @@ static void any_offset_is_found_after_opening(void **state)
 }
 
 /* A log whose visible offset never moves does not collect memory for ever. */
-static void the_ring_is_bounded(void **state)
+TEST(the_ring_is_bounded)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 53);
     fixture_open(&fixture, false, -1);
@@ -91,9 +89,8 @@ static void the_ring_is_bounded(void **state)
 }
 
 /* Apache Kafka's compaction leaves files that end before the next one begins. */
-static void visible_may_lie_in_a_gap_before_the_end(void **state)
+TEST(visible_may_lie_in_a_gap_before_the_end)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 17);
     fixture.config.compact_enabled = true;
@@ -123,15 +120,4 @@ static void visible_may_lie_in_a_gap_before_the_end(void **state)
         log_slice_release(&slice);
     }
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(moving_it_costs_no_io),
-        cmocka_unit_test(any_offset_is_found_after_opening),
-        cmocka_unit_test(the_ring_is_bounded),
-        cmocka_unit_test(visible_may_lie_in_a_gap_before_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

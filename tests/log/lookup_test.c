@@ -3,6 +3,7 @@
 #include "fixture.h"
 
 #include "base/disk_wait.h"
+#include "tests/test.h"
 
 enum { CALLS = 7, STEPS = 3000 };
 
@@ -67,9 +68,8 @@ static void begin(struct fixture *f)
     grow(f->log);
 }
 
-static void results_are_those_of_reading_at_once(void **state)
+TEST(results_are_those_of_reading_at_once)
 {
-    (void)state;
     struct fixture f;
     struct random random;
     random_seed(&random, 1);
@@ -89,9 +89,8 @@ static void results_are_those_of_reading_at_once(void **state)
     fixture_done(&f);
 }
 
-static void a_lookup_ends_though_the_log_grows_between_attempts(void **state)
+TEST(a_lookup_ends_though_the_log_grows_between_attempts)
 {
-    (void)state;
     struct fixture f;
     struct result result;
     begin(&f);
@@ -103,9 +102,8 @@ static void a_lookup_ends_though_the_log_grows_between_attempts(void **state)
     fixture_done(&f);
 }
 
-static void an_error_of_the_disk_is_the_result(void **state)
+TEST(an_error_of_the_disk_is_the_result)
 {
-    (void)state;
     struct fixture f;
     struct result result;
     begin(&f);
@@ -163,9 +161,8 @@ static void resumed(struct log_lookup *lookup)
 }
 
 /* The cache misses at each call of a question in turn. */
-static void only_cold_work_waits_and_the_result_is_the_same(void **state)
+TEST(only_cold_work_waits_and_the_result_is_the_same)
 {
-    (void)state;
     static const struct executor_ops noting = {.work_submit = work_note,
                                                .write_submit = write_note};
     struct executor executor = {.ops = &noting};
@@ -202,15 +199,4 @@ static void only_cold_work_waits_and_the_result_is_the_same(void **state)
     }
     assert_true(refusals > STEPS / 10);
     fixture_done(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(results_are_those_of_reading_at_once),
-        cmocka_unit_test(a_lookup_ends_though_the_log_grows_between_attempts),
-        cmocka_unit_test(an_error_of_the_disk_is_the_result),
-        cmocka_unit_test(only_cold_work_waits_and_the_result_is_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

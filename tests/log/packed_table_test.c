@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "log/fixture.h"
+#include "tests/test.h"
 
 enum { ROWS_MAX = 1000, COLUMNS = 3 };
 
@@ -20,9 +21,8 @@ static void rows_compare(const struct packed_table *table)
 }
 
 /* Numbers of each width, through cuts and refused memory. */
-static void rows_come_back(void **state)
+TEST(rows_come_back)
 {
-    (void)state;
     struct random random;
     random_seed(&random, 1);
     for (int bits = 0; bits < 64; bits++) {
@@ -46,10 +46,4 @@ static void rows_come_back(void **state)
         }
         packed_table_done(&table);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(rows_come_back)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

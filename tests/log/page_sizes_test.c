@@ -4,6 +4,7 @@
 #include "base/page_size.h"
 #include "base/tree_removal.h"
 #include "log/journal_fixture.h"
+#include "tests/test.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -36,9 +37,8 @@ int fake_advice(int descriptor, size_t at, size_t size, int advice)
 }
 
 /* The first byte is a zero, so that the difference is not at the start of a large folio. */
-static void the_pages_of_a_failed_sync_are_written_again(void **state)
+TEST(the_pages_of_a_failed_sync_are_written_again)
 {
-    (void)state;
     char root[] = "/tmp/topicfs-pages-XXXXXX";
     struct storage *storage;
     struct storage_file *file;
@@ -72,9 +72,8 @@ static void append_bytes(struct log *log, int64_t bytes)
         fixture_append(log, 1, 0);
 }
 
-static void a_range_is_written_up_to_the_end_of_a_page(void **state)
+TEST(a_range_is_written_up_to_the_end_of_a_page)
 {
-    (void)state;
     struct fixture fixture;
     struct log_sync sync = {0};
     fixture_init(&fixture, 1);
@@ -87,9 +86,8 @@ static void a_range_is_written_up_to_the_end_of_a_page(void **state)
     fixture_done(&fixture);
 }
 
-static void a_replay_writes_each_page_once(void **state)
+TEST(a_replay_writes_each_page_once)
 {
-    (void)state;
     struct fixture fixture;
     struct journal_writer writer;
     bool is_damaged;
@@ -115,13 +113,8 @@ static void a_replay_writes_each_page_once(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_pages_of_a_failed_sync_are_written_again),
-        cmocka_unit_test(a_range_is_written_up_to_the_end_of_a_page),
-        cmocka_unit_test(a_replay_writes_each_page_once),
-    };
     int failed = 0;
     for (; page <= 64 << 10; page *= 4)
-        failed += cmocka_run_group_tests(tests, NULL, NULL);
+        failed += tests_run(NULL, NULL);
     return failed;
 }

@@ -4,6 +4,7 @@
 #include "log/tier_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 static enum error cut_once(struct log *log, struct log_cut_options options,
                            struct log_piece *ret_piece, struct buffer **ret_payload)
@@ -16,9 +17,8 @@ static enum error cut_once(struct log *log, struct log_cut_options options,
     return error;
 }
 
-static void test_where_a_piece_begins_and_ends(void **state)
+TEST(test_where_a_piece_begins_and_ends)
 {
-    (void)state;
     struct fixture fixture;
     struct log_piece piece = {0};
     struct buffer *payload;
@@ -66,9 +66,8 @@ static void test_where_a_piece_begins_and_ends(void **state)
     fixture_done(&fixture);
 }
 
-static void test_a_cut_without_memory(void **state)
+TEST(test_a_cut_without_memory)
 {
-    (void)state;
     struct twins *twins = twins_new(1);
     twins_append(twins, 40);
     twins_settle(twins);
@@ -88,9 +87,8 @@ static void test_a_cut_without_memory(void **state)
     twins_free(twins);
 }
 
-static void test_a_payload_must_fit_its_description(void **state)
+TEST(test_a_payload_must_fit_its_description)
 {
-    (void)state;
     struct twins *twins = twins_new(2);
     twins_append(twins, 40);
     twins_settle(twins);
@@ -117,9 +115,8 @@ static void test_a_payload_must_fit_its_description(void **state)
 }
 
 /* As the mount of a backup reads them. */
-static void test_compacted_pieces_with_gaps(void **state)
+TEST(test_compacted_pieces_with_gaps)
 {
-    (void)state;
     static struct keyed_records written;
     struct twins *twins = twins_new(3);
     struct log *plain = twins->plain.log, *log = twins->tiered.log;
@@ -146,9 +143,8 @@ static void test_compacted_pieces_with_gaps(void **state)
 }
 
 /* A piece's offsets must fit 32 bits from its first batch on. */
-static void test_a_wide_gap_ends_a_piece(void **state)
+TEST(test_a_wide_gap_ends_a_piece)
 {
-    (void)state;
     struct twins *twins = twins_new(4);
     struct log *plain = twins->plain.log, *log = twins->tiered.log;
     const int64_t far = INT64_C(1) << 33;
@@ -171,16 +167,4 @@ static void test_a_wide_gap_ends_a_piece(void **state)
     assert_int_equal(slice.base_offset, far);
     log_slice_release(&slice);
     twins_free(twins);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_where_a_piece_begins_and_ends),
-        cmocka_unit_test(test_a_cut_without_memory),
-        cmocka_unit_test(test_a_payload_must_fit_its_description),
-        cmocka_unit_test(test_compacted_pieces_with_gaps),
-        cmocka_unit_test(test_a_wide_gap_ends_a_piece),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* The budget bounds the producer state, and keeps the producers that may still retry. */
 #include "log/fixture.h"
 #include "log/producer_budget.h"
+#include "tests/test.h"
 
 enum { LIMIT = 1000, MANY = 4 * LIMIT, DAY_MS = 86400000 };
 
@@ -24,9 +25,8 @@ static void fill(struct producer_state *state, int64_t count)
     }
 }
 
-static void only_idle_producers_of_a_crowded_log_make_room(void **unused)
+TEST(only_idle_producers_of_a_crowded_log_make_room)
 {
-    (void)unused;
     struct producer_state crowded = {0}, modest = {0};
     fill(&modest, 200);
     fill(&crowded, LIMIT - 200);
@@ -81,9 +81,8 @@ static void assert_keeps(const struct log *log, int64_t newest, uint32_t most)
         assert_true(log_producer_find(log, id, &producer));
 }
 
-static void a_restart_keeps_exactly_the_active_producers(void **unused)
+TEST(a_restart_keeps_exactly_the_active_producers)
 {
-    (void)unused;
     struct fixture fixture;
     log_begin(&fixture);
     for (int round = 1; round <= 4; round++) {
@@ -99,9 +98,8 @@ static void a_restart_keeps_exactly_the_active_producers(void **unused)
     fixture_done(&fixture);
 }
 
-static void producers_at_reused_offsets_are_active(void **unused)
+TEST(producers_at_reused_offsets_are_active)
 {
-    (void)unused;
     enum error (*const cuts[])(struct log *, int64_t) = {log_truncate, log_reset};
     for (size_t i = 0; i < sizeof cuts / sizeof cuts[0]; i++) {
         struct fixture fixture;
@@ -118,9 +116,8 @@ static void producers_at_reused_offsets_are_active(void **unused)
     }
 }
 
-static void a_log_from_before_the_budget_keeps_its_newest_producers(void **unused)
+TEST(a_log_from_before_the_budget_keeps_its_newest_producers)
 {
-    (void)unused;
     for (int is_clean = 0; is_clean < 2; is_clean++) {
         struct fixture fixture;
         log_begin(&fixture);
@@ -131,9 +128,8 @@ static void a_log_from_before_the_budget_keeps_its_newest_producers(void **unuse
     }
 }
 
-static void a_copy_of_another_cluster_stays_within_the_budget(void **unused)
+TEST(a_copy_of_another_cluster_stays_within_the_budget)
 {
-    (void)unused;
     struct fixture fixture;
     log_begin(&fixture);
     for (int i = 0; i < MANY; i += 50) {
@@ -148,13 +144,6 @@ static void a_copy_of_another_cluster_stays_within_the_budget(void **unused)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_idle_producers_of_a_crowded_log_make_room),
-        cmocka_unit_test(a_restart_keeps_exactly_the_active_producers),
-        cmocka_unit_test(producers_at_reused_offsets_are_active),
-        cmocka_unit_test(a_log_from_before_the_budget_keeps_its_newest_producers),
-        cmocka_unit_test(a_copy_of_another_cluster_stays_within_the_budget),
-    };
     producer_budget_set((int64_t)LIMIT * PRODUCER_COST_BYTES);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Producer snapshots: Kafka's bytes, and every damage noticed. */
 #include "log/fixture.h"
 #include "log/producer_state.h"
+#include "tests/test.h"
 
 #define SNAPSHOT "t-0/00000000000000000050.snapshot"
 
@@ -29,9 +30,8 @@ static void saved(struct simulated_storage **ret_disk)
 }
 
 /* What was saved comes back, in Kafka's size and version. */
-static void a_snapshot_comes_back(void **state)
+TEST(a_snapshot_comes_back)
 {
-    (void)state;
     struct simulated_storage *disk;
     saved(&disk);
     uint64_t size;
@@ -57,9 +57,8 @@ static void a_snapshot_comes_back(void **state)
 }
 
 /* Any flipped bit but in the version's meaning, and any cut, is noticed. */
-static void any_damage_is_noticed(void **state)
+TEST(any_damage_is_noticed)
 {
-    (void)state;
     enum { SIZE = SNAPSHOT_HEADER_BYTES + 3 * SNAPSHOT_ENTRY_BYTES };
     for (unsigned bit = 0; bit < SIZE * 8; bit++) {
         struct simulated_storage *disk;
@@ -86,13 +85,4 @@ static void any_damage_is_noticed(void **state)
                          ERROR_MALFORMED);
         simulated_storage_free(disk);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_snapshot_comes_back),
-        cmocka_unit_test(any_damage_is_noticed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "log/fixture.h"
 #include "log/producer_state.h"
 #include "log/set_aside.h"
+#include "tests/test.h"
 
 static struct batch_header batch_of(int64_t id, int16_t epoch, int32_t sequence, int count,
                                     int64_t offset)
@@ -40,9 +41,8 @@ static void refused(struct producer_state *state, struct batch_header header, en
 }
 
 /* Batches without producer, of an unknown one, and in order are taken. */
-static void batches_in_order_are_appended(void **state)
+TEST(batches_in_order_are_appended)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     appends(&producers, batch_of(-1, -1, -1, 3, 0));
@@ -55,9 +55,8 @@ static void batches_in_order_are_appended(void **state)
 }
 
 /* The last five batches are recognised, the sixth is out of order. */
-static void the_last_five_batches_are_recognised(void **state)
+TEST(the_last_five_batches_are_recognised)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     for (int i = 0; i < 8; i++)
@@ -77,9 +76,8 @@ static void the_last_five_batches_are_recognised(void **state)
 }
 
 /* Older epochs are fenced, newer ones begin at 0. */
-static void epochs_fence(void **state)
+TEST(epochs_fence)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     take(&producers, batch_of(7, 2, 0, 5, 0));
@@ -113,9 +111,8 @@ static void begin_transaction(struct producer_state *producers)
 }
 
 /* A transaction is open from its first batch to its marker; an abort tells what it aborted. */
-static void transactions_open_and_end(void **state)
+TEST(transactions_open_and_end)
 {
-    (void)state;
     struct producer_state producers;
     struct batch_header header;
     begin_transaction(&producers);
@@ -143,9 +140,8 @@ static void transactions_open_and_end(void **state)
 }
 
 /* A damaged log may have a control batch that says it is compressed. It ends nothing. */
-static void a_compressed_marker_ends_no_transaction(void **state)
+TEST(a_compressed_marker_ends_no_transaction)
 {
-    (void)state;
     struct producer_state producers;
     struct batch_header header;
     begin_transaction(&producers);
@@ -160,9 +156,8 @@ static void a_compressed_marker_ends_no_transaction(void **state)
 }
 
 /* Many producers: found, and forgotten when not heard of, but for open transactions. */
-static void silent_producers_are_forgotten(void **state)
+TEST(silent_producers_are_forgotten)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     for (int64_t id = 0; id < 1000; id++) {
@@ -179,9 +174,8 @@ static void silent_producers_are_forgotten(void **state)
 }
 
 /* Their records keep old timestamps. Any client may use such ids, so only some stay. */
-static void restoring_producers_are_remembered(void **state)
+TEST(restoring_producers_are_remembered)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     take(&producers, batch_of(ASIDE_PRODUCER_IDS, 0, 0, 1, 0));
@@ -197,9 +191,8 @@ static void restoring_producers_are_remembered(void **state)
     producer_state_done(&producers);
 }
 
-static void a_producer_of_old_timestamps_stays_while_it_may_retry(void **state)
+TEST(a_producer_of_old_timestamps_stays_while_it_may_retry)
 {
-    (void)state;
     const int64_t minute = 60000, day = 1440 * minute;
     int64_t now = 100 * day;
     struct producer_state producers;
@@ -216,9 +209,8 @@ static void a_producer_of_old_timestamps_stays_while_it_may_retry(void **state)
 }
 
 /* A producer with batches on both sides keeps the later ones. Open transactions stay. */
-static void batches_below_an_offset_are_forgotten(void **state)
+TEST(batches_below_an_offset_are_forgotten)
 {
-    (void)state;
     struct producer_state producers;
     producer_state_init(&producers);
     for (int64_t id = 0; id < 100; id++) {
@@ -236,20 +228,4 @@ static void batches_below_an_offset_are_forgotten(void **state)
     appends(&producers, batch_of(7, 3, 1, 1, 101));
     refused(&producers, batch_of(7, 3, 2, 1, 101), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     producer_state_done(&producers);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(batches_in_order_are_appended),
-        cmocka_unit_test(the_last_five_batches_are_recognised),
-        cmocka_unit_test(epochs_fence),
-        cmocka_unit_test(transactions_open_and_end),
-        cmocka_unit_test(a_compressed_marker_ends_no_transaction),
-        cmocka_unit_test(batches_below_an_offset_are_forgotten),
-        cmocka_unit_test(restoring_producers_are_remembered),
-        cmocka_unit_test(silent_producers_are_forgotten),
-        cmocka_unit_test(a_producer_of_old_timestamps_stays_while_it_may_retry),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

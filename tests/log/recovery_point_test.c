@@ -4,6 +4,7 @@
 #include "log/fixture.h"
 
 #include "log/check/log_list.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -92,24 +93,13 @@ static void every_point_try(int kept_batches)
     assert_int_equal(unnoticed, 0);
 }
 
-static void a_missing_segment_is_noticed_at_any_recovery_point(void **state)
+TEST(a_missing_segment_is_noticed_at_any_recovery_point)
 {
-    (void)state;
     every_point_try(NO_FILE);
 }
 
-static void missing_batches_are_noticed_at_any_recovery_point(void **state)
+TEST(missing_batches_are_noticed_at_any_recovery_point)
 {
-    (void)state;
     for (int kept_batches = 0; kept_batches < BATCHES; kept_batches++)
         every_point_try(kept_batches);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_missing_segment_is_noticed_at_any_recovery_point),
-        cmocka_unit_test(missing_batches_are_noticed_at_any_recovery_point),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,10 +5,10 @@
 #include "log/text_era.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-static void a_long_list_is_not_written_whole(void **state)
+TEST(a_long_list_is_not_written_whole)
 {
-    (void)state;
     struct fixture fixture;
     struct segment_list list = {.count = 5000}, read;
     struct segment_list_file file = {0};
@@ -32,9 +32,8 @@ static void a_long_list_is_not_written_whole(void **state)
     fixture_done(&fixture);
 }
 
-static void a_segment_newer_than_the_checkpoint_is_missed(void **state)
+TEST(a_segment_newer_than_the_checkpoint_is_missed)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture_open(&fixture, false, -1);
@@ -49,9 +48,8 @@ static void a_segment_newer_than_the_checkpoint_is_missed(void **state)
     fixture_done(&fixture);
 }
 
-static void an_epoch_does_not_go_back_between_segments(void **state)
+TEST(an_epoch_does_not_go_back_between_segments)
 {
-    (void)state;
     struct fixture fixture;
     fixture_init(&fixture, 1);
     fixture_open(&fixture, false, -1);
@@ -68,9 +66,8 @@ static void an_epoch_does_not_go_back_between_segments(void **state)
 }
 
 /* Compaction takes a record out of each batch, and leaves no gap between them. */
-static void an_older_copy_with_the_same_offsets_is_not_served(void **state)
+TEST(an_older_copy_with_the_same_offsets_is_not_served)
 {
-    (void)state;
     struct fixture fixture;
     struct log_slice slice;
     char *older;
@@ -95,9 +92,8 @@ static void an_older_copy_with_the_same_offsets_is_not_served(void **state)
     fixture_done(&fixture);
 }
 
-static void a_copy_that_begins_behind_a_gap_is_no_damage(void **state)
+TEST(a_copy_that_begins_behind_a_gap_is_no_damage)
 {
-    (void)state;
     struct fixture fixture;
     struct batch_facts facts = {0};
     struct buffer *batch = fixture_batch(3, 2, CODEC_NONE);
@@ -115,9 +111,8 @@ static void a_copy_that_begins_behind_a_gap_is_no_damage(void **state)
     fixture_done(&fixture);
 }
 
-static void a_read_error_keeps_no_purged_record(void **state)
+TEST(a_read_error_keeps_no_purged_record)
 {
-    (void)state;
     struct fixture fixture;
     struct log_text_location location;
     struct log_damage damage;
@@ -135,17 +130,4 @@ static void a_read_error_keeps_no_purged_record(void **state)
     assert_int_equal(log_text_start(fixture.log), fixture_text_between(0, 2));
     assert_int_equal(log_text_start_error(fixture.log), ERROR_NONE);
     fixture_done(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_long_list_is_not_written_whole),
-        cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
-        cmocka_unit_test(an_epoch_does_not_go_back_between_segments),
-        cmocka_unit_test(an_older_copy_with_the_same_offsets_is_not_served),
-        cmocka_unit_test(a_copy_that_begins_behind_a_gap_is_no_damage),
-        cmocka_unit_test(a_read_error_keeps_no_purged_record),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

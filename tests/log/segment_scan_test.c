@@ -2,6 +2,7 @@
 /* Going through headers: windows, limits, offsets that go back, lookups by a damaged index. */
 #include "log/fixture.h"
 #include "log/segment.h"
+#include "tests/test.h"
 
 static struct segment *segment_of(struct simulated_storage *disk, int batches)
 {
@@ -24,9 +25,8 @@ static struct segment *segment_of(struct simulated_storage *disk, int batches)
 }
 
 /* Every batch comes once, whatever the windows' edges; the limit ends it. */
-static void every_header_comes_once(void **state)
+TEST(every_header_comes_once)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct segment *segment = segment_of(disk, 200);
     struct segment_scan scan;
@@ -55,9 +55,8 @@ static void every_header_comes_once(void **state)
 }
 
 /* Each bit of the offset index flipped in turn: lookups find the batch all the same. */
-static void a_damaged_index_leads_nobody_astray(void **state)
+TEST(a_damaged_index_leads_nobody_astray)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct segment *segment = segment_of(disk, 60);
     assert_int_equal(segment_seal(segment), ERROR_NONE);
@@ -78,13 +77,4 @@ static void a_damaged_index_leads_nobody_astray(void **state)
     }
     segment_unref(segment);
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_header_comes_once),
-        cmocka_unit_test(a_damaged_index_leads_nobody_astray),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

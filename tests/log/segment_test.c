@@ -3,6 +3,7 @@
  */
 #include "log/fixture.h"
 #include "log/segment.h"
+#include "tests/test.h"
 
 struct cut {
     struct simulated_storage *disk;
@@ -40,9 +41,8 @@ static enum error append(struct segment *segment, int count)
 
 /* As Kafka's DumpLogSegments: entries lead to batches whose last offset they name, timestamps are
  * those of the batch and rise, and nothing is at the first batch. */
-static void the_indexes_are_as_dump_log_wants_them(void **state)
+TEST(the_indexes_are_as_dump_log_wants_them)
 {
-    (void)state;
     struct cut cut;
     cut_init(&cut);
     for (int i = 0; i < 100; i++)
@@ -90,9 +90,8 @@ static void the_indexes_are_as_dump_log_wants_them(void **state)
 }
 
 /* A resting segment has no open file and wakes when read. */
-static void a_sealed_segment_rests(void **state)
+TEST(a_sealed_segment_rests)
 {
-    (void)state;
     struct cut cut;
     cut_init(&cut);
     assert_int_equal(append(cut.segment, 3), ERROR_NONE);
@@ -113,9 +112,8 @@ static void a_sealed_segment_rests(void **state)
 }
 
 /* So does the one that is written to: 5,000 idle partitions need no 5,000 open files. */
-static void an_idle_active_segment_rests(void **state)
+TEST(an_idle_active_segment_rests)
 {
-    (void)state;
     struct cut cut;
     cut_init(&cut);
     assert_int_equal(segment_wake(cut.segment), ERROR_NONE);
@@ -128,14 +126,4 @@ static void an_idle_active_segment_rests(void **state)
     assert_int_equal(segment_wake(cut.segment), ERROR_NONE);
     assert_int_equal(append(cut.segment, 4), ERROR_NONE);
     cut_done(&cut);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_indexes_are_as_dump_log_wants_them),
-        cmocka_unit_test(a_sealed_segment_rests),
-        cmocka_unit_test(an_idle_active_segment_rests),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "log/fixture.h"
 #include "log/set_aside.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 enum { BATCHES = 30, RECORDS = 3, FROM = 31 };
 
@@ -62,9 +63,8 @@ static void check_copy(struct storage *storage, void *context, enum error got)
     memory_free(text);
 }
 
-static void the_tail_is_copied_over_several_segments(void **state)
+TEST(the_tail_is_copied_over_several_segments)
 {
-    (void)state;
     struct fixture f;
     fixture_init(&f, 1);
     bool any = true;
@@ -84,9 +84,8 @@ static void the_tail_is_copied_over_several_segments(void **state)
     fixture_done(&f);
 }
 
-static void no_fault_passes_for_a_whole_copy(void **state)
+TEST(no_fault_passes_for_a_whole_copy)
 {
-    (void)state;
     struct simulated_executor *time = simulated_executor_new(5, NULL);
     /* Opening a log survives the loss of an index. */
     struct sweep sweep = {.prepare = prepare,
@@ -98,13 +97,4 @@ static void no_fault_passes_for_a_whole_copy(void **state)
     assert_true(sweep_memory(&sweep) > 5);
     assert_true(sweep_crashes(&sweep, 3) > 10);
     simulated_executor_free(time);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_tail_is_copied_over_several_segments),
-        cmocka_unit_test(no_fault_passes_for_a_whole_copy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "log/check/shared_checks.h"
+#include "tests/test.h"
 
 enum { BATCHES = 120, RECORDS = 200, SLICE_BYTES = 64 << 10, READERS = 8 };
 
@@ -93,6 +94,8 @@ static int end(void **state)
     return 0;
 }
 
+FIXTURE(begin, end);
+
 /* How often a read of the whole segment has read it. */
 static uint64_t passes_of_read(struct fixture *f)
 {
@@ -101,7 +104,7 @@ static uint64_t passes_of_read(struct fixture *f)
     return (bytes_read(f) + size_of(f) / 2) / size_of(f);
 }
 
-static void a_passed_check_counts_for_a_while(void **state)
+TEST(a_passed_check_counts_for_a_while)
 {
     struct fixture *f = *state;
     assert_int_equal(passes_of_read(f), 1);
@@ -112,7 +115,7 @@ static void a_passed_check_counts_for_a_while(void **state)
     assert_in_range(read_at(f, 0, size_of(f)).end, 1, SLICE_BYTES);
 }
 
-static void a_reader_who_goes_on_does_not_prolong_old_checks(void **state)
+TEST(a_reader_who_goes_on_does_not_prolong_old_checks)
 {
     struct fixture *f = *state;
     for (size_t i = 1; i <= 4; i++) {
@@ -123,7 +126,7 @@ static void a_reader_who_goes_on_does_not_prolong_old_checks(void **state)
     assert_int_equal(read_at(f, 0, SLICE_BYTES).error, ERROR_CORRUPT_MESSAGE);
 }
 
-static void readers_at_the_same_time_wait_for_one_check(void **state)
+TEST(readers_at_the_same_time_wait_for_one_check)
 {
     struct fixture *f = *state;
     struct reader readers[READERS];
@@ -135,7 +138,7 @@ static void readers_at_the_same_time_wait_for_one_check(void **state)
     assert_in_range(bytes_read(f), size_of(f), size_of(f) * 3 / 2);
 }
 
-static void a_check_serves_its_waiters_after_its_reader_has_gone(void **state)
+TEST(a_check_serves_its_waiters_after_its_reader_has_gone)
 {
     struct fixture *f = *state;
     struct reader first, second, third;
@@ -149,7 +152,7 @@ static void a_check_serves_its_waiters_after_its_reader_has_gone(void **state)
     assert_in_range(bytes_read(f), size_of(f), size_of(f) * 3 / 2);
 }
 
-static void every_waiter_meets_the_damage(void **state)
+TEST(every_waiter_meets_the_damage)
 {
     struct fixture *f = *state;
     struct reader readers[3 * READERS];
@@ -161,7 +164,7 @@ static void every_waiter_meets_the_damage(void **state)
         assert_int_equal(readers[i].error, ERROR_CORRUPT_MESSAGE);
 }
 
-static void an_urgent_reader_waits_for_no_ordinary_one(void **state)
+TEST(an_urgent_reader_waits_for_no_ordinary_one)
 {
     struct fixture *f = *state;
     struct reader ordinary, urgent = {.fixture = f, .max_bytes = size_of(f), .is_urgent = true};
@@ -171,7 +174,7 @@ static void an_urgent_reader_waits_for_no_ordinary_one(void **state)
     assert_true(bytes_read(f) >= 2 * size_of(f));
 }
 
-static void only_the_unchecked_rest_is_read(void **state)
+TEST(only_the_unchecked_rest_is_read)
 {
     struct fixture *f = *state;
     struct reader first = read_at(f, 0, size_of(f) / 2);
@@ -182,7 +185,7 @@ static void only_the_unchecked_rest_is_read(void **state)
     assert_in_range(bytes_read(f), size_of(f) / 2, size_of(f) * 3 / 4);
 }
 
-static void the_rest_must_follow_the_checked_part(void **state)
+TEST(the_rest_must_follow_the_checked_part)
 {
     struct fixture *f = *state;
     struct reader first = read_at(f, 0, SLICE_BYTES);
@@ -192,7 +195,7 @@ static void the_rest_must_follow_the_checked_part(void **state)
 }
 
 /* Whatever was checked before, in whatever order, no read contains the damaged batch. */
-static void no_mix_of_ranges_covers_unchecked_bytes(void **state)
+TEST(no_mix_of_ranges_covers_unchecked_bytes)
 {
     struct fixture *f = *state;
     struct random random;
@@ -213,7 +216,7 @@ static void no_mix_of_ranges_covers_unchecked_bytes(void **state)
     }
 }
 
-static void a_failure_ends_all_passed_checks(void **state)
+TEST(a_failure_ends_all_passed_checks)
 {
     struct fixture *f = *state;
     struct log_damage damage;
@@ -224,7 +227,7 @@ static void a_failure_ends_all_passed_checks(void **state)
     assert_int_equal(read_at(f, 0, SLICE_BYTES).error, ERROR_CORRUPT_MESSAGE);
 }
 
-static void a_failed_send_ends_them_too(void **state)
+TEST(a_failed_send_ends_them_too)
 {
     struct fixture *f = *state;
     assert_int_equal(passes_of_read(f), 1);
@@ -232,7 +235,7 @@ static void a_failed_send_ends_them_too(void **state)
     assert_int_equal(passes_of_read(f), 1);
 }
 
-static void a_truncation_ends_passed_and_running_checks(void **state)
+TEST(a_truncation_ends_passed_and_running_checks)
 {
     struct fixture *f = *state;
     struct reader running;
@@ -248,7 +251,7 @@ static void a_truncation_ends_passed_and_running_checks(void **state)
     assert_int_equal(passes_of_read(f), 1);
 }
 
-static void a_closed_file_keeps_no_checks(void **state)
+TEST(a_closed_file_keeps_no_checks)
 {
     struct fixture *f = *state;
     assert_int_equal(fixture_sync(f->log), ERROR_NONE);
@@ -259,7 +262,7 @@ static void a_closed_file_keeps_no_checks(void **state)
     assert_int_equal(passes_of_read(f), 1);
 }
 
-static void a_search_for_damage_and_a_small_read_check_anew(void **state)
+TEST(a_search_for_damage_and_a_small_read_check_anew)
 {
     struct fixture *f = *state;
     struct reader searcher = {.fixture = f, .max_bytes = size_of(f), .checks_anew = true};
@@ -273,27 +276,4 @@ static void a_search_for_damage_and_a_small_read_check_anew(void **state)
     assert_int_equal(passes_of_read(f), 1);
     simulated_storage_rot(f->disk, SEGMENT_PATH, 100, 0);
     assert_int_equal(read_at(f, 0, 1).error, ERROR_CORRUPT_MESSAGE);
-}
-
-#define WITH_LOG(test) cmocka_unit_test_setup_teardown(test, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_LOG(a_passed_check_counts_for_a_while),
-        WITH_LOG(a_reader_who_goes_on_does_not_prolong_old_checks),
-        WITH_LOG(readers_at_the_same_time_wait_for_one_check),
-        WITH_LOG(a_check_serves_its_waiters_after_its_reader_has_gone),
-        WITH_LOG(every_waiter_meets_the_damage),
-        WITH_LOG(an_urgent_reader_waits_for_no_ordinary_one),
-        WITH_LOG(only_the_unchecked_rest_is_read),
-        WITH_LOG(the_rest_must_follow_the_checked_part),
-        WITH_LOG(no_mix_of_ranges_covers_unchecked_bytes),
-        WITH_LOG(a_failure_ends_all_passed_checks),
-        WITH_LOG(a_failed_send_ends_them_too),
-        WITH_LOG(a_truncation_ends_passed_and_running_checks),
-        WITH_LOG(a_closed_file_keeps_no_checks),
-        WITH_LOG(a_search_for_damage_and_a_small_read_check_anew),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Sorted entries in a file and in memory, found, cut and flushed. */
 #include "log/fixture.h"
 #include "log/index_entry.h"
+#include "tests/test.h"
 
 struct indexed {
     struct simulated_storage *disk;
@@ -57,9 +58,8 @@ static void floors_check(struct indexed *indexed, int count)
 }
 
 /* The same answers whether entries are in memory, in the file, or read again. */
-static void every_entry_is_found_wherever_it_is(void **state)
+TEST(every_entry_is_found_wherever_it_is)
 {
-    (void)state;
     for (int count = 0; count <= 1500; count = count * 2 + 1) {
         struct indexed indexed;
         indexed_init(&indexed);
@@ -75,9 +75,8 @@ static void every_entry_is_found_wherever_it_is(void **state)
 }
 
 /* A cut keeps exactly the entries below, in the file and in memory. */
-static void a_cut_keeps_the_entries_below(void **state)
+TEST(a_cut_keeps_the_entries_below)
 {
-    (void)state;
     for (int kept = 0; kept <= 200; kept += 7) {
         struct indexed indexed;
         indexed_init(&indexed);
@@ -95,9 +94,8 @@ static void a_cut_keeps_the_entries_below(void **state)
 }
 
 /* Appending writes nothing: it says when a flush is due, and that is one write. */
-static void appending_asks_for_a_flush_now_and_then(void **state)
+TEST(appending_asks_for_a_flush_now_and_then)
 {
-    (void)state;
     struct indexed indexed;
     indexed_init(&indexed);
     struct simulated_counters before = simulated_storage_counters(indexed.disk);
@@ -112,9 +110,8 @@ static void appending_asks_for_a_flush_now_and_then(void **state)
 }
 
 /* A write that fails half-way leaves no half entry, and the entries are written later. */
-static void a_failed_flush_is_tried_again(void **state)
+TEST(a_failed_flush_is_tried_again)
 {
-    (void)state;
     struct indexed indexed;
     indexed_init(&indexed);
     fill(&indexed, 20);
@@ -127,15 +124,4 @@ static void a_failed_flush_is_tried_again(void **state)
     assert_int_equal(sparse_index_load(&indexed.index, &indexed.place), ERROR_NONE);
     floors_check(&indexed, 20);
     indexed_done(&indexed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_entry_is_found_wherever_it_is),
-        cmocka_unit_test(a_cut_keeps_the_entries_below),
-        cmocka_unit_test(appending_asks_for_a_flush_now_and_then),
-        cmocka_unit_test(a_failed_flush_is_tried_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "log/tier_fixture.h"
 
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #define LIST_PATH FIXTURE_DIRECTORY "/topicfs.pieces"
 #define METADATA_PATH FIXTURE_DIRECTORY "/partition.metadata"
@@ -122,9 +123,8 @@ static void check(struct storage *storage, void *context, enum error got)
     log_close(log, false);
 }
 
-static void test_sweeps(void **state)
+TEST(test_sweeps)
 {
-    (void)state;
     struct twins *twins = cut_new(1, 30, 800);
     for (enum change change = OFFLOAD; change <= EXPIRE; change++) {
         struct scene scene = {twins, change};
@@ -153,9 +153,8 @@ static void lost_check(struct twins *twins, struct log *log)
     assert_int_equal(log_find_timestamp(log, 0, &twins->lookup, &found), ERROR_CORRUPT_MESSAGE);
 }
 
-static void test_a_damaged_list_is_mended_from_the_manifest(void **state)
+TEST(test_a_damaged_list_is_mended_from_the_manifest)
 {
-    (void)state;
     /* Each header, both, a record, and the whole file. */
     const int rotten[][2] = {{20, 0}, {4096 + 20, 0}, {20, 4096 + 20}, {8192 + 130, 0}, {0, 0}};
     int lost = 0;
@@ -188,9 +187,8 @@ static void test_a_damaged_list_is_mended_from_the_manifest(void **state)
     assert_int_equal(lost, 4); /* The older header is not needed. */
 }
 
-static void test_a_replica_takes_the_pieces_that_replace_its_own(void **state)
+TEST(test_a_replica_takes_the_pieces_that_replace_its_own)
 {
-    (void)state;
     for (uint32_t turn = 0; turn < 8; turn++) {
         struct twins *twins = cut_new(4 + turn, 100, 800);
         struct fixture *tiered = &twins->tiered;
@@ -233,9 +231,8 @@ static uint64_t size_of(struct fixture *fixture, const char *path)
     return simulated_storage_contents(fixture->disk, path, &size) != NULL ? size : 0;
 }
 
-static void test_a_change_costs_the_same_in_a_long_list(void **state)
+TEST(test_a_change_costs_the_same_in_a_long_list)
 {
-    (void)state;
     struct twins *twins = cut_new(3, 450, 1);
     struct fixture *tiered = &twins->tiered;
     uint64_t plain_metadata = size_of(tiered, METADATA_PATH);
@@ -266,15 +263,4 @@ static void test_a_change_costs_the_same_in_a_long_list(void **state)
     assert_int_equal(size_of(tiered, LIST_PATH), 0);
     assert_int_equal(size_of(tiered, METADATA_PATH), plain_metadata);
     twins_free(twins);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sweeps),
-        cmocka_unit_test(test_a_damaged_list_is_mended_from_the_manifest),
-        cmocka_unit_test(test_a_replica_takes_the_pieces_that_replace_its_own),
-        cmocka_unit_test(test_a_change_costs_the_same_in_a_long_list),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* A tiered log against a twin that keeps everything, and what it does when the bucket fails. */
 #include "log/cleaning.h"
 #include "log/tier_fixture.h"
+#include "tests/test.h"
 
 enum { STEPS = 60 };
 
@@ -149,9 +150,8 @@ static void step(struct twins *twins, bool deletes)
     }
 }
 
-static void test_a_tiered_log_equals_its_twin(void **state)
+TEST(test_a_tiered_log_equals_its_twin)
 {
-    (void)state;
     const char *text = getenv("TIER_SEEDS");
     uint64_t seeds = text != NULL ? strtoull(text, NULL, 10) : 24, tiered = 0;
     for (uint64_t seed = seeds; seed > 0; seed--) {
@@ -188,9 +188,8 @@ static void reads_fail(struct twins *twins, struct log_lookup *lookup, enum erro
     assert_int_equal(log_start_offset(log), 0);
 }
 
-static void test_the_local_part_needs_no_bucket(void **state)
+TEST(test_the_local_part_needs_no_bucket)
 {
-    (void)state;
     struct twins *twins = tiered_new(1);
     struct fixture *tiered = &twins->tiered;
     struct positions before = positions_of(tiered->log);
@@ -219,9 +218,8 @@ static void test_the_local_part_needs_no_bucket(void **state)
     twins_free(twins);
 }
 
-static void test_a_start_inside_a_piece_is_found_by_the_first_reader(void **state)
+TEST(test_a_start_inside_a_piece_is_found_by_the_first_reader)
 {
-    (void)state;
     struct twins *twins = tiered_new(2);
     struct log *log = twins->tiered.log;
     struct log_text_location location, expected;
@@ -245,9 +243,8 @@ static void test_a_start_inside_a_piece_is_found_by_the_first_reader(void **stat
 
 /* ---- retention ---- */
 
-static void test_retention_by_time(void **state)
+TEST(test_retention_by_time)
 {
-    (void)state;
     struct twins *twins = twins_new(3);
     struct log *log = twins->tiered.log;
     struct log_config *config = &twins->tiered.config;
@@ -287,9 +284,8 @@ static void test_retention_by_time(void **state)
     twins_free(twins);
 }
 
-static void test_pieces_of_another_history_replace_nothing(void **state)
+TEST(test_pieces_of_another_history_replace_nothing)
 {
-    (void)state;
     struct twins *twins = twins_new(4), *other = tiered_new(5);
     twins_append(twins, 200);
     twins_settle(twins);
@@ -301,9 +297,8 @@ static void test_pieces_of_another_history_replace_nothing(void **state)
 }
 
 /* A tombstone that went would bring back the value in a piece. */
-static void test_a_log_with_pieces_is_not_compacted(void **state)
+TEST(test_a_log_with_pieces_is_not_compacted)
 {
-    (void)state;
     struct twins *twins = tiered_new(6);
     struct log_cleanable cleanable;
     twins_append(twins, 100);
@@ -329,9 +324,8 @@ static void producers_compare(const struct log *log, const struct log *plain)
     }
 }
 
-static void test_a_new_replica_begins_behind_any_piece(void **state)
+TEST(test_a_new_replica_begins_behind_any_piece)
 {
-    (void)state;
     struct twins *twins = tiered_new(7);
     for (uint32_t count = 1; count <= twins->piece_count; count++) {
         struct log *log = twins->tiered.log;
@@ -355,9 +349,8 @@ static void test_a_new_replica_begins_behind_any_piece(void **state)
     twins_free(twins);
 }
 
-static void test_a_full_disk_only_delays_the_beginning_behind_pieces(void **state)
+TEST(test_a_full_disk_only_delays_the_beginning_behind_pieces)
 {
-    (void)state;
     struct twins *twins = tiered_new(7);
     struct log *log = twins->tiered.log;
     struct slice payload = twins_payload(twins, 1);
@@ -370,9 +363,8 @@ static void test_a_full_disk_only_delays_the_beginning_behind_pieces(void **stat
     twins_free(twins);
 }
 
-static void test_a_truncation_into_the_pieces_keeps_the_whole_ones(void **state)
+TEST(test_a_truncation_into_the_pieces_keeps_the_whole_ones)
 {
-    (void)state;
     struct twins *twins = tiered_new(8);
     struct log *log = twins->tiered.log;
     int64_t end = twins->pieces[4].end_offset;
@@ -393,20 +385,4 @@ static void test_a_truncation_into_the_pieces_keeps_the_whole_ones(void **state)
     reopen_step(twins);
     twins_compare(twins, twins->tiered.log);
     twins_free(twins);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_tiered_log_equals_its_twin),
-        cmocka_unit_test(test_the_local_part_needs_no_bucket),
-        cmocka_unit_test(test_a_start_inside_a_piece_is_found_by_the_first_reader),
-        cmocka_unit_test(test_retention_by_time),
-        cmocka_unit_test(test_pieces_of_another_history_replace_nothing),
-        cmocka_unit_test(test_a_log_with_pieces_is_not_compacted),
-        cmocka_unit_test(test_a_new_replica_begins_behind_any_piece),
-        cmocka_unit_test(test_a_full_disk_only_delays_the_beginning_behind_pieces),
-        cmocka_unit_test(test_a_truncation_into_the_pieces_keeps_the_whole_ones),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

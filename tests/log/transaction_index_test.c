@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "log/fixture.h"
+#include "tests/test.h"
 
 struct indexed {
     struct simulated_storage *disk;
@@ -58,9 +59,8 @@ static uint32_t count_of(struct indexed *indexed)
 }
 
 /* Entries are 34 bytes and come back in order. */
-static void entries_come_back(void **state)
+TEST(entries_come_back)
 {
-    (void)state;
     struct indexed indexed = indexed_new(3);
     uint64_t size;
     const uint8_t *bytes =
@@ -74,9 +74,8 @@ static void entries_come_back(void **state)
 }
 
 /* Cut by the offset of the marker. */
-static void a_cut_drops_later_markers(void **state)
+TEST(a_cut_drops_later_markers)
 {
-    (void)state;
     for (int64_t offset = 0; offset <= 30; offset++) {
         struct indexed indexed = indexed_new(3);
         assert_int_equal(transaction_index_truncate(&indexed.index, &indexed.place, offset),
@@ -90,9 +89,8 @@ static void a_cut_drops_later_markers(void **state)
 }
 
 /* A damaged file is refused, and a cut removes it. */
-static void a_damaged_file_is_refused(void **state)
+TEST(a_damaged_file_is_refused)
 {
-    (void)state;
     struct indexed indexed = indexed_new(2);
     simulated_storage_rot(indexed.disk, "t-0/00000000000000000000.txnindex",
                           TRANSACTION_ENTRY_BYTES + 1, 0);
@@ -102,14 +100,4 @@ static void a_damaged_file_is_refused(void **state)
     assert_int_equal(transaction_index_truncate(&indexed.index, &indexed.place, 0), ERROR_NONE);
     assert_int_equal(count_of(&indexed), 0);
     indexed_free(&indexed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_come_back),
-        cmocka_unit_test(a_cut_drops_later_markers),
-        cmocka_unit_test(a_damaged_file_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

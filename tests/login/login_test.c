@@ -9,12 +9,12 @@
 #include "secure/authority.h"
 #include "secure/scram.h"
 #include "secure/tls_session.h"
+#include "tests/test.h"
 #include "wire/api_metadata.h"
 #include "wire/api_sasl_authenticate.h"
 #include "wire/api_sasl_handshake.h"
 #include "wire/frame.h"
 
-#include <cmocka.h>
 #include <netinet/in.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
@@ -233,10 +233,9 @@ static void heard_check(struct login *login, int64_t timeout_ms, const char *exp
     assert_string_equal(peer.heard, expected);
 }
 
-static void every_version_of_sasl_is_spoken(void **state)
+TEST(every_version_of_sasl_is_spoken)
 {
     struct login *scram = LOGIN(SCRAM), *plain = LOGIN(SCRAM, "sasl.mechanism=PLAIN");
-    (void)state;
     for (int16_t version = -1; version <= 3; version++) {
         struct peer peer =
             admitted(scram, (struct peer){.authenticate_version = version, .iterations = 4096});
@@ -250,7 +249,7 @@ static void every_version_of_sasl_is_spoken(void **state)
 }
 
 /* This peer leaves its `version` as it is until a request comes. */
-static void kafka_0_9_is_not_asked_for_its_versions(void **state)
+TEST(kafka_0_9_is_not_asked_for_its_versions)
 {
     static const struct {
         const char *asks, *release;
@@ -260,7 +259,6 @@ static void kafka_0_9_is_not_asked_for_its_versions(void **state)
                  {"api.version.request=true", "broker.version.fallback=0.9.0", 0},
                  {"api.version.request=false", "broker.version.fallback=0.10.0", 0},
                  {"api.version.request=false", NULL, 0}};
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct login *login = LOGIN(cases[i].asks, cases[i].release);
         assert_int_equal(admitted(login, (struct peer){.version = -1}).version, cases[i].version);
@@ -268,10 +266,9 @@ static void kafka_0_9_is_not_asked_for_its_versions(void **state)
     }
 }
 
-static void scram_doubts_the_broker(void **state)
+TEST(scram_doubts_the_broker)
 {
     struct login *login = LOGIN(SCRAM);
-    (void)state;
     refused(login, (struct peer){.iterations = 4096, .forges_signature = true}, "did not prove");
     refused(login, (struct peer){.iterations = 4095}, "too few");
     refused(login, (struct peer){.iterations = INT32_MAX}, "too many");
@@ -286,7 +283,7 @@ static void scram_doubts_the_broker(void **state)
     login_free(login);
 }
 
-static void a_greeting_ends_whatever_comes(void **state)
+TEST(a_greeting_ends_whatever_comes)
 {
     static const struct {
         char bytes[9];
@@ -302,7 +299,6 @@ static void a_greeting_ends_whatever_comes(void **state)
         {"\0\0\0\4\0\0\0\1", 8, false, ERROR_MALFORMED, "cannot be read"},
     };
     struct login *login = LOGIN(SCRAM);
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         int ends[2];
         assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
@@ -344,11 +340,10 @@ static void wait_for_run(struct login *login, const char *expected)
     }
 }
 
-static void a_token_is_kept_until_it_is_refused_and_replaced(void **state)
+TEST(a_token_is_kept_until_it_is_refused_and_replaced)
 {
     struct login *login =
         LOGIN(COMMAND("touch ran; . ./script"), "sasl.oauthbearer.extensions=a=b");
-    (void)state;
     script_write("echo '{\"token\":\"one\",\"expires_in\":3600}'");
     heard_check(login, 0, "n,,|auth=Bearer one|a=b||");
     script_write("echo 'no credentials' >&2; exit 3");
@@ -363,10 +358,9 @@ static void a_token_is_kept_until_it_is_refused_and_replaced(void **state)
     login_free(login);
 }
 
-static void a_token_is_renewed_without_a_refusal(void **state)
+TEST(a_token_is_renewed_without_a_refusal)
 {
     struct login *login = LOGIN(COMMAND("touch ran; . ./script"));
-    (void)state;
     script_write("echo '{\"token\":\"one\",\"expires_in\":1}'");
     heard_check(login, 0, "n,,|auth=Bearer one||");
     script_write("echo two");
@@ -382,7 +376,7 @@ static void a_token_is_renewed_without_a_refusal(void **state)
     login_free(login);
 }
 
-static void a_failed_command_is_named(void **state)
+TEST(a_failed_command_is_named)
 {
     static const char *const cases[][2] = {
         {"echo hush; echo first >&2; echo last >&2; exit 2", "command ended with status 2: last"},
@@ -391,7 +385,6 @@ static void a_failed_command_is_named(void **state)
         {"true", "command: it gave no token"},
         {"echo note; echo hush", "command: it gave more than a token"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct login *login = LOGIN(COMMAND(". ./script"));
         script_write(cases[i][0]);
@@ -418,11 +411,10 @@ static int endpoint_listen(char *ret_url, size_t url_size)
     return listener;
 }
 
-static void a_silent_endpoint_is_left_with_the_connection(void **state)
+TEST(a_silent_endpoint_is_left_with_the_connection)
 {
     char url[100];
     int listener = endpoint_listen(url, sizeof url);
-    (void)state;
     struct login *login =
         LOGIN(SASL, "sasl.mechanism=OAUTHBEARER", url, "sasl.oauthbearer.client.id=a",
               "sasl.oauthbearer.client.secret=hush");
@@ -452,7 +444,7 @@ static void *endpoint_echo(void *listener)
     return NULL;
 }
 
-static void strimzis_options_choose_the_grant(void **state)
+TEST(strimzis_options_choose_the_grant)
 {
 #define USER "oauth.password.grant.username=ann oauth.password.grant.password=\"p &\" "
     static const char *const cases[][2] = {
@@ -468,7 +460,6 @@ static void strimzis_options_choose_the_grant(void **state)
         {"oauth.refresh.token=r", "none/grant_type=refresh_token&refresh_token=r&client_id=app"},
         {USER "oauth.client.secret=s oauth.access.token=given", "given"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char url[100], jaas[300], expected[200];
         pthread_t thread;
@@ -489,7 +480,7 @@ static void strimzis_options_choose_the_grant(void **state)
 
 /* ---- certificates ---- */
 
-static void renewed_certificates_are_used(void **state)
+TEST(renewed_certificates_are_used)
 {
     struct issued root = issue("/CN=root", NULL, 600), node = issue("/CN=node", &root, 600);
     struct issued users[] = {issue("/CN=ann", &root, 600), issue("/CN=bob", &root, 600),
@@ -507,7 +498,6 @@ static void renewed_certificates_are_used(void **state)
                                           .principal_rules = "DEFAULT"};
     struct peer peer = {0}, seen;
     char trusted[300], own[300];
-    (void)state;
     assert_int_equal(tls_context_new(&settings, &peer.tls, NULL), ERROR_NONE);
     (void)snprintf(trusted, sizeof trusted, "ssl.ca.location=%s", paths[0]);
     (void)snprintf(own, sizeof own, "ssl.keystore.location=%s", paths[2]);
@@ -539,23 +529,11 @@ static void renewed_certificates_are_used(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_version_of_sasl_is_spoken),
-        cmocka_unit_test(kafka_0_9_is_not_asked_for_its_versions),
-        cmocka_unit_test(scram_doubts_the_broker),
-        cmocka_unit_test(a_greeting_ends_whatever_comes),
-        cmocka_unit_test(a_token_is_kept_until_it_is_refused_and_replaced),
-        cmocka_unit_test(a_token_is_renewed_without_a_refusal),
-        cmocka_unit_test(a_failed_command_is_named),
-        cmocka_unit_test(a_silent_endpoint_is_left_with_the_connection),
-        cmocka_unit_test(strimzis_options_choose_the_grant),
-        cmocka_unit_test(renewed_certificates_are_used),
-    };
     char directory[] = "/tmp/topicfs-login-XXXXXX";
     (void)signal(SIGPIPE, SIG_IGN);
     if (mkdtemp(directory) == NULL || chdir(directory) != 0)
         return 1;
-    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    int failures = tests_run(NULL, NULL);
     (void)unlink("script");
     (void)unlink("ran");
     return failures + (rmdir(directory) != 0);

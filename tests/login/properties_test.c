@@ -2,8 +2,8 @@
 /* Files of both kinds, single properties, and what login_finish refuses. */
 #include "base/memory.h"
 #include "login/login.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -24,7 +24,7 @@ static enum error text_read(struct login *login, const char *text, struct failur
     return error == ERROR_NONE ? login_finish(login, failure) : error;
 }
 
-static void values_are_read(void **state)
+TEST(values_are_read)
 {
     static const char *const cases[][3] = {
         {"sasl.password=a\\tb#c\\\nclient.id=x", "sasl.password", "a\\tb#c\\"},
@@ -61,7 +61,6 @@ static void values_are_read(void **state)
          "sasl.password", "own"},
         {STRIMZI "oauth.ssl.truststore.certificates=PEM;", "https.ca.pem", "PEM"},
     };
-    (void)state;
     assert_int_equal(chdir("/tmp"), 0);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct login *login = login_new();
@@ -75,7 +74,7 @@ static void values_are_read(void **state)
     }
 }
 
-static void faults_are_named_without_secrets(void **state)
+TEST(faults_are_named_without_secrets)
 {
     static const char *const cases[][2] = {
         {"client.id=a\n\nnothing=hush", "line 3: No such configuration property: \"nothing\""},
@@ -126,7 +125,6 @@ static void faults_are_named_without_secrets(void **state)
         {STRIMZI ";\nsasl.oauthbearer.metadata.authentication.type=azure_imds", "type asks for"},
         {STRIMZI ";\nsasl.oauthbearer.grant.type=other", "grant.type asks for"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct login *login = login_new();
         struct failure failure = {0};
@@ -138,13 +136,12 @@ static void faults_are_named_without_secrets(void **state)
     }
 }
 
-static void a_file_has_a_mebibyte_at_most(void **state)
+TEST(a_file_has_a_mebibyte_at_most)
 {
     enum { MOST = 1 << 20 };
     char *text = calloc(MOST + 2, 1);
     struct login *login = login_new();
     struct failure failure = {0};
-    (void)state;
     assert_non_null(text);
     memset(text, '#', MOST);
     assert_int_equal(text_read(login, text, &failure), ERROR_NONE);
@@ -155,10 +152,9 @@ static void a_file_has_a_mebibyte_at_most(void **state)
     free(text);
 }
 
-static void a_pair_has_a_known_key(void **state)
+TEST(a_pair_has_a_known_key)
 {
     struct login *login = login_new();
-    (void)state;
     assert_int_equal(login_set(login, "ssl.truststore.password=a\\b", NULL), ERROR_NONE);
     assert_string_equal(login_value(login, "ssl.truststore.password"), "a\\b");
     assert_int_equal(login_set(login, "my.key=1", NULL), ERROR_INVALID_CONFIG);
@@ -166,7 +162,7 @@ static void a_pair_has_a_known_key(void **state)
     login_free(login);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     static const char *const files[] = {
         "security.protocol=sasl_ssl\nssl.ca.location=.\nssl.cipher.suites=TLS_AES_128_GCM_SHA256\n"
@@ -176,7 +172,6 @@ static void every_allocation_may_fail(void **state)
               "sasl.oauthbearer.client.id=a\nsasl.oauthbearer.client.secret=b",
         STRIMZI "oauth.refresh.token=r oauth.audience=kafka;",
     };
-    (void)state;
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         bool has_fired = true;
         for (long countdown = 0; has_fired; countdown++) {
@@ -195,13 +190,6 @@ static void every_allocation_may_fail(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_are_read),
-        cmocka_unit_test(faults_are_named_without_secrets),
-        cmocka_unit_test(a_file_has_a_mebibyte_at_most),
-        cmocka_unit_test(a_pair_has_a_known_key),
-        cmocka_unit_test(every_allocation_may_fail),
-    };
     (void)unsetenv("KAFKA_OPTS");
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

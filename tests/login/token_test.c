@@ -2,13 +2,12 @@
 /* The forms in which programs print a token, and the claims of unsecured ones. */
 #include "base/base64.h"
 #include "login/token.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define NOW_MS 1700000000000
 #define JWT "e30.eyJleHAiOjE3MDAwMDAxMDB9.c2ln" /* It ends 100 seconds after NOW_MS. */
 
-static void tokens_and_their_ends_are_read(void **state)
+TEST(tokens_and_their_ends_are_read)
 {
     static const struct {
         const char *text, *token;
@@ -30,7 +29,6 @@ static void tokens_and_their_ends_are_read(void **state)
          100},
         {"{\"token\":\"t\",\"expires_in\":1e300,\"expiry\":-1}", "t", -1},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct token token;
         assert_int_equal(token_parse(slice_of(cases[i].text), NOW_MS, &token, NULL), ERROR_NONE);
@@ -41,11 +39,10 @@ static void tokens_and_their_ends_are_read(void **state)
     }
 }
 
-static void other_output_is_refused_and_not_quoted(void **state)
+TEST(other_output_is_refused_and_not_quoted)
 {
     static const char *const cases[] = {"",   "\n",        "note\nhush",    "{\"token\":\"hush",
                                         "[]", "{\"a\":1}", "{\"token\":7}", "[\"hush\\u0001\"]"};
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct token token;
         struct failure failure = {0};
@@ -72,9 +69,8 @@ static void claims_check(const char *pair, const char *expected)
     login_free(login);
 }
 
-static void unsecured_tokens_have_the_claims_of_both_clients(void **state)
+TEST(unsecured_tokens_have_the_claims_of_both_clients)
 {
-    (void)state;
     claims_check("sasl.oauthbearer.config=principalClaimName=azp principal=a\"n scope=x,y "
                  "lifeSeconds=5",
                  "{\"iat\":1700000000,\"exp\":1700000005.000,\"azp\":\"a\\u0022n\","
@@ -87,11 +83,6 @@ static void unsecured_tokens_have_the_claims_of_both_clients(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tokens_and_their_ends_are_read),
-        cmocka_unit_test(other_output_is_refused_and_not_quoted),
-        cmocka_unit_test(unsecured_tokens_have_the_claims_of_both_clients),
-    };
     (void)unsetenv("KAFKA_OPTS");
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

@@ -3,9 +3,9 @@
 #include "net/accept.h"
 
 #include "node.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -20,9 +20,8 @@ static void expect_served(int client)
 }
 
 /* One more than an address may have is closed at once; when one goes, the next may come. */
-static void connections_per_address_are_limited(void **state)
+TEST(connections_per_address_are_limited)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.connections_per_ip_max = 2;
@@ -44,9 +43,8 @@ static void connections_per_address_are_limited(void **state)
 }
 
 /* At max.connections new clients wait until another one goes, then they are served. */
-static void connections_beyond_the_limit_wait(void **state)
+TEST(connections_beyond_the_limit_wait)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.connections_max = 2;
@@ -67,9 +65,8 @@ static void connections_beyond_the_limit_wait(void **state)
 
 /* Clients leave a quarter of the open files to the node's own: idle ones must not keep it from
  * opening a log. */
-static void connections_leave_open_files(void **state)
+TEST(connections_leave_open_files)
 {
-    (void)state;
     enum { FILES = 64, CLIENTS = 48 };
     struct rlimit before;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
@@ -99,9 +96,8 @@ static void connections_leave_open_files(void **state)
 }
 
 /* Every loop gets its share, and all of them serve. */
-static void many_connections_are_all_served(void **state)
+TEST(many_connections_are_all_served)
 {
-    (void)state;
     enum { CLIENTS = 200 };
     struct node node;
     struct net_limits limits = node_limits();
@@ -134,9 +130,8 @@ static int bounded_sockets(void)
 }
 
 /* Many clients that do not read must not take the machine's memory for sockets. */
-static void unsent_answers_of_many_clients_are_bounded(void **state)
+TEST(unsent_answers_of_many_clients_are_bounded)
 {
-    (void)state;
     enum { BOUNDED = 3, CLIENTS = NET_CLIENTS_FEW + BOUNDED };
     struct node node;
     struct net_limits limits = node_limits();
@@ -163,9 +158,8 @@ static enum error open_at(const char *host, uint16_t port, struct net **ret_net,
 }
 
 /* A port somebody listens on is refused in one line that names it. */
-static void a_port_in_use_is_refused(void **state)
+TEST(a_port_in_use_is_refused)
 {
-    (void)state;
     struct net *first;
     assert_int_equal(open_at("127.0.0.1", 0, &first, NULL), ERROR_NONE);
     struct net *second = NULL;
@@ -179,9 +173,8 @@ static void a_port_in_use_is_refused(void **state)
 }
 
 /* Names that do not resolve and addresses of other machines are refused. */
-static void foreign_addresses_are_refused(void **state)
+TEST(foreign_addresses_are_refused)
 {
-    (void)state;
     struct net *net = NULL;
     struct failure failure = {0};
     assert_int_equal(open_at("192.0.2.1", 0, &net, &failure), ERROR_NOT_FOUND);
@@ -192,9 +185,8 @@ static void foreign_addresses_are_refused(void **state)
 }
 
 /* Clients may connect before the node is ready; they are served when it starts. */
-static void clients_that_come_before_the_start_are_served(void **state)
+TEST(clients_that_come_before_the_start_are_served)
 {
-    (void)state;
     struct net *net;
     assert_int_equal(open_at("127.0.0.1", 0, &net, NULL), ERROR_NONE);
     int client = socket(AF_INET, SOCK_STREAM, 0);
@@ -207,9 +199,8 @@ static void clients_that_come_before_the_start_are_served(void **state)
     (void)close(client);
 }
 
-static void connections_come_at_a_rate(void **state)
+TEST(connections_come_at_a_rate)
 {
-    (void)state;
     enum { TRIES = 100 };
     struct node node;
     struct net_limits limits = node_limits();
@@ -230,9 +221,8 @@ static void connections_come_at_a_rate(void **state)
     node_stop(&node);
 }
 
-static void another_machine_cannot_take_all_connections(void **state)
+TEST(another_machine_cannot_take_all_connections)
 {
-    (void)state;
     static const uint8_t remote[16] = {[10] = 0xff, 0xff, 192, 0, 2, 7};
     static const uint8_t local[16] = {[10] = 0xff, 0xff, 127, 0, 0, 1};
     struct node node;
@@ -244,21 +234,4 @@ static void another_machine_cannot_take_all_connections(void **state)
     net_limit_connections(node.net, INT32_MAX, 50000);
     assert_int_equal(accept_address_max(node.net, remote), 50000);
     node_stop(&node);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(connections_per_address_are_limited),
-        cmocka_unit_test(connections_beyond_the_limit_wait),
-        cmocka_unit_test(connections_leave_open_files),
-        cmocka_unit_test(many_connections_are_all_served),
-        cmocka_unit_test(unsent_answers_of_many_clients_are_bounded),
-        cmocka_unit_test(a_port_in_use_is_refused),
-        cmocka_unit_test(foreign_addresses_are_refused),
-        cmocka_unit_test(clients_that_come_before_the_start_are_served),
-        cmocka_unit_test(connections_come_at_a_rate),
-        cmocka_unit_test(another_machine_cannot_take_all_connections),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Addresses: which are loopback, how they print, which are the same peer. */
 #include "net/address.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -17,9 +17,8 @@ static struct address resolved(const char *host)
 }
 
 /* All of 127/8 and ::1, and IPv4 loopback mapped into IPv6; nothing else. */
-static void loopback_is_told_from_the_rest(void **state)
+TEST(loopback_is_told_from_the_rest)
 {
-    (void)state;
     static const char *const near[] = {"127.0.0.1", "127.9.9.9", "::1", "::ffff:127.0.0.1"};
     static const char *const far[] = {"0.0.0.0", "10.0.0.1",        "128.0.0.1",
                                       "::",      "::ffff:10.0.0.1", ""};
@@ -34,9 +33,8 @@ static void loopback_is_told_from_the_rest(void **state)
 }
 
 /* A peer that came by IPv4 to an IPv6 socket prints and counts as IPv4. */
-static void a_mapped_address_is_the_ipv4_one(void **state)
+TEST(a_mapped_address_is_the_ipv4_one)
 {
-    (void)state;
     struct address four = resolved("10.1.2.3");
     struct address mapped = resolved("::ffff:10.1.2.3");
     char text[ADDRESS_TEXT_BYTES];
@@ -72,23 +70,12 @@ static int listening(const char *host)
     return descriptor;
 }
 
-static void only_loopback_gets_another_congestion_control(void **state)
+TEST(only_loopback_gets_another_congestion_control)
 {
-    (void)state;
     char usual[CONGESTION_NAME_BYTES], name[CONGESTION_NAME_BYTES];
     congestion_control_of(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), usual);
     congestion_control_of(listening("127.0.0.1"), name);
     assert_string_equal(name, "reno");
     congestion_control_of(listening("0.0.0.0"), name);
     assert_string_equal(name, usual);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(loopback_is_told_from_the_rest),
-        cmocka_unit_test(a_mapped_address_is_the_ipv4_one),
-        cmocka_unit_test(only_loopback_gets_another_congestion_control),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

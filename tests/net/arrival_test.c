@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A connection is late if the network loses its answers, and not if the client is at fault. */
 #include "node.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <linux/filter.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -52,9 +52,8 @@ static void ask(int client, int32_t size)
     client_send(client, frames, used);
 }
 
-static void it_is_late_until_the_answers_arrive(void **state)
+TEST(it_is_late_until_the_answers_arrive)
 {
-    (void)state;
     struct node node;
     int client = begin(&node), unused = 0;
     lose_large_packets(client);
@@ -68,9 +67,8 @@ static void it_is_late_until_the_answers_arrive(void **state)
     node_stop(&node);
 }
 
-static void it_stays_late_if_the_client_gives_up(void **state)
+TEST(it_stays_late_if_the_client_gives_up)
 {
-    (void)state;
     struct node node;
     int client = begin(&node);
     lose_large_packets(client);
@@ -83,9 +81,8 @@ static void it_stays_late_if_the_client_gives_up(void **state)
 }
 
 /* As a consumer does that a large record has hung, and then killed. */
-static void a_client_that_does_not_read_and_crashes_is_not_late(void **state)
+TEST(a_client_that_does_not_read_and_crashes_is_not_late)
 {
-    (void)state;
     struct node node, clock;
     int client = begin(&node), bad = begin(&clock);
     ask(client, LARGE_BYTES);
@@ -98,14 +95,4 @@ static void a_client_that_does_not_read_and_crashes_is_not_late(void **state)
     (void)close(bad);
     node_stop(&node);
     node_stop(&clock);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_late_until_the_answers_arrive),
-        cmocka_unit_test(it_stays_late_if_the_client_gives_up),
-        cmocka_unit_test(a_client_that_does_not_read_and_crashes_is_not_late),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "node.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -44,9 +44,8 @@ static int few_are_left(struct node *node)
     return node_connections(node) <= 3 && held(node) <= BUDGET;
 }
 
-static void the_largest_are_closed(void **state)
+TEST(the_largest_are_closed)
 {
-    (void)state;
     enum { HOARDERS = 8 };
     struct node node;
     start(&node);
@@ -70,9 +69,8 @@ static void the_largest_are_closed(void **state)
     node_stop(&node);
 }
 
-static void a_tight_budget_takes_one_request_at_a_time(void **state)
+TEST(a_tight_budget_takes_one_request_at_a_time)
 {
-    (void)state;
     enum { REQUESTS = 5 };
     struct node node;
     start(&node);
@@ -97,9 +95,8 @@ static void a_tight_budget_takes_one_request_at_a_time(void **state)
     node_stop(&node);
 }
 
-static void ranges_of_files_are_not_counted(void **state)
+TEST(ranges_of_files_are_not_counted)
 {
-    (void)state;
     enum { SIZE = 12 * BUDGET };
     struct node node;
     start(&node);
@@ -110,14 +107,4 @@ static void ranges_of_files_are_not_counted(void **state)
     client_expect_fetch(client, 1, SIZE, 0);
     (void)close(client);
     node_stop(&node);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_largest_are_closed),
-        cmocka_unit_test(a_tight_budget_takes_one_request_at_a_time),
-        cmocka_unit_test(ranges_of_files_are_not_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

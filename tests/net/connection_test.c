@@ -3,17 +3,16 @@
 #include "node.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 /* Requests sent in one write are answered one by one, in their order. */
-static void pipelined_requests_are_answered_in_order(void **state)
+TEST(pipelined_requests_are_answered_in_order)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -31,9 +30,8 @@ static void pipelined_requests_are_answered_in_order(void **state)
 
 /* The first request waits, the second is done at once: nothing is sent before the first. Answers
  * that come from another thread, in reverse, are still sent in order. */
-static void a_waiting_request_holds_back_later_answers(void **state)
+TEST(a_waiting_request_holds_back_later_answers)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -53,9 +51,8 @@ static void a_waiting_request_holds_back_later_answers(void **state)
 }
 
 /* A client that goes away while its request waits: the request is cancelled. */
-static void closing_cancels_waiting_requests(void **state)
+TEST(closing_cancels_waiting_requests)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -70,9 +67,8 @@ static void closing_cancels_waiting_requests(void **state)
 }
 
 /* A client that sends, shuts its sending side down and then reads (nc -N) gets every answer. */
-static void a_half_closed_client_still_gets_its_answers(void **state)
+TEST(a_half_closed_client_still_gets_its_answers)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -91,9 +87,8 @@ static void a_half_closed_client_still_gets_its_answers(void **state)
 }
 
 /* Only so many requests are taken at a time; the others wait in the socket and are not lost. */
-static void reading_stops_at_the_limit_of_requests(void **state)
+TEST(reading_stops_at_the_limit_of_requests)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.connection_requests_max = 5;
@@ -116,9 +111,8 @@ static void reading_stops_at_the_limit_of_requests(void **state)
 
 /* Reliability 56: requests without end from a peer that never reads: the node stops taking them,
  * and closes after the send deadline. */
-static void a_peer_that_never_reads_is_stopped_and_closed(void **state)
+TEST(a_peer_that_never_reads_is_stopped_and_closed)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.connection_bytes_max = 64 * 1024;
@@ -140,9 +134,8 @@ static void a_peer_that_never_reads_is_stopped_and_closed(void **state)
 }
 
 /* A large answer to a slow reader arrives whole, and other clients are served meanwhile. */
-static void a_slow_reader_gets_everything_and_delays_nobody(void **state)
+TEST(a_slow_reader_gets_everything_and_delays_nobody)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.io_threads = 1;
@@ -166,9 +159,8 @@ static void a_slow_reader_gets_everything_and_delays_nobody(void **state)
 
 /* A connection that asks for nothing is closed after the idle time, one with a waiting request is
  * not. */
-static void idle_connections_are_closed_waiting_ones_are_not(void **state)
+TEST(idle_connections_are_closed_waiting_ones_are_not)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.idle_ms = 200;
@@ -195,9 +187,8 @@ static int64_t now_ms(void)
 }
 
 /* Beyond a quota: answered at once, then not read for the time, and not closed for being idle. */
-static void a_throttled_client_is_answered_and_then_not_read(void **state)
+TEST(a_throttled_client_is_answered_and_then_not_read)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.idle_ms = 200;
@@ -220,9 +211,8 @@ static void a_throttled_client_is_answered_and_then_not_read(void **state)
 }
 
 /* Stopping the node answers what can be answered and cancels what waits. */
-static void stopping_answers_what_waits(void **state)
+TEST(stopping_answers_what_waits)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -235,21 +225,4 @@ static void stopping_answers_what_waits(void **state)
     client_expect_heartbeat(client, 2, 2);
     assert_true(client_is_closed(client));
     (void)close(client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pipelined_requests_are_answered_in_order),
-        cmocka_unit_test(a_waiting_request_holds_back_later_answers),
-        cmocka_unit_test(closing_cancels_waiting_requests),
-        cmocka_unit_test(a_half_closed_client_still_gets_its_answers),
-        cmocka_unit_test(reading_stops_at_the_limit_of_requests),
-        cmocka_unit_test(a_peer_that_never_reads_is_stopped_and_closed),
-        cmocka_unit_test(a_slow_reader_gets_everything_and_delays_nobody),
-        cmocka_unit_test(idle_connections_are_closed_waiting_ones_are_not),
-        cmocka_unit_test(a_throttled_client_is_answered_and_then_not_read),
-        cmocka_unit_test(stopping_answers_what_waits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -32,6 +32,8 @@ static int stop(void **state)
     return 0;
 }
 
+FIXTURE(start, stop);
+
 static void expect_close_after(const void *bytes, size_t size)
 {
     int client = client_connect(&node);
@@ -41,9 +43,8 @@ static void expect_close_after(const void *bytes, size_t size)
 }
 
 /* Reliability 1, 2, 3: a size that is negative, zero or beyond socket.request.max.bytes. */
-static void impossible_sizes_close_the_connection(void **state)
+TEST(impossible_sizes_close_the_connection)
 {
-    (void)state;
     const uint32_t sizes[] = {0xffffffff, 0x80000000, 0, (100 << 20) + 1, 0x7fffffff};
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         uint8_t bytes[4];
@@ -53,9 +54,8 @@ static void impossible_sizes_close_the_connection(void **state)
 }
 
 /* Reliability 7: other protocols on the port. */
-static void other_protocols_close_the_connection(void **state)
+TEST(other_protocols_close_the_connection)
 {
-    (void)state;
     expect_close_after("GET / HTTP/1.1\r\nHost: x\r\n\r\n", 27);
     expect_close_after("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11);
     expect_close_after("SSH-2.0-OpenSSH_9.2\r\n", 21);
@@ -71,9 +71,8 @@ static void expect_close_after_frame(const void *frame, size_t size)
 
 /* Reliability 9 to 13 and 23: unknown and negative keys, versions too high or too low, damaged
  * client ids, bytes behind the request, a frame too short for a header. */
-static void damaged_headers_close_the_connection(void **state)
+TEST(damaged_headers_close_the_connection)
 {
-    (void)state;
     expect_close_after_frame("\x7f\x00\x00\x00\x00\x00\x00\x01\xff\xff", 10); /* Unknown key. */
     expect_close_after_frame("\xff\xfe\x00\x00\x00\x00\x00\x01\xff\xff", 10); /* Negative key. */
     expect_close_after_frame("\x00\x0c\x00\x63\x00\x00\x00\x01\xff\xff", 10); /* Version 99. */
@@ -86,9 +85,8 @@ static void damaged_headers_close_the_connection(void **state)
 
 /* Reliability 23: what is behind the body is ignored, as Kafka does; librdkafka sends such
  * requests. */
-static void bytes_behind_a_body_are_ignored(void **state)
+TEST(bytes_behind_a_body_are_ignored)
 {
-    (void)state;
     int client = client_connect(&node);
     uint8_t frame[128];
     size_t size = frame_heartbeat(1, 1, frame, sizeof frame);
@@ -101,9 +99,8 @@ static void bytes_behind_a_body_are_ignored(void **state)
 
 /* ApiVersions of an unknown version is answered in version 0 with one row, its
  * body not looked at, and the connection goes on. */
-static void unknown_api_versions_version_gets_the_version_0_answer(void **state)
+TEST(unknown_api_versions_version_gets_the_version_0_answer)
 {
-    (void)state;
     int client = client_connect(&node);
     const uint8_t request[] = {0, 0, 0, 12, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff, 0x00, 0xfe};
     client_send(client, request, sizeof request);
@@ -122,9 +119,8 @@ static void unknown_api_versions_version_gets_the_version_0_answer(void **state)
 }
 
 /* What came whole before the damage is answered first. */
-static void requests_before_garbage_are_answered(void **state)
+TEST(requests_before_garbage_are_answered)
 {
-    (void)state;
     int client = client_connect(&node);
     uint8_t bytes[256];
     size_t size = frame_heartbeat(1, 1, bytes, sizeof bytes);
@@ -139,9 +135,8 @@ static void requests_before_garbage_are_answered(void **state)
 
 /* Frames of very different sizes behind one another, sent in pieces of every kind of size, are all
  * taken, in order. */
-static void frames_in_any_pieces_are_taken(void **state)
+TEST(frames_in_any_pieces_are_taken)
 {
-    (void)state;
     static const size_t records[] = {10,    100000, 5,     70000, 70000, 70000, 1, 30000, BIG_BYTES,
                                      16384, 12,     65536, 1000,  1000,  1000,  3, 2,     200000};
     static const size_t pieces[] = {1, 3, 4, 5, 1000, 16385, 65536, 65537, 1 << 20};
@@ -169,9 +164,8 @@ static void frames_in_any_pieces_are_taken(void **state)
 }
 
 /* Reliability 6: a frame cut off by the end of input is dropped. */
-static void a_truncated_frame_is_dropped(void **state)
+TEST(a_truncated_frame_is_dropped)
 {
-    (void)state;
     uint8_t frame[128];
     size_t size = frame_produce(1, 0, 1, 20, frame, sizeof frame);
     int client = client_connect(&node);
@@ -183,9 +177,8 @@ static void a_truncated_frame_is_dropped(void **state)
 }
 
 /* Reliability 5: 100 MiB are claimed and hardly any come: closed at the deadline. */
-static void a_frame_that_does_not_grow_is_closed(void **state)
+TEST(a_frame_that_does_not_grow_is_closed)
 {
-    (void)state;
     uint8_t bytes[8] = {0};
     store_be32(bytes, 100 << 20);
     expect_close_after(bytes, sizeof bytes);
@@ -204,9 +197,8 @@ static long resident_kib(void)
 }
 
 /* Claims of 100 MiB by fifty connections take memory only for what has come. */
-static void claims_take_no_memory(void **state)
+TEST(claims_take_no_memory)
 {
-    (void)state;
     uint8_t bytes[1000] = {0};
     store_be32(bytes, 100 << 20);
     int clients[50];
@@ -221,22 +213,4 @@ static void claims_take_no_memory(void **state)
         assert_true(client_is_closed(clients[i]));
         (void)close(clients[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(impossible_sizes_close_the_connection, start, stop),
-        cmocka_unit_test_setup_teardown(other_protocols_close_the_connection, start, stop),
-        cmocka_unit_test_setup_teardown(damaged_headers_close_the_connection, start, stop),
-        cmocka_unit_test_setup_teardown(bytes_behind_a_body_are_ignored, start, stop),
-        cmocka_unit_test_setup_teardown(unknown_api_versions_version_gets_the_version_0_answer,
-                                        start, stop),
-        cmocka_unit_test_setup_teardown(requests_before_garbage_are_answered, start, stop),
-        cmocka_unit_test_setup_teardown(frames_in_any_pieces_are_taken, start, stop),
-        cmocka_unit_test_setup_teardown(a_truncated_frame_is_dropped, start, stop),
-        cmocka_unit_test_setup_teardown(a_frame_that_does_not_grow_is_closed, start, stop),
-        cmocka_unit_test_setup_teardown(claims_take_no_memory, start, stop),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

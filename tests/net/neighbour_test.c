@@ -2,9 +2,9 @@
 /* Which peers of a container are other containers. With an engine: tests/container/environment.sh.
  */
 #include "net/neighbour.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <stdio.h>
 
 /* The container is 192.0.2.5/24, and its gateway 192.0.2.1. The last line is cut short. */
@@ -23,9 +23,8 @@ static bool is_neighbour(const char *host)
     return neighbour_in_routes(routes, &local, &peer);
 }
 
-static void only_other_hosts_of_the_network_are_neighbours(void **state)
+TEST(only_other_hosts_of_the_network_are_neighbours)
 {
-    (void)state;
     assert_true(is_neighbour("192.0.2.6"));
     assert_true(is_neighbour("::ffff:192.0.2.6"));
     assert_false(is_neighbour("192.0.2.1"));
@@ -33,12 +32,4 @@ static void only_other_hosts_of_the_network_are_neighbours(void **state)
     assert_false(is_neighbour("198.51.100.6"));
     assert_false(is_neighbour("127.0.0.1"));
     assert_false(is_neighbour("::1"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_other_hosts_of_the_network_are_neighbours),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

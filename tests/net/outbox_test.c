@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* File ranges and memory leave together, whole, and are let go of exactly once. */
 #include "cold_disk.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <unistd.h>
 
 /* Ranges of all sizes arrive byte for byte between other answers. */
-static void file_ranges_arrive_intact(void **state)
+TEST(file_ranges_arrive_intact)
 {
-    (void)state;
     static const int32_t sizes[] = {1, 100, 4096, 65536, 1000000, 3 << 20};
     struct node node;
     struct net_limits limits = node_limits();
@@ -42,9 +41,8 @@ static int holders(struct node *node)
 }
 
 /* A client that goes away in the middle of its answers: what they hold is let go of once. */
-static void closing_in_the_middle_releases_every_holder(void **state)
+TEST(closing_in_the_middle_releases_every_holder)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     limits.connection_bytes_max = (size_t)1 << 30;
@@ -65,9 +63,8 @@ static void closing_in_the_middle_releases_every_holder(void **state)
 }
 
 /* A range beyond the end of the file cannot be sent: the connection closes, others go on. */
-static void a_range_that_is_not_there_closes_the_connection(void **state)
+TEST(a_range_that_is_not_there_closes_the_connection)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -89,9 +86,8 @@ static void a_range_that_is_not_there_closes_the_connection(void **state)
 }
 
 /* acks=0 is not answered; the next request is. When it failed the connection closes. */
-static void unanswered_requests_leave_no_gap(void **state)
+TEST(unanswered_requests_leave_no_gap)
 {
-    (void)state;
     struct node node;
     struct net_limits limits = node_limits();
     node_start(&node, &limits);
@@ -130,9 +126,8 @@ static int cold_fetch_begin(struct node *node, int32_t size)
     return client;
 }
 
-static void others_are_served_while_a_fetch_waits_for_the_disk(void **state)
+TEST(others_are_served_while_a_fetch_waits_for_the_disk)
 {
-    (void)state;
     for (int32_t size = 5; size < 8 << 20; size *= 100) {
         struct node node;
         int client = cold_fetch_begin(&node, size);
@@ -146,9 +141,8 @@ static void others_are_served_while_a_fetch_waits_for_the_disk(void **state)
     }
 }
 
-static void a_fault_during_a_load_leaves_the_answer_incomplete(void **state)
+TEST(a_fault_during_a_load_leaves_the_answer_incomplete)
 {
-    (void)state;
     enum { FAILS, SHRINKS, IS_REWRITTEN, FAULTS, SMALL = 3000, LARGE = 300000 };
     static uint8_t answer[LARGE];
     for (int i = 0; i < 2 * FAULTS; i++) {
@@ -167,9 +161,8 @@ static void a_fault_during_a_load_leaves_the_answer_incomplete(void **state)
     }
 }
 
-static void a_load_keeps_the_files_of_a_closed_connection(void **state)
+TEST(a_load_keeps_the_files_of_a_closed_connection)
 {
-    (void)state;
     struct node node;
     int client = cold_fetch_begin(&node, 300000);
     client_heartbeat(client, 3, -1);
@@ -181,18 +174,4 @@ static void a_load_keeps_the_files_of_a_closed_connection(void **state)
     node_wait(&node, node_connections, 0);
     assert_int_equal(holders(&node), 3);
     node_stop(&node);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(file_ranges_arrive_intact),
-        cmocka_unit_test(closing_in_the_middle_releases_every_holder),
-        cmocka_unit_test(a_range_that_is_not_there_closes_the_connection),
-        cmocka_unit_test(unanswered_requests_leave_no_gap),
-        cmocka_unit_test(others_are_served_while_a_fetch_waits_for_the_disk),
-        cmocka_unit_test(a_fault_during_a_load_leaves_the_answer_incomplete),
-        cmocka_unit_test(a_load_keeps_the_files_of_a_closed_connection),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,13 +4,11 @@
 
 #include "base/byteorder.h"
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* More addresses than buckets, each counted on its own up to the limit. */
-static void addresses_are_counted_apart(void **state)
+TEST(addresses_are_counted_apart)
 {
-    (void)state;
     enum { ADDRESSES = 5000 };
     struct peers peers = {0};
     assert_int_equal(peers_init(&peers), ERROR_NONE);
@@ -32,9 +30,8 @@ static void addresses_are_counted_apart(void **state)
 }
 
 /* A limit of none refuses the first; a refused allocation refuses, too. */
-static void no_limit_and_no_memory_refuse(void **state)
+TEST(no_limit_and_no_memory_refuse)
 {
-    (void)state;
     struct peers peers = {0};
     assert_int_equal(peers_init(&peers), ERROR_NONE);
     uint8_t key[16] = {1};
@@ -45,13 +42,4 @@ static void no_limit_and_no_memory_refuse(void **state)
     assert_int_equal(peers_add(&peers, key, 1), ERROR_NONE);
     peers_remove(&peers, key);
     peers_done(&peers);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_are_counted_apart),
-        cmocka_unit_test(no_limit_and_no_memory_refuse),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "node.h"
 
 #include "base/disk_wait.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -32,9 +32,8 @@ static int gated(struct node *node)
     return node->gated_count;
 }
 
-static void long_checks_hold_only_their_own_connection(void **state)
+TEST(long_checks_hold_only_their_own_connection)
 {
-    (void)state;
     for (int resets = 0; resets <= 1; resets++) {
         struct node node;
         begin(&node);
@@ -72,9 +71,8 @@ static void answer_bytes_set(struct node *node, size_t bytes)
     monitor_leave(node->monitor);
 }
 
-static void huge_answers_are_built_one_at_a_time_and_come_in_order(void **state)
+TEST(huge_answers_are_built_one_at_a_time_and_come_in_order)
 {
-    (void)state;
     enum { REQUESTS = 6 };
     struct node node;
     begin(&node);
@@ -122,9 +120,8 @@ static void pool_block(struct node *node, enum work_class class)
     monitor_leave(node->monitor);
 }
 
-static void the_pool_encodes_a_huge_answer(void **state)
+TEST(the_pool_encodes_a_huge_answer)
 {
-    (void)state;
     struct node node;
     uint8_t byte;
     begin(&node);
@@ -143,9 +140,8 @@ static void the_pool_encodes_a_huge_answer(void **state)
     node_stop(&node);
 }
 
-static void the_pool_closes_a_deleted_file_for_a_serving_thread(void **state)
+TEST(the_pool_closes_a_deleted_file_for_a_serving_thread)
 {
-    (void)state;
     struct node node;
     struct storage_file *file;
     begin(&node);
@@ -164,15 +160,4 @@ static void the_pool_closes_a_deleted_file_for_a_serving_thread(void **state)
     (void)sem_post(&node.gate);
     node_stop(&node);
     assert_int_equal(fcntl(descriptor, F_GETFD), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(long_checks_hold_only_their_own_connection),
-        cmocka_unit_test(huge_answers_are_built_one_at_a_time_and_come_in_order),
-        cmocka_unit_test(the_pool_encodes_a_huge_answer),
-        cmocka_unit_test(the_pool_closes_a_deleted_file_for_a_serving_thread),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "node.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -116,9 +116,8 @@ static void *storm_client_run(void *argument)
 
 /* Whatever clients do to their connections, every answer that is read is whole and in order, and in
  * the end every connection, request and file range is gone. */
-static void clients_may_do_anything(void **state)
+TEST(clients_may_do_anything)
 {
-    (void)state;
     struct storm storm;
     struct net_limits limits = node_limits();
     limits.connection_requests_max = 10;
@@ -155,9 +154,8 @@ static void ask_everything(struct node *node, const uint8_t *bytes, size_t size)
 
 /* The Nth allocation is refused, for every N: the connection may close, nothing else happens, and
  * the next client is served. */
-static void any_allocation_may_fail(void **state)
+TEST(any_allocation_may_fail)
 {
-    (void)state;
     static uint8_t bytes[512 * 1024];
     size_t size = frame_heartbeat(1, 5, bytes, sizeof bytes);
     size += frame_produce(2, 1, 1, 100000, bytes + size, sizeof bytes - size);
@@ -186,13 +184,4 @@ static void any_allocation_may_fail(void **state)
         }
     }
     fail_msg("still failing after %d allocations", SWEEP_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(clients_may_do_anything),
-        cmocka_unit_test(any_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

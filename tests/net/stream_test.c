@@ -5,8 +5,8 @@
 #include "base/memory.h"
 #include "cold_disk.h"
 #include "secure/authority.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
@@ -77,9 +77,8 @@ static void secure_read(SSL *client, uint8_t *bytes, size_t size)
 }
 
 /* Ranges of files, small answers between them: the same bytes as in clear. */
-static void answers_are_those_of_a_clear_connection(void **state)
+TEST(answers_are_those_of_a_clear_connection)
 {
-    (void)state;
     static const int32_t sizes[] = {1, 100, 16384, 16385, 65536, 1000000, 3 << 20};
     enum { SIZES = sizeof sizes / sizeof sizes[0], ROOM = 5 << 20 };
     struct scene scene;
@@ -116,9 +115,8 @@ static void answers_are_those_of_a_clear_connection(void **state)
 }
 
 /* Pages come and go between the attempts to send, and the socket is often full. */
-static void others_are_served_while_encrypted_records_are_loaded(void **state)
+TEST(others_are_served_while_encrypted_records_are_loaded)
 {
-    (void)state;
     enum { SIZE = 9 << 20 };
     struct scene scene;
     struct net_limits limits = node_limits();
@@ -150,9 +148,8 @@ static void others_are_served_while_encrypted_records_are_loaded(void **state)
 
 /* One record holds more requests than may be under way: the rest is taken although the socket has
  * nothing more to tell. */
-static void requests_of_one_record_are_all_answered(void **state)
+TEST(requests_of_one_record_are_all_answered)
 {
-    (void)state;
     enum { REQUESTS = 200 };
     struct scene scene;
     struct net_limits limits = node_limits();
@@ -174,9 +171,8 @@ static void requests_of_one_record_are_all_answered(void **state)
     scene_close(&scene);
 }
 
-static void who_does_not_begin_tls_is_closed(void **state)
+TEST(who_does_not_begin_tls_is_closed)
 {
-    (void)state;
     struct scene scene;
     struct net_limits limits = node_limits();
     limits.receive_timeout_ms = 100;
@@ -190,15 +186,4 @@ static void who_does_not_begin_tls_is_closed(void **state)
     (void)close(silent);
     node_wait(&scene.node, node_connections, 0);
     scene_close(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_are_those_of_a_clear_connection),
-        cmocka_unit_test(others_are_served_while_encrypted_records_are_loaded),
-        cmocka_unit_test(requests_of_one_record_are_all_answered),
-        cmocka_unit_test(who_does_not_begin_tls_is_closed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bytes left and time left of drains, moves and recoveries. */
 #include "page/copies.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Node 1 leads and is drained, node 2 catches up, node 3 is being added. */
-static void each_replica_belongs_to_one_job(void **state)
+TEST(each_replica_belongs_to_one_job)
 {
     struct picture_node nodes[] = {
         {.id = 1, .view = {.state = CLUSTER_NODE_DRAINING, .draining = true}},
@@ -25,7 +24,6 @@ static void each_replica_belongs_to_one_job(void **state)
                               .node_count = 3,
                               .partitions = &partition,
                               .partition_count = 1};
-    (void)state;
     arena_init(&picture.arena, SIZE_MAX);
     const struct copy_job *jobs = copies_sum(&picture, false);
     assert_int_equal(jobs[COPY_DRAIN].bytes_left, 500);
@@ -47,9 +45,8 @@ static struct copy_progress progress_after(const float *last, size_t count)
     return copy_progress(&job, points);
 }
 
-static void the_time_left_follows_the_recent_speed(void **state)
+TEST(the_time_left_follows_the_recent_speed)
 {
-    (void)state;
     struct copy_progress progress =
         progress_after((float[]){20000, 9000, 8000, 7000, 6000, 5000}, 6);
     assert_in_range(progress.seconds_left, 49, 50);
@@ -61,13 +58,4 @@ static void the_time_left_follows_the_recent_speed(void **state)
                      COPY_STALLED);
     assert_int_equal(progress_after((float[]){2000, 3000, 4000, 5000}, 4).seconds_left,
                      COPY_STALLED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_replica_belongs_to_one_job),
-        cmocka_unit_test(the_time_left_follows_the_recent_speed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "page/history.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { NEWEST = HISTORY_POINTS - 1 };
 
@@ -25,11 +24,10 @@ static int64_t numbered(enum history_kind kind, int number)
     return history_key(kind, slice_from(&number, sizeof number));
 }
 
-static void an_hour_is_kept_and_then_freed(void **state)
+TEST(an_hour_is_kept_and_then_freed)
 {
     struct page_history *history = history_new();
     size_t empty = history_bytes(history);
-    (void)state;
     assert_true(point(history, HISTORY_BYTES, 0) < 0);
     history_put(history, HISTORY_BYTES, 123456789);
     history_put(history, HISTORY_RECORDS, 0);
@@ -44,11 +42,10 @@ static void an_hour_is_kept_and_then_freed(void **state)
     history_free(history);
 }
 
-static void a_missed_step_is_a_gap_and_a_gauge_repeats(void **state)
+TEST(a_missed_step_is_a_gap_and_a_gauge_repeats)
 {
     struct page_history *history = history_new();
     int64_t key = numbered(HISTORY_GROUP_LAG, 1);
-    (void)state;
     history_put(history, key, 7);
     history_close_step(history, 0, 0);
     history_close_step(history, 1, 1u << HISTORY_GROUP_LAG);
@@ -59,11 +56,10 @@ static void a_missed_step_is_a_gap_and_a_gauge_repeats(void **state)
     history_free(history);
 }
 
-static void many_names_fit_the_limit_and_the_largest_get_in(void **state)
+TEST(many_names_fit_the_limit_and_the_largest_get_in)
 {
     enum { MANY = 6000 };
     struct page_history *history = history_new();
-    (void)state;
     for (int step = 0; step < 2; step++) {
         for (enum history_kind kind = HISTORY_TOPIC_RECORDS; kind < HISTORY_KINDS; kind++) {
             for (int i = 0; i <= MANY; i++)
@@ -80,10 +76,9 @@ static void many_names_fit_the_limit_and_the_largest_get_in(void **state)
     history_free(history);
 }
 
-static void a_series_without_memory_is_unknown(void **state)
+TEST(a_series_without_memory_is_unknown)
 {
     struct page_history *history = history_new();
-    (void)state;
     memory_fault_arm(0);
     history_put(history, HISTORY_LAG, 5);
     memory_fault_arm(-1);
@@ -92,27 +87,14 @@ static void a_series_without_memory_is_unknown(void **state)
     history_free(history);
 }
 
-static void every_encoded_point_is_finite(void **state)
+TEST(every_encoded_point_is_finite)
 {
     uint8_t encoded[HISTORY_SERIES_BYTES] = {0};
     float points[HISTORY_POINTS];
-    (void)state;
     for (uint32_t bits = 0; bits <= UINT16_MAX; bits += 0x11) {
         encoded[0] = (uint8_t)(bits >> 8);
         encoded[1] = (uint8_t)bits;
         history_points(encoded, points);
         assert_true(points[0] >= -1 && points[0] < 1e19);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_hour_is_kept_and_then_freed),
-        cmocka_unit_test(a_missed_step_is_a_gap_and_a_gauge_repeats),
-        cmocka_unit_test(many_names_fit_the_limit_and_the_largest_get_in),
-        cmocka_unit_test(a_series_without_memory_is_unknown),
-        cmocka_unit_test(every_encoded_point_is_finite),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

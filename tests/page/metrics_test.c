@@ -3,8 +3,7 @@
 #include "page/metrics.h"
 
 #include "commit_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct text collect(struct broker_fixture *f)
 {
@@ -20,7 +19,9 @@ static void expect_line(const struct text *text, const char *line)
         fail_msg("there is no line %s", line);
 }
 
-static void a_partition_has_the_exporters_names(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_partition_has_the_exporters_names)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 1);
@@ -36,7 +37,7 @@ static void a_partition_has_the_exporters_names(void **state)
 }
 
 /* Otherwise a sum over all nodes would count it more than once. */
-static void another_nodes_partition_is_its_own(void **state)
+TEST(another_nodes_partition_is_its_own)
 {
     struct broker_fixture *f = *state;
     (void)fixture_replicated_topic(f, "orders");
@@ -47,7 +48,7 @@ static void another_nodes_partition_is_its_own(void **state)
     text_done(&text);
 }
 
-static void a_groups_lag_adds_up(void **state)
+TEST(a_groups_lag_adds_up)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 2);
@@ -65,7 +66,7 @@ static void a_groups_lag_adds_up(void **state)
     text_done(&text);
 }
 
-static void a_hostile_group_adds_no_sample(void **state)
+TEST(a_hostile_group_adds_no_sample)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 1);
@@ -77,7 +78,7 @@ static void a_hostile_group_adds_no_sample(void **state)
     text_done(&text);
 }
 
-static void a_request_of_a_client_is_timed(void **state)
+TEST(a_request_of_a_client_is_timed)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -89,16 +90,4 @@ static void a_request_of_a_client_is_timed(void **state)
     expect_line(&text, "topicfs_kafka_request_latency_seconds_count{request=\"other\"} 1\n");
     expect_line(&text, "topicfs_kafka_request_latency_seconds_count{request=\"produce\"} 0\n");
     text_done(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_partition_has_the_exporters_names),
-        WITH_BROKER(another_nodes_partition_is_its_own),
-        WITH_BROKER(a_groups_lag_adds_up),
-        WITH_BROKER(a_hostile_group_adds_no_sample),
-        WITH_BROKER(a_request_of_a_client_is_timed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Hostile names stay text. */
 #include "page/names.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define BYTES(text) slice_from(text, sizeof text - 1)
 
@@ -15,9 +14,8 @@ static void expect(void (*add)(struct text *, struct slice), struct slice name, 
     text_done(&text);
 }
 
-static void labels_end_where_they_should(void **state)
+TEST(labels_end_where_they_should)
 {
-    (void)state;
     expect(name_add_label, BYTES("plain-name_1.2"), "plain-name_1.2");
     expect(name_add_label, BYTES("a\"} 1\nb"), "a\\\"} 1\\\\x0ab");
     expect(name_add_label, BYTES("a\\nb"), "a\\\\nb");
@@ -25,18 +23,16 @@ static void labels_end_where_they_should(void **state)
     expect(name_add_label, SLICE_EMPTY, "");
 }
 
-static void tags_are_text(void **state)
+TEST(tags_are_text)
 {
-    (void)state;
     expect(name_add_html, BYTES("<script>alert('1' & \"2\")</script>"),
            "&lt;script&gt;alert(&#39;1&#39; &amp; &quot;2&quot;)&lt;/script&gt;");
     expect(name_add_html, BYTES("line\r\n"), "line\\x0d\\x0a");
 }
 
 /* Overlong forms, surrogates, what is cut off and what is too large are no characters. */
-static void only_utf8_passes(void **state)
+TEST(only_utf8_passes)
 {
-    (void)state;
     expect(name_add_html, BYTES("gr\xc3\xbc\xc3\x9f \xe2\x82\xac \xf0\x9f\x90\x9f"),
            "gr\xc3\xbc\xc3\x9f \xe2\x82\xac \xf0\x9f\x90\x9f");
     expect(name_add_html, BYTES("\xff"), "\\xff");
@@ -47,14 +43,4 @@ static void only_utf8_passes(void **state)
     expect(name_add_html, BYTES("\xe2\x82"), "\\xe2\\x82");
     expect(name_add_html, BYTES("\xc3<"), "\\xc3&lt;");
     expect(name_add_html, BYTES("\xc2\x85"), "\\xc2\\x85");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(labels_end_where_they_should),
-        cmocka_unit_test(tags_are_text),
-        cmocka_unit_test(only_utf8_passes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

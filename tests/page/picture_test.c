@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "commit_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { ALLOCATIONS_MAX = 1000 };
@@ -16,8 +16,10 @@ static void take(struct broker_fixture *f, struct picture *picture)
                      ERROR_NONE);
 }
 
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
 /* More than one piece, whose edges fall between topics and inside one. */
-static void every_partition_is_seen_once(void **state)
+TEST(every_partition_is_seen_once)
 {
     struct broker_fixture *f = *state;
     struct picture picture;
@@ -51,7 +53,7 @@ static const struct picture_partition *only(const struct picture *picture, const
     return NULL;
 }
 
-static void offsets_and_sizes_are_the_logs(void **state)
+TEST(offsets_and_sizes_are_the_logs)
 {
     struct broker_fixture *f = *state;
     struct picture picture;
@@ -69,7 +71,7 @@ static void offsets_and_sizes_are_the_logs(void **state)
     picture_done(&picture);
 }
 
-static void lag_is_what_is_left_to_read(void **state)
+TEST(lag_is_what_is_left_to_read)
 {
     struct broker_fixture *f = *state;
     struct picture picture;
@@ -87,7 +89,7 @@ static void lag_is_what_is_left_to_read(void **state)
     picture_done(&picture);
 }
 
-static void a_node_that_stops_is_left_alone(void **state)
+TEST(a_node_that_stops_is_left_alone)
 {
     struct broker_fixture *f = *state;
     struct picture picture;
@@ -99,7 +101,7 @@ static void a_node_that_stops_is_left_alone(void **state)
     f->broker.stopping = false;
 }
 
-static void without_memory_there_is_no_half_picture(void **state)
+TEST(without_memory_there_is_no_half_picture)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 2);
@@ -117,16 +119,4 @@ static void without_memory_there_is_no_half_picture(void **state)
             return;
     }
     fail_msg("it never had enough");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(every_partition_is_seen_once),
-        WITH_BROKER(offsets_and_sizes_are_the_logs),
-        WITH_BROKER(lag_is_what_is_left_to_read),
-        WITH_BROKER(a_node_that_stops_is_left_alone),
-        WITH_BROKER(without_memory_there_is_no_half_picture),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

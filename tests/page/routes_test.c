@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "commit_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static struct http_response get(struct page_site *site, const char *address)
@@ -46,7 +46,9 @@ static bool says(struct broker_fixture *f, const char *address, int status, cons
     return is_said;
 }
 
-static void a_partition_without_a_commit_is_lag(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(a_partition_without_a_commit_is_lag)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 2);
@@ -60,7 +62,7 @@ static void a_partition_without_a_commit_is_lag(void **state)
         says(f, "/group?name=billing", 200, "orders/1|–|no commit|30|30|\norders/0|–|65|70|5|"));
 }
 
-static void tables_are_filtered_sorted_and_paged(void **state)
+TEST(tables_are_filtered_sorted_and_paged)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 60);
@@ -77,7 +79,7 @@ static void tables_are_filtered_sorted_and_paged(void **state)
     assert_true(says(f, "/topic?name=orders&page=-1&sort=%00", 200, "1–50 of 60"));
 }
 
-static void the_users_topics_come_first(void **state)
+TEST(the_users_topics_come_first)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 1);
@@ -86,7 +88,7 @@ static void the_users_topics_come_first(void **state)
     assert_true(says(f, "/node?id=1&sort=behind", 200, "Size\norders/0"));
 }
 
-static void advice_needs_no_mount(void **state)
+TEST(advice_needs_no_mount)
 {
     struct broker_fixture *f = *state;
     fixture_add_node(f, 2);
@@ -97,7 +99,7 @@ static void advice_needs_no_mount(void **state)
     assert_false(says(f, "/", 200, "echo "));
 }
 
-static void a_cut_list_of_faults_says_so(void **state)
+TEST(a_cut_list_of_faults_says_so)
 {
     struct broker_fixture *f = *state;
     for (int32_t id = 2; id <= 9; id++) {
@@ -110,7 +112,7 @@ static void a_cut_list_of_faults_says_so(void **state)
     assert_false(says(f, "/?faults=all", 200, "Show 2 more"));
 }
 
-static void a_missing_name_is_not_found(void **state)
+TEST(a_missing_name_is_not_found)
 {
     struct broker_fixture *f = *state;
     assert_true(says(f, "/", 200, "There is no topic yet"));
@@ -120,7 +122,7 @@ static void a_missing_name_is_not_found(void **state)
     assert_true(says(f, "/node?id=01", 404, "No such node"));
 }
 
-static void without_memory_there_is_no_half_page(void **state)
+TEST(without_memory_there_is_no_half_page)
 {
     static const char *const addresses[] = {
         "/", "/topics", "/groups", "/topic?name=orders", "/group?name=billing", "/node?id=1"};
@@ -143,7 +145,7 @@ static void without_memory_there_is_no_half_page(void **state)
     page_site_close(site);
 }
 
-static void a_scraper_may_leave_series_out(void **state)
+TEST(a_scraper_may_leave_series_out)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 2);
@@ -157,19 +159,4 @@ static void a_scraper_may_leave_series_out(void **state)
     assert_false(says(f, "/metrics?without=partitions,groups", 200, "billing"));
     assert_true(says(f, "/metrics?without=groups", 200, "\"classic\",state=\"Empty\"} 1"));
     assert_true(says(f, "/metrics?without=groups,partition", 400, "without= takes"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_partition_without_a_commit_is_lag),
-        WITH_BROKER(tables_are_filtered_sorted_and_paged),
-        WITH_BROKER(the_users_topics_come_first),
-        WITH_BROKER(a_scraper_may_leave_series_out),
-        WITH_BROKER(advice_needs_no_mount),
-        WITH_BROKER(a_cut_list_of_faults_says_so),
-        WITH_BROKER(a_missing_name_is_not_found),
-        WITH_BROKER(without_memory_there_is_no_half_page),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,7 @@
 #include "commit_fixture.h"
 #include "handle/produce_fixture.h"
 #include "page/trends.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static bool never(void *context)
 {
@@ -26,7 +25,9 @@ static void assert_last(struct broker_fixture *f, int64_t key, double expected)
     assert_float_equal(history_last(f->broker.history, key), expected, expected / 20);
 }
 
-static void traffic_lag_and_latency_are_recorded(void **state)
+FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+TEST(traffic_lag_and_latency_are_recorded)
 {
     struct broker_fixture *f = *state;
     struct sampler *sampler;
@@ -57,7 +58,7 @@ static void traffic_lag_and_latency_are_recorded(void **state)
     assert_null(f->broker.history);
 }
 
-static void a_record_that_is_committed_after_the_step_counts_as_lag(void **state)
+TEST(a_record_that_is_committed_after_the_step_counts_as_lag)
 {
     struct broker_fixture *f = *state;
     struct sampler *sampler;
@@ -86,7 +87,7 @@ static void a_record_that_is_committed_after_the_step_counts_as_lag(void **state
 }
 
 /* A picture needs memory, so a step without an allocation has taken none. */
-static void an_idle_node_takes_no_picture(void **state)
+TEST(an_idle_node_takes_no_picture)
 {
     struct broker_fixture *f = *state;
     struct sampler *sampler;
@@ -124,7 +125,7 @@ static void assert_trend(struct broker_fixture *f, int64_t key, const char *expe
     picture_done(&picture);
 }
 
-static void the_time_in_which_a_lost_node_was_up_has_a_lower_bound(void **state)
+TEST(the_time_in_which_a_lost_node_was_up_has_a_lower_bound)
 {
     struct broker_fixture *f = *state;
     struct sampler *sampler;
@@ -145,7 +146,7 @@ static void the_time_in_which_a_lost_node_was_up_has_a_lower_bound(void **state)
     sampler_close(sampler);
 }
 
-static void the_lag_is_a_lower_bound_while_groups_have_no_coordinator(void **state)
+TEST(the_lag_is_a_lower_bound_while_groups_have_no_coordinator)
 {
     struct broker_fixture *f = *state;
     struct sampler *sampler;
@@ -163,16 +164,4 @@ static void the_lag_is_a_lower_bound_while_groups_have_no_coordinator(void **sta
     assert_trend(f, HISTORY_LAG, "-1 -1 -1 0+");
     assert_trend(f, HISTORY_RECORDS, "-1 -1 -1 0");
     sampler_close(sampler);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_BROKER(traffic_lag_and_latency_are_recorded),
-        WITH_BROKER(a_record_that_is_committed_after_the_step_counts_as_lag),
-        WITH_BROKER(the_time_in_which_a_lost_node_was_up_has_a_lower_bound),
-        WITH_BROKER(the_lag_is_a_lower_bound_while_groups_have_no_coordinator),
-        WITH_BROKER(an_idle_node_takes_no_picture),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,12 @@
 /* Who is answered when, and with what. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
 
 /* acks=0 asks for nothing: it is answered before any sync. */
-static void acks_0_is_answered_without_a_sync(void **state)
+TEST(acks_0_is_answered_without_a_sync)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -25,7 +26,7 @@ static void acks_0_is_answered_without_a_sync(void **state)
 }
 
 /* With durability fsync acks=1 and -1 wait for stable storage. */
-static void fsync_durability_answers_after_the_sync(void **state)
+TEST(fsync_durability_answers_after_the_sync)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -50,7 +51,7 @@ static void fsync_durability_answers_after_the_sync(void **state)
 }
 
 /* With durability replicated a cluster of one commits at once (Kafka's meaning). */
-static void replicated_durability_answers_at_once(void **state)
+TEST(replicated_durability_answers_at_once)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -67,7 +68,7 @@ static void replicated_durability_answers_at_once(void **state)
 }
 
 /* A record that is not synced in time may still become committed. */
-static void an_append_times_out_and_is_committed_later(void **state)
+TEST(an_append_times_out_and_is_committed_later)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -87,7 +88,7 @@ static void an_append_times_out_and_is_committed_later(void **state)
 }
 
 /* An interrupted writer is let go once, also when its answer is on the way. */
-static void a_cancelled_append_is_answered_once(void **state)
+TEST(a_cancelled_append_is_answered_once)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -105,7 +106,7 @@ static void a_cancelled_append_is_answered_once(void **state)
 }
 
 /* A batch sent twice is in the log once, and both answers name its offset. */
-static void a_repeated_batch_is_answered_with_its_first_offset(void **state)
+TEST(a_repeated_batch_is_answered_with_its_first_offset)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -126,7 +127,7 @@ static void a_repeated_batch_is_answered_with_its_first_offset(void **state)
 }
 
 /* What is missing between two batches is not skipped. */
-static void a_sequence_gap_is_refused(void **state)
+TEST(a_sequence_gap_is_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -143,7 +144,7 @@ static void a_sequence_gap_is_refused(void **state)
 }
 
 /* A follower takes no records. */
-static void a_follower_refuses(void **state)
+TEST(a_follower_refuses)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -162,7 +163,7 @@ static void a_follower_refuses(void **state)
 }
 
 /* A full disk refuses writes and heals without a restart; reads go on meanwhile. */
-static void a_full_disk_heals(void **state)
+TEST(a_full_disk_heals)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -190,7 +191,7 @@ static void a_full_disk_heals(void **state)
 
 /* The producer looks for the next leader where another replica can take over, and is told of the
  * disk where none can. */
-static void a_node_without_room_sends_producers_on(void **state)
+TEST(a_node_without_room_sends_producers_on)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -207,23 +208,4 @@ static void a_node_without_room_sends_producers_on(void **state)
     fixture_append_done(&append);
     partition_table_full(f->table, false);
     assert_int_equal(fixture_append_one(f, partition), 0);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_node_without_room_sends_producers_on),
-        TEST(acks_0_is_answered_without_a_sync),
-        TEST(fsync_durability_answers_after_the_sync),
-        TEST(replicated_durability_answers_at_once),
-        TEST(an_append_times_out_and_is_committed_later),
-        TEST(a_cancelled_append_is_answered_once),
-        TEST(a_repeated_batch_is_answered_with_its_first_offset),
-        TEST(a_sequence_gap_is_refused),
-        TEST(a_follower_refuses),
-        TEST(a_full_disk_heals),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

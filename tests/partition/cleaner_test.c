@@ -2,8 +2,8 @@
 /* Compaction when its time comes: which log, how far, and what happens when it is in the way. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { BACKOFF_MS = 15000, RECORDS = 60 };
@@ -33,7 +33,9 @@ static int64_t size_of(struct partition *partition)
     return log_size_bytes(log);
 }
 
-static void a_dirty_log_is_compacted(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(a_dirty_log_is_compacted)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = compacted_assign(f, "state", 1);
@@ -64,7 +66,7 @@ static void a_dirty_log_is_compacted(void **state)
 }
 
 /* The stop comes between any two events of a cleaning: it ends soon and leaves a whole log. */
-static void a_stop_does_not_wait_for_a_cleaning(void **state)
+TEST(a_stop_does_not_wait_for_a_cleaning)
 {
     struct partition_fixture *f = *state;
     for (int events = 0; events < 12; events++) {
@@ -83,7 +85,7 @@ static void a_stop_does_not_wait_for_a_cleaning(void **state)
 }
 
 /* So does a deletion, also when a topic of the same name follows at once. */
-static void a_deleted_log_is_left_alone(void **state)
+TEST(a_deleted_log_is_left_alone)
 {
     struct partition_fixture *f = *state;
     for (uint8_t events = 0; events < 12; events++) {
@@ -107,7 +109,7 @@ static void a_deleted_log_is_left_alone(void **state)
 }
 
 /* A cleaning that fails is reported, harms nothing, and comes again later. */
-static void a_failed_cleaning_is_tried_again(void **state)
+TEST(a_failed_cleaning_is_tried_again)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = compacted_assign(f, "state", 1);
@@ -128,7 +130,7 @@ static void a_failed_cleaning_is_tried_again(void **state)
 }
 
 /* The disk is full for one call, or from that call on until room is made. */
-static void a_shortage_during_a_cleaning_needs_no_restart(void **state)
+TEST(a_shortage_during_a_cleaning_needs_no_restart)
 {
     struct partition_fixture *f = *state;
     struct simulated_fault fault = {.operations = SIMULATED_RENAME | SIMULATED_REMOVE,
@@ -157,21 +159,4 @@ static void a_shortage_during_a_cleaning_needs_no_restart(void **state)
         assert_int_equal(fixture_append_one(f, partition), 12);
         assert_true(met > 0 || round > 10);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_shortage_during_a_cleaning_needs_no_restart,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_dirty_log_is_compacted, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_stop_does_not_wait_for_a_cleaning,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_deleted_log_is_left_alone, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_failed_cleaning_is_tried_again, partition_fixture_setup,
-                                        partition_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

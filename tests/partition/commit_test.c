@@ -2,13 +2,14 @@
 /* Group commit, and the end of it: a sync that fails. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { PRODUCERS = 64 };
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Whoever arrives while a sync runs shares the next one: 64 producers, two flushes at most. */
-static void appends_that_arrive_together_share_a_sync(void **state)
+TEST(appends_that_arrive_together_share_a_sync)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -30,7 +31,7 @@ static void appends_that_arrive_together_share_a_sync(void **state)
 }
 
 /* After a failed sync nobody is told yes, no sync is tried again, and reads go on. */
-static void a_failed_sync_is_final_and_reads_go_on(void **state)
+TEST(a_failed_sync_is_final_and_reads_go_on)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -63,7 +64,7 @@ static void a_failed_sync_is_final_and_reads_go_on(void **state)
 }
 
 /* What was acknowledged before the sync failed is there after a power cut. */
-static void a_failed_sync_is_no_clean_stop(void **state)
+TEST(a_failed_sync_is_no_clean_stop)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -86,7 +87,7 @@ static void a_failed_sync_is_no_clean_stop(void **state)
 }
 
 /* A laxer durability lets go of those that wait. */
-static void a_change_to_replicated_commits_what_waits(void **state)
+TEST(a_change_to_replicated_commits_what_waits)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -102,17 +103,4 @@ static void a_change_to_replicated_commits_what_waits(void **state)
     assert_int_equal(append.append.error, ERROR_NONE);
     fixture_append_done(&append);
     fixture_run(f);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(appends_that_arrive_together_share_a_sync),
-        TEST(a_failed_sync_is_final_and_reads_go_on),
-        TEST(a_failed_sync_is_no_clean_stop),
-        TEST(a_change_to_replicated_commits_what_waits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,7 @@
 #include "partition/repair/condition.h"
 #include "partition/step_back.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* ---- the leader ---- */
 
@@ -27,7 +26,9 @@ static void end_comparison(struct partition_fixture *f, const char *isr)
     fixture_isr_ended(f, ERROR_NONE);
 }
 
-static void the_leader_serves_once_every_replica_has_compared(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(the_leader_serves_once_every_replica_has_compared)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_comparing(f);
@@ -61,14 +62,14 @@ static void expect_wait(struct partition_fixture *f, int64_t least_ms, int64_t m
     end_comparison(f, "01");
 }
 
-static void a_replica_that_is_away_gets_two_seconds(void **state)
+TEST(a_replica_that_is_away_gets_two_seconds)
 {
     struct partition_fixture *f = *state;
     f->quorum.may_not_join[2] = true;
     expect_wait(f, 2000, 2200);
 }
 
-static void a_replica_behind_a_bad_link_gets_two_seconds(void **state)
+TEST(a_replica_behind_a_bad_link_gets_two_seconds)
 {
     struct partition_fixture *f = *state;
     struct step_back cut = {.nodes = {2}, .node_count = 1, .for_links = 1};
@@ -76,7 +77,7 @@ static void a_replica_behind_a_bad_link_gets_two_seconds(void **state)
     expect_wait(f, 2000, 2200);
 }
 
-static void a_replica_that_is_up_gets_ten_seconds(void **state)
+TEST(a_replica_that_is_up_gets_ten_seconds)
 {
     struct partition_fixture *f = *state;
     struct step_back slow_disk = {.nodes = {2}, .node_count = 1};
@@ -84,7 +85,7 @@ static void a_replica_that_is_up_gets_ten_seconds(void **state)
     expect_wait(f, 10000, 10200);
 }
 
-static void a_removed_node_is_not_waited_for(void **state)
+TEST(a_removed_node_is_not_waited_for)
 {
     struct partition_fixture *f = *state;
     f->quorum.epochs[2] = -1;
@@ -149,9 +150,8 @@ static void expect_outcome(struct partition_assignment assignment,
 }
 
 /* Divergences are {epoch, its end, the end of the leader's log}. */
-static void a_follower_claims_only_with_a_better_log(void **state)
+TEST_WITH(a_follower_claims_only_with_a_better_log, NULL, NULL)
 {
-    (void)state;
     struct partition_assignment comparing = following(true, 5);
     /* The leader's log is a prefix of ours. */
     expect_outcome(comparing, (struct partition_divergence){3, 4, 4}, CLAIMS);
@@ -196,25 +196,25 @@ static enum error cede_and_compare(struct partition_fixture *f, int32_t epoch,
     return error;
 }
 
-static void a_leader_that_has_left_for_a_bad_link_claims_no_uncommitted_records(void **state)
+TEST(a_leader_that_has_left_for_a_bad_link_claims_no_uncommitted_records)
 {
     assert_int_equal(cede_and_compare(*state, 5, (struct partition_divergence){3, 4, 4}),
                      ERROR_NONE);
 }
 
-static void it_claims_committed_records(void **state)
+TEST(it_claims_committed_records)
 {
     assert_int_equal(cede_and_compare(*state, 5, (struct partition_divergence){1, 2, 2}),
                      ERROR_LEADER_NOT_AVAILABLE);
 }
 
-static void it_claims_records_that_a_leader_in_between_may_have_committed(void **state)
+TEST(it_claims_records_that_a_leader_in_between_may_have_committed)
 {
     assert_int_equal(cede_and_compare(*state, 6, (struct partition_divergence){3, 4, 4}),
                      ERROR_LEADER_NOT_AVAILABLE);
 }
 
-static void a_better_log_on_a_failing_disk_is_not_cut(void **state)
+TEST(a_better_log_on_a_failing_disk_is_not_cut)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = follower_with_tail(f, following(true, 5));
@@ -225,9 +225,8 @@ static void a_better_log_on_a_failing_disk_is_not_cut(void **state)
     assert_int_equal(fixture_end(partition), 6);
 }
 
-static void a_late_follower_keeps_what_may_have_been_acknowledged(void **state)
+TEST_WITH(a_late_follower_keeps_what_may_have_been_acknowledged, NULL, NULL)
 {
-    (void)state;
     struct partition_divergence above = {3, 4, 4};
     struct partition_divergence below = {1, 2, 2};
     expect_outcome(following(false, 0), below, SETS_ASIDE);
@@ -250,7 +249,7 @@ static struct partition *cut_sealed_tail(struct partition_fixture *f, bool is_el
     return partition;
 }
 
-static void a_compacted_log_is_emptied_if_a_doubted_cut_reaches_a_sealed_segment(void **state)
+TEST(a_compacted_log_is_emptied_if_a_doubted_cut_reaches_a_sealed_segment)
 {
     assert_int_equal(fixture_end(cut_sealed_tail(*state, false, ERROR_NONE)), 0);
 }
@@ -260,7 +259,7 @@ static bool yields(void *context)
     return ((struct partition_fixture *)context)->quorum.yielding;
 }
 
-static void an_eligible_replica_gives_up_its_place_before_its_log(void **state)
+TEST(an_eligible_replica_gives_up_its_place_before_its_log)
 {
     struct partition_fixture *f = *state;
     f->quorum.may_yield = true;
@@ -270,7 +269,7 @@ static void an_eligible_replica_gives_up_its_place_before_its_log(void **state)
     fixture_isr_ended(f, ERROR_INELIGIBLE_REPLICA);
 }
 
-static void records_that_cannot_be_copied_are_not_cut(void **state)
+TEST(records_that_cannot_be_copied_are_not_cut)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = follower_with_tail(f, following(false, 5));
@@ -287,7 +286,7 @@ static void records_that_cannot_be_copied_are_not_cut(void **state)
     assert_string_equal(f->reported, "set_aside_failed orders-0;records_set_aside orders-0;");
 }
 
-static void a_replica_that_moves_away_uncompared_is_set_aside(void **state)
+TEST(a_replica_that_moves_away_uncompared_is_set_aside)
 {
     struct partition_fixture *f = *state;
     partition_retire(follower_with_tail(f, following(false, 5)), 5);
@@ -296,7 +295,7 @@ static void a_replica_that_moves_away_uncompared_is_set_aside(void **state)
     assert_string_equal(f->reported, "records_set_aside orders-0;");
 }
 
-static void a_replica_that_has_compared_is_deleted(void **state)
+TEST(a_replica_that_has_compared_is_deleted)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = follower_with_tail(f, following(false, 5));
@@ -304,30 +303,4 @@ static void a_replica_that_has_compared_is_deleted(void **state)
     partition_retire(partition, 5);
     fixture_run(f);
     assert_false(any_set_aside(f));
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_leader_serves_once_every_replica_has_compared),
-        TEST(a_replica_that_is_away_gets_two_seconds),
-        TEST(a_replica_behind_a_bad_link_gets_two_seconds),
-        TEST(a_replica_that_is_up_gets_ten_seconds),
-        TEST(a_removed_node_is_not_waited_for),
-        TEST(a_leader_that_has_left_for_a_bad_link_claims_no_uncommitted_records),
-        TEST(it_claims_committed_records),
-        TEST(it_claims_records_that_a_leader_in_between_may_have_committed),
-        TEST(a_better_log_on_a_failing_disk_is_not_cut),
-        cmocka_unit_test(a_follower_claims_only_with_a_better_log),
-        cmocka_unit_test(a_late_follower_keeps_what_may_have_been_acknowledged),
-        TEST(a_compacted_log_is_emptied_if_a_doubted_cut_reaches_a_sealed_segment),
-        TEST(an_eligible_replica_gives_up_its_place_before_its_log),
-        TEST(records_that_cannot_be_copied_are_not_cut),
-        TEST(a_replica_that_moves_away_uncompared_is_set_aside),
-        TEST(a_replica_that_has_compared_is_deleted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

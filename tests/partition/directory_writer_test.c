@@ -3,8 +3,7 @@
 #include "partition_fixture.h"
 
 #include "partition/replica.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static bool is_there(struct partition_fixture *f)
 {
@@ -33,7 +32,9 @@ static struct partition *checkpointed(struct partition_fixture *f)
     return partition;
 }
 
-static void offsets_never_outlive_their_directory(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(offsets_never_outlive_their_directory)
 {
     struct partition_fixture *f = *state;
     partition_remove(checkpointed(f));
@@ -44,7 +45,7 @@ static void offsets_never_outlive_their_directory(void **state)
     assert_false(is_there(f));
 }
 
-static void a_deletion_goes_on_when_its_checkpoint_fails(void **state)
+TEST(a_deletion_goes_on_when_its_checkpoint_fails)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = checkpointed(f);
@@ -63,7 +64,7 @@ static void stored(struct checkpoint_wait *wait, enum error error)
     wait->done = NULL;
 }
 
-static void a_round_under_way_does_not_count_for_a_later_note(void **state)
+TEST(a_round_under_way_does_not_count_for_a_later_note)
 {
     struct partition_fixture *f = *state;
     struct checkpoint_wait wait;
@@ -75,17 +76,4 @@ static void a_round_under_way_does_not_count_for_a_later_note(void **state)
     while (wait.done != NULL)
         assert_true(simulated_executor_step(f->events));
     assert_int_equal(stored_point(f), 7);
-}
-
-#define CASE(test)                                                                                 \
-    cmocka_unit_test_setup_teardown(test, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(offsets_never_outlive_their_directory),
-        CASE(a_deletion_goes_on_when_its_checkpoint_fails),
-        CASE(a_round_under_way_does_not_count_for_a_later_note),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

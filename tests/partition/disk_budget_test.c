@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The budget on a model of a disk with one queue, in virtual time. */
 #include "partition/disk_budget.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { SECOND_US = 1000000, READERS_BYTES = 4 << 20 };
 
@@ -60,9 +59,8 @@ static struct outcome run(struct model *model, int64_t for_us)
     return outcome;
 }
 
-static void readers_that_came_first_delay_only_one_sync(void **state)
+TEST(readers_that_came_first_delay_only_one_sync)
 {
-    (void)state;
     const int64_t disks[][2] = {{1000, 131}, {1000, 1000}, {10000, 131}};
     for (size_t i = 0; i < sizeof disks / sizeof *disks; i++) {
         struct model model = model_of(disks[i][0], disks[i][1]);
@@ -72,9 +70,8 @@ static void readers_that_came_first_delay_only_one_sync(void **state)
     }
 }
 
-static void readers_that_come_later_delay_none(void **state)
+TEST(readers_that_come_later_delay_none)
 {
-    (void)state;
     struct model model = model_of(1000, 131);
     model.wanted_bytes = 0;
     (void)run(&model, SECOND_US);
@@ -82,9 +79,8 @@ static void readers_that_come_later_delay_none(void **state)
     assert_int_equal(run(&model, SECOND_US).slow_syncs, 0);
 }
 
-static void a_fast_disk_has_no_limit_until_it_slows_down(void **state)
+TEST(a_fast_disk_has_no_limit_until_it_slows_down)
 {
-    (void)state;
     struct model model = model_of(100, 4000);
     (void)run(&model, SECOND_US / 4);
     model.stall_every = 200;
@@ -94,9 +90,8 @@ static void a_fast_disk_has_no_limit_until_it_slows_down(void **state)
     assert_in_range(run(&model, 10LL * SECOND_US).slow_syncs, 1, 20);
 }
 
-static void the_base_follows_the_load_of_the_producers(void **state)
+TEST(the_base_follows_the_load_of_the_producers)
 {
-    (void)state;
     struct model model = model_of(1000, 131);
     (void)run(&model, SECOND_US);
     model.sync_bytes = 1 << 20;
@@ -106,9 +101,8 @@ static void the_base_follows_the_load_of_the_producers(void **state)
     assert_int_equal(run(&model, 10LL * SECOND_US).slow_syncs, 0);
 }
 
-static void the_limit_lapses_when_the_syncs_end(void **state)
+TEST(the_limit_lapses_when_the_syncs_end)
 {
-    (void)state;
     struct model model = model_of(1000, 131);
     (void)run(&model, SECOND_US);
     assert_int_not_equal(disk_budget_limit(&model.budget, model.now_us + SECOND_US / 2), 0);
@@ -117,9 +111,8 @@ static void the_limit_lapses_when_the_syncs_end(void **state)
     assert_int_equal(disk_budget_limit(&model.budget, model.now_us + SECOND_US / 10), 0);
 }
 
-static void copies_pause_only_while_they_slow_the_syncs(void **state)
+TEST(copies_pause_only_while_they_slow_the_syncs)
 {
-    (void)state;
     struct model model = model_of(1000, 131);
     model.wanted_bytes = 0;
     (void)run(&model, SECOND_US);
@@ -137,17 +130,4 @@ static void copies_pause_only_while_they_slow_the_syncs(void **state)
         (void)run(&model, SECOND_US);
     }
     assert_int_equal(disk_budget_take_pause_ms(&model.budget), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(readers_that_came_first_delay_only_one_sync),
-        cmocka_unit_test(readers_that_come_later_delay_none),
-        cmocka_unit_test(a_fast_disk_has_no_limit_until_it_slows_down),
-        cmocka_unit_test(the_base_follows_the_load_of_the_producers),
-        cmocka_unit_test(the_limit_lapses_when_the_syncs_end),
-        cmocka_unit_test(copies_pause_only_while_they_slow_the_syncs),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A flush beside producers goes in pieces, and anything may happen between two of them. */
 #include "journal_load.h"
+#include "tests/test.h"
 
 enum { PARTITIONS = 3, ROUNDS = 4, RECORDS = 1000, END = ROUNDS + RECORDS };
 
@@ -30,7 +31,9 @@ static void flush_wait(struct partition_fixture *f)
         assert_true(simulated_executor_step(f->events));
 }
 
-static void a_flush_pauses_between_pieces(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(a_flush_pauses_between_pieces)
 {
     struct partition_fixture *f = *state;
     flush_prepare(f);
@@ -43,7 +46,7 @@ static void a_flush_pauses_between_pieces(void **state)
         assert_false(is_pinning(load_partition(f, i)));
 }
 
-static void a_sync_in_place_does_not_wait_for_the_flush(void **state)
+TEST(a_sync_in_place_does_not_wait_for_the_flush)
 {
     struct partition_fixture *f = *state;
     flush_prepare(f);
@@ -57,7 +60,7 @@ static void a_sync_in_place_does_not_wait_for_the_flush(void **state)
     assert_true(f->table->flush.under_way);
 }
 
-static void the_power_may_go_at_any_event_of_a_flush(void **state)
+TEST(the_power_may_go_at_any_event_of_a_flush)
 {
     bool has_ended = false;
     for (int events = 0; !has_ended; events++) {
@@ -73,7 +76,7 @@ static void the_power_may_go_at_any_event_of_a_flush(void **state)
 }
 
 /* The kernel would call the next sync a success. */
-static void a_failed_write_back_fails_the_log_and_keeps_its_pin(void **state)
+TEST(a_failed_write_back_fails_the_log_and_keeps_its_pin)
 {
     struct partition_fixture *f = *state;
     flush_prepare(f);
@@ -86,23 +89,11 @@ static void a_failed_write_back_fails_the_log_and_keeps_its_pin(void **state)
 }
 
 /* No time passes, so no pause ever ends. */
-static void a_flush_hurries_as_the_journal_fills(void **state)
+TEST(a_flush_hurries_as_the_journal_fills)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, PARTITIONS, 2 * LOAD_RECORDS_PER_TURN);
     uint64_t before = partition_table_sync_figures(f->table).in_place_bytes;
     load_rounds(f, PARTITIONS, 4 * LOAD_RECORDS_PER_TURN);
     assert_int_equal(partition_table_sync_figures(f->table).in_place_bytes, before);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(a_flush_pauses_between_pieces),
-        LOAD_TEST(a_sync_in_place_does_not_wait_for_the_flush),
-        LOAD_TEST(the_power_may_go_at_any_event_of_a_flush),
-        LOAD_TEST(a_failed_write_back_fails_the_log_and_keeps_its_pin),
-        LOAD_TEST(a_flush_hurries_as_the_journal_fills),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* The commit rule over several replicas: whose vote counts, when the high watermark rests, and who
  * is answered with what. */
 #include "partition_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct partition *lead(struct partition_fixture *f, const char *isr)
 {
@@ -11,8 +10,10 @@ static struct partition *lead(struct partition_fixture *f, const char *isr)
     return fixture_take(f, &assignment);
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* With durability fsync a follower's vote is what it synced, and every member has to give it. */
-static void the_high_watermark_is_the_lowest_synced_vote_of_the_isr(void **state)
+TEST(the_high_watermark_is_the_lowest_synced_vote_of_the_isr)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -36,7 +37,7 @@ static void the_high_watermark_is_the_lowest_synced_vote_of_the_isr(void **state
 }
 
 /* With durability replicated the end of its log is enough (Kafka's meaning). */
-static void replicated_durability_counts_ends_instead_of_syncs(void **state)
+TEST(replicated_durability_counts_ends_instead_of_syncs)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -54,7 +55,7 @@ static void replicated_durability_counts_ends_instead_of_syncs(void **state)
 }
 
 /* A slow follower in the ISR holds acks=all up, not acks=1, and is not waited for outside it. */
-static void a_slow_follower_holds_up_only_acks_all_and_only_in_the_isr(void **state)
+TEST(a_slow_follower_holds_up_only_acks_all_and_only_in_the_isr)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -77,7 +78,7 @@ static void a_slow_follower_holds_up_only_acks_all_and_only_in_the_isr(void **st
 
 /* Belief 6: below min.insync.replicas nothing is committed, and acks=all is refused before it is
  * written; acks=1 is written and waits in the log. */
-static void too_small_an_isr_refuses_acks_all_and_commits_nothing(void **state)
+TEST(too_small_an_isr_refuses_acks_all_and_commits_nothing)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 2;
@@ -96,7 +97,7 @@ static void too_small_an_isr_refuses_acks_all_and_commits_nothing(void **state)
 }
 
 /* The only replica of a topic moves: it takes records while they are copied. */
-static void replicas_on_their_way_are_not_asked_for(void **state)
+TEST(replicas_on_their_way_are_not_asked_for)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 2;
@@ -111,7 +112,7 @@ static void replicas_on_their_way_are_not_asked_for(void **state)
 
 /* min.insync.replicas beyond the number of replicas is the number of replicas (Kafka:
  * effectiveMinIsr). */
-static void min_insync_is_at_most_the_number_of_replicas(void **state)
+TEST(min_insync_is_at_most_the_number_of_replicas)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 5;
@@ -124,7 +125,7 @@ static void min_insync_is_at_most_the_number_of_replicas(void **state)
 
 /* Written, but the ISR shrank below min.insync.replicas while it waited: the outcome is unknown,
  * and the error says so at the timeout. */
-static void an_isr_that_shrinks_after_the_append_is_told_at_the_timeout(void **state)
+TEST(an_isr_that_shrinks_after_the_append_is_told_at_the_timeout)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 2;
@@ -144,7 +145,7 @@ static void an_isr_that_shrinks_after_the_append_is_told_at_the_timeout(void **s
 }
 
 /* With enough replicas it is a plain timeout. */
-static void a_follower_that_never_answers_is_a_timeout(void **state)
+TEST(a_follower_that_never_answers_is_a_timeout)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -159,7 +160,7 @@ static void a_follower_that_never_answers_is_a_timeout(void **state)
 
 /* Belief 5: one that is proposed counts before the quorum has answered, one that is to leave until
  * the quorum has. */
-static void the_maximal_isr_counts_while_a_change_is_under_way(void **state)
+TEST(the_maximal_isr_counts_while_a_change_is_under_way)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -187,7 +188,7 @@ static void the_maximal_isr_counts_while_a_change_is_under_way(void **state)
 
 /* A refusal that is certain frees the high watermark of the refused one; an unknown outcome does
  * not: it may still be applied. */
-static void an_unknown_outcome_keeps_the_proposed_member_counted(void **state)
+TEST(an_unknown_outcome_keeps_the_proposed_member_counted)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -215,7 +216,7 @@ static void an_unknown_outcome_keeps_the_proposed_member_counted(void **state)
 }
 
 /* What a node reported before it registered anew is forgotten: it may have lost it (KIP-903). */
-static void votes_of_an_earlier_life_do_not_count(void **state)
+TEST(votes_of_an_earlier_life_do_not_count)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -241,7 +242,7 @@ static void votes_of_an_earlier_life_do_not_count(void **state)
 }
 
 /* Invariant 16: a leader without its lease answers nobody; with it again what waited goes on. */
-static void without_the_lease_nothing_is_acknowledged(void **state)
+TEST(without_the_lease_nothing_is_acknowledged)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -276,7 +277,7 @@ static bool clock_says(struct partition_lease *lease)
 }
 
 /* A process that was paused: its clock knows before any timer has told. */
-static void a_lease_that_lapsed_unnoticed_is_none(void **state)
+TEST(a_lease_that_lapsed_unnoticed_is_none)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -300,7 +301,7 @@ static void view_note(void *context, const struct partition_replica_view *view)
 }
 
 /* What the leader knows of each replica, itself included, in one look. */
-static void the_leader_tells_what_each_replica_has(void **state)
+TEST(the_leader_tells_what_each_replica_has)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -321,28 +322,4 @@ static void the_leader_tells_what_each_replica_has(void **state)
     assert_int_equal(views[2].lag, -1);
     assert_false(views[2].in_isr);
     fixture_append_done(&append);
-}
-
-#define FOLLOWERS_TEST(name)                                                                       \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FOLLOWERS_TEST(the_high_watermark_is_the_lowest_synced_vote_of_the_isr),
-        FOLLOWERS_TEST(replicated_durability_counts_ends_instead_of_syncs),
-        FOLLOWERS_TEST(a_slow_follower_holds_up_only_acks_all_and_only_in_the_isr),
-        FOLLOWERS_TEST(too_small_an_isr_refuses_acks_all_and_commits_nothing),
-        FOLLOWERS_TEST(replicas_on_their_way_are_not_asked_for),
-        FOLLOWERS_TEST(min_insync_is_at_most_the_number_of_replicas),
-        FOLLOWERS_TEST(an_isr_that_shrinks_after_the_append_is_told_at_the_timeout),
-        FOLLOWERS_TEST(a_follower_that_never_answers_is_a_timeout),
-        FOLLOWERS_TEST(the_maximal_isr_counts_while_a_change_is_under_way),
-        FOLLOWERS_TEST(an_unknown_outcome_keeps_the_proposed_member_counted),
-        FOLLOWERS_TEST(votes_of_an_earlier_life_do_not_count),
-        FOLLOWERS_TEST(without_the_lease_nothing_is_acknowledged),
-        FOLLOWERS_TEST(a_lease_that_lapsed_unnoticed_is_none),
-        FOLLOWERS_TEST(the_leader_tells_what_each_replica_has),
-    };
-    return cmocka_run_group_tests_name("followers", tests, NULL, NULL);
 }

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A copy that yields only while it gains catches up at any rate of the producers. */
 #include "partition/gain.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* In records a step. */
 enum { LAG = 1000000, YIELDING_RATE = 150, URGENT_RATE = 2000 };
 
-static void the_lag_shrinks_by_half_of_what_is_produced(void **state)
+TEST(the_lag_shrinks_by_half_of_what_is_produced)
 {
-    (void)state;
     for (int64_t produced = 0; produced <= 1300; produced += 50) {
         struct gain gain = {0};
         int64_t end = 0, high_watermark = LAG, urgent_steps = 0;
@@ -25,9 +23,8 @@ static void the_lag_shrinks_by_half_of_what_is_produced(void **state)
     }
 }
 
-static void only_a_step_forward_is_judged(void **state)
+TEST(only_a_step_forward_is_judged)
 {
-    (void)state;
     struct gain gain = {0};
     gain_note(&gain, 100, LAG);
     gain_note(&gain, 200, LAG);
@@ -40,13 +37,4 @@ static void only_a_step_forward_is_judged(void **state)
     gain_note(&gain, 50, INT64_MIN);
     gain_note(&gain, 51, INT64_MAX);
     assert_int_equal(gain.state, GAIN_TOO_LITTLE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_lag_shrinks_by_half_of_what_is_produced),
-        cmocka_unit_test(only_a_step_forward_is_judged),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

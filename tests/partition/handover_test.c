@@ -3,8 +3,7 @@
 #include "partition/handover.h"
 #include "partition/step_back.h"
 #include "partition_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { EPOCH = 5, RECORDS = 3, MOMENT_MS = 100 };
 
@@ -42,7 +41,9 @@ static struct partition *lead_with_records(struct partition_fixture *f)
     return partition;
 }
 
-static void the_leader_is_ready_when_its_successor_has_every_record(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(the_leader_is_ready_when_its_successor_has_every_record)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_with_records(f);
@@ -62,7 +63,7 @@ static void the_leader_is_ready_when_its_successor_has_every_record(void **state
     assert_int_equal(fixture_end(partition), RECORDS);
 }
 
-static void the_leader_first_answers_the_appends_that_it_took(void **state)
+TEST(the_leader_first_answers_the_appends_that_it_took)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_with_records(f);
@@ -78,7 +79,7 @@ static void the_leader_first_answers_the_appends_that_it_took(void **state)
     expect_answer(f, &taken, ERROR_NONE, RECORDS);
 }
 
-static void the_successor_takes_early_appends_in_their_order(void **state)
+TEST(the_successor_takes_early_appends_in_their_order)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = assign(f, 1, EPOCH);
@@ -95,7 +96,7 @@ static void the_successor_takes_early_appends_in_their_order(void **state)
     }
 }
 
-static void appends_go_on_when_the_move_is_called_off_or_expires(void **state)
+TEST(appends_go_on_when_the_move_is_called_off_or_expires)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_with_records(f);
@@ -111,7 +112,7 @@ static void appends_go_on_when_the_move_is_called_off_or_expires(void **state)
     expect_answer(f, &held, ERROR_NONE, RECORDS + 1);
 }
 
-static void a_successor_that_stops_copying_leaves_the_isr(void **state)
+TEST(a_successor_that_stops_copying_leaves_the_isr)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_with_records(f);
@@ -126,7 +127,7 @@ static void a_successor_that_stops_copying_leaves_the_isr(void **state)
     fixture_isr_ended(f, ERROR_INVALID_UPDATE_VERSION);
 }
 
-static void a_blamed_leader_does_not_wait_for_its_last_follower(void **state)
+TEST(a_blamed_leader_does_not_wait_for_its_last_follower)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_with_records(f);
@@ -138,20 +139,4 @@ static void a_blamed_leader_does_not_wait_for_its_last_follower(void **state)
     (void)fixture_take(f, &pair);
 
     assert_true(partition_hand_over(partition, HANDOVER_CATCH_UP, EPOCH, 1));
-}
-
-#define HANDOVER_TEST(name)                                                                        \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        HANDOVER_TEST(the_leader_is_ready_when_its_successor_has_every_record),
-        HANDOVER_TEST(the_leader_first_answers_the_appends_that_it_took),
-        HANDOVER_TEST(the_successor_takes_early_appends_in_their_order),
-        HANDOVER_TEST(appends_go_on_when_the_move_is_called_off_or_expires),
-        HANDOVER_TEST(a_blamed_leader_does_not_wait_for_its_last_follower),
-        HANDOVER_TEST(a_successor_that_stops_copying_leaves_the_isr),
-    };
-    return cmocka_run_group_tests_name("handover", tests, NULL, NULL);
 }

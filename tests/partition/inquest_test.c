@@ -9,8 +9,7 @@
 #include "pair_fixture.h"
 #include "partition/repair/peer_read.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define LIST "orders-0/topicfs.segments"
 #define POINTS "recovery-point-offset-checkpoint"
@@ -119,9 +118,10 @@ static void restart_expect_hole(struct partition_fixture *f, int64_t log_start, 
     expect_hole(answer_for(f, start(f), 1000, SILENT, SILENT), log_start, from, to);
 }
 
-static void records_that_a_peer_has_are_a_hole(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST_WITH(records_that_a_peer_has_are_a_hole, NULL, NULL)
 {
-    (void)state;
     for (int bits = 0; bits < 16; bits++) {
         void *own;
         (void)partition_fixture_setup(&own);
@@ -144,7 +144,7 @@ static void middle_lose(struct partition_fixture *f)
     lose_segments(f, 2, 4);
 }
 
-static void a_gap_that_all_replicas_ask_about_is_a_hole(void **state)
+TEST(a_gap_that_all_replicas_ask_about_is_a_hole)
 {
     struct partition_fixture *f = *state;
     middle_lose(f);
@@ -154,7 +154,7 @@ static void a_gap_that_all_replicas_ask_about_is_a_hole(void **state)
     expect_hole(log, 0, 2, 4);
 }
 
-static void a_gap_that_an_open_log_has_too_is_no_loss(void **state)
+TEST(a_gap_that_an_open_log_has_too_is_no_loss)
 {
     struct partition_fixture *f = *state;
     middle_lose(f);
@@ -170,7 +170,7 @@ static void front_lose(struct partition_fixture *f)
     lose_segments(f, 0, 3);
 }
 
-static void a_lost_start_comes_from_the_peers(void **state)
+TEST(a_lost_start_comes_from_the_peers)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -178,7 +178,7 @@ static void a_lost_start_comes_from_the_peers(void **state)
     expect_hole(answer_for(f, start(f), 1000, 2, 1), 1, 1, 3);
 }
 
-static void a_hole_brings_no_deleted_record_back(void **state)
+TEST(a_hole_brings_no_deleted_record_back)
 {
     struct partition_fixture *f = *state;
     fill_and_stop(f, true);
@@ -192,7 +192,7 @@ static void a_hole_brings_no_deleted_record_back(void **state)
     expect_hole(answer_for(f, start(f), 1000, 1, 1), 1, 3, 4);
 }
 
-static void what_a_peer_has_deleted_is_no_loss(void **state)
+TEST(what_a_peer_has_deleted_is_no_loss)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -200,7 +200,7 @@ static void what_a_peer_has_deleted_is_no_loss(void **state)
     restart_expect_hole(f, 3, -1, 0);
 }
 
-static void expired_records_are_no_loss(void **state)
+TEST(expired_records_are_no_loss)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -208,7 +208,7 @@ static void expired_records_are_no_loss(void **state)
     expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
 }
 
-static void one_record_that_has_not_expired_makes_a_loss(void **state)
+TEST(one_record_that_has_not_expired_makes_a_loss)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -219,14 +219,14 @@ static void one_record_that_has_not_expired_makes_a_loss(void **state)
     expect_hole(log, 0, 0, 3);
 }
 
-static void the_hole_of_a_peer_proves_no_deletion(void **state)
+TEST(the_hole_of_a_peer_proves_no_deletion)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
     expect_hole(answer_for(f, start(f), 3000, SILENT, DAMAGED), 0, 0, 3);
 }
 
-static void records_beyond_the_size_limit_are_no_loss(void **state)
+TEST(records_beyond_the_size_limit_are_no_loss)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -234,7 +234,7 @@ static void records_beyond_the_size_limit_are_no_loss(void **state)
     expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
 }
 
-static void a_log_of_kafka_is_taken_as_it_is(void **state)
+TEST(a_log_of_kafka_is_taken_as_it_is)
 {
     struct partition_fixture *f = *state;
     struct file_place place = {simulated_storage_seam(f->disk), "orders-0", 3};
@@ -245,7 +245,7 @@ static void a_log_of_kafka_is_taken_as_it_is(void **state)
     expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
 }
 
-static void silence_raises_no_start(void **state)
+TEST(silence_raises_no_start)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -255,7 +255,7 @@ static void silence_raises_no_start(void **state)
     expect_hole(answer_for(f, partition, 10000, SILENT, SILENT), 0, 0, 3);
 }
 
-static void a_stop_decides_nothing(void **state)
+TEST(a_stop_decides_nothing)
 {
     struct partition_fixture *f = *state;
     front_lose(f);
@@ -272,7 +272,7 @@ static struct log *start_alone(struct partition_fixture *f)
     return answer_for(f, fixture_assign(f, "orders", 1, 0), 1000, SILENT, SILENT);
 }
 
-static void a_sole_replica_knows_its_start_after_a_clean_stop(void **state)
+TEST(a_sole_replica_knows_its_start_after_a_clean_stop)
 {
     struct partition_fixture *f = *state;
     fill_and_stop(f, true);
@@ -284,9 +284,8 @@ static void a_sole_replica_knows_its_start_after_a_clean_stop(void **state)
     assert_int_equal(log_damage_from(log, 2).offset, 3);
 }
 
-static void a_sole_replica_takes_a_gap_between_its_segments_for_a_hole(void **state)
+TEST_WITH(a_sole_replica_takes_a_gap_between_its_segments_for_a_hole, NULL, NULL)
 {
-    (void)state;
     for (int bits = 0; bits < 4; bits++) {
         void *own;
         (void)partition_fixture_setup(&own);
@@ -302,9 +301,8 @@ static void a_sole_replica_takes_a_gap_between_its_segments_for_a_hole(void **st
     }
 }
 
-static void a_gap_behind_the_last_checkpoint_is_no_torn_end(void **state)
+TEST_WITH(a_gap_behind_the_last_checkpoint_is_no_torn_end, NULL, NULL)
 {
-    (void)state;
     for (int lost = 1; lost < RECORDS - 1; lost++) {
         void *own;
         (void)partition_fixture_setup(&own);
@@ -325,7 +323,7 @@ static void a_gap_behind_the_last_checkpoint_is_no_torn_end(void **state)
 }
 
 /* Kafka's compaction may have made it, before the topic got another policy. */
-static void a_gap_from_an_earlier_release_is_no_loss(void **state)
+TEST(a_gap_from_an_earlier_release_is_no_loss)
 {
     struct partition_fixture *f = *state;
     fill_and_stop(f, true);
@@ -337,7 +335,7 @@ static void a_gap_from_an_earlier_release_is_no_loss(void **state)
     expect_deleted(f, start_alone(f), 0);
 }
 
-static void a_gap_behind_a_segment_of_kafka_is_no_loss(void **state)
+TEST(a_gap_behind_a_segment_of_kafka_is_no_loss)
 {
     struct partition_fixture *f = *state;
     struct file_place place = {simulated_storage_seam(f->disk), "orders-0", 1};
@@ -353,7 +351,7 @@ static void a_gap_behind_a_segment_of_kafka_is_no_loss(void **state)
     expect_deleted(f, start_alone(f), 0);
 }
 
-static void a_leader_with_holes_lets_a_longer_log_claim(void **state)
+TEST(a_leader_with_holes_lets_a_longer_log_claim)
 {
     struct partition_fixture *f = *state;
     struct partition_offsets offsets;
@@ -385,7 +383,7 @@ static struct partition *lead_without_end(struct partition_fixture *f, bool is_u
     return fixture_take(f, &assignment);
 }
 
-static void an_unclean_election_does_not_wait_for_a_second_replica(void **state)
+TEST(an_unclean_election_does_not_wait_for_a_second_replica)
 {
     struct partition_fixture *f = *state;
     (void)lead_without_end(f, true);
@@ -393,7 +391,7 @@ static void an_unclean_election_does_not_wait_for_a_second_replica(void **state)
     fixture_expect_isr(f, "0");
 }
 
-static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
+TEST(a_log_without_a_known_end_waits_for_a_second_replica)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead_without_end(f, false);
@@ -401,34 +399,4 @@ static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
     fixture_expect_isr(f, NULL);
     fixture_progress(f, partition, 1, 4, 4);
     fixture_expect_isr(f, "0");
-}
-
-int main(void)
-{
-#define CASE(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_that_a_peer_has_are_a_hole),
-        CASE(a_gap_that_all_replicas_ask_about_is_a_hole),
-        CASE(a_gap_that_an_open_log_has_too_is_no_loss),
-        CASE(a_lost_start_comes_from_the_peers),
-        CASE(what_a_peer_has_deleted_is_no_loss),
-        CASE(expired_records_are_no_loss),
-        CASE(a_hole_brings_no_deleted_record_back),
-        CASE(one_record_that_has_not_expired_makes_a_loss),
-        CASE(the_hole_of_a_peer_proves_no_deletion),
-        CASE(records_beyond_the_size_limit_are_no_loss),
-        CASE(a_log_of_kafka_is_taken_as_it_is),
-        CASE(silence_raises_no_start),
-        CASE(a_log_without_a_known_end_waits_for_a_second_replica),
-        CASE(an_unclean_election_does_not_wait_for_a_second_replica),
-        CASE(a_stop_decides_nothing),
-        CASE(a_sole_replica_knows_its_start_after_a_clean_stop),
-        cmocka_unit_test(a_sole_replica_takes_a_gap_between_its_segments_for_a_hole),
-        cmocka_unit_test(a_gap_behind_the_last_checkpoint_is_no_torn_end),
-        CASE(a_gap_from_an_earlier_release_is_no_loss),
-        CASE(a_gap_behind_a_segment_of_kafka_is_no_loss),
-        CASE(a_leader_with_holes_lets_a_longer_log_claim),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

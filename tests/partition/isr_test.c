@@ -4,8 +4,7 @@
 
 #include "partition/handover.h"
 #include "partition/step_back.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { LAG_MS = 30000 };
 
@@ -32,9 +31,11 @@ static void apply(struct partition_fixture *f, int32_t partition_epoch, const ch
     fixture_isr_ended(f, ERROR_NONE);
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* A member that gets nothing for replica.lag.time.max.ms leaves; the record it held up is then
  * committed, not before. */
-static void a_member_that_lags_is_taken_out_and_frees_what_waited(void **state)
+TEST(a_member_that_lags_is_taken_out_and_frees_what_waited)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -56,7 +57,7 @@ static void a_member_that_lags_is_taken_out_and_frees_what_waited(void **state)
 }
 
 /* A member that is always a little behind a busy leader stays. */
-static void a_member_that_follows_a_busy_leader_stays(void **state)
+TEST(a_member_that_follows_a_busy_leader_stays)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -70,7 +71,7 @@ static void a_member_that_follows_a_busy_leader_stays(void **state)
 
 /* Another partition of the topic changes, and the node is told of this one as it was: what it has
  * proposed may still be applied, so that who joins counts on (invariant 5). */
-static void a_joining_member_counts_when_the_same_assignment_comes_again(void **state)
+TEST(a_joining_member_counts_when_the_same_assignment_comes_again)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "02");
@@ -91,7 +92,7 @@ static void a_joining_member_counts_when_the_same_assignment_comes_again(void **
 }
 
 /* One without traffic stays, however long nobody hears of it: it has all there is. */
-static void a_member_of_a_partition_at_rest_stays(void **state)
+TEST(a_member_of_a_partition_at_rest_stays)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -109,7 +110,7 @@ static void a_member_of_a_partition_at_rest_stays(void **state)
 }
 
 /* One joins at the high watermark, with its vote: neither below it nor unsynced. */
-static void a_follower_joins_once_its_vote_is_at_the_high_watermark(void **state)
+TEST(a_follower_joins_once_its_vote_is_at_the_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "0");
@@ -126,7 +127,7 @@ static void a_follower_joins_once_its_vote_is_at_the_high_watermark(void **state
     fixture_expect_isr(f, NULL);
 }
 
-static void producers_wait_for_a_copy_only_while_it_does_not_gain(void **state)
+TEST(producers_wait_for_a_copy_only_while_it_does_not_gain)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "0");
@@ -146,7 +147,7 @@ static void producers_wait_for_a_copy_only_while_it_does_not_gain(void **state)
 
 /* The high watermark may be old in a new epoch: a follower must also have what the leader had when
  * it was elected (Kafka: isFollowerInSync). */
-static void a_follower_joins_only_from_where_the_epoch_begins(void **state)
+TEST(a_follower_joins_only_from_where_the_epoch_begins)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 2;
@@ -166,7 +167,7 @@ static void a_follower_joins_only_from_where_the_epoch_begins(void **state)
 
 /* KAFKA-19996: under min.insync.replicas the high watermark rests, and one that is at it but far
  * from the end would join only to be taken out again. */
-static void a_follower_at_a_resting_high_watermark_must_keep_up_to_join(void **state)
+TEST(a_follower_at_a_resting_high_watermark_must_keep_up_to_join)
 {
     struct partition_fixture *f = *state;
     f->config.min_insync_replicas = 2;
@@ -182,7 +183,7 @@ static void a_follower_at_a_resting_high_watermark_must_keep_up_to_join(void **s
 }
 
 /* KAFKA-13916: a fenced node is not proposed; once it may, nobody has to ask again. */
-static void a_fenced_follower_joins_as_soon_as_it_may(void **state)
+TEST(a_fenced_follower_joins_as_soon_as_it_may)
 {
     struct partition_fixture *f = *state;
     f->quorum.may_not_join[1] = true;
@@ -201,7 +202,7 @@ static void a_fenced_follower_joins_as_soon_as_it_may(void **state)
 }
 
 /* KIP-903: what reported was another life of the node. */
-static void a_follower_that_registered_anew_joins_only_by_its_new_votes(void **state)
+TEST(a_follower_that_registered_anew_joins_only_by_its_new_votes)
 {
     struct partition_fixture *f = *state;
     f->quorum.may_not_join[1] = true;
@@ -222,7 +223,7 @@ static void a_follower_that_registered_anew_joins_only_by_its_new_votes(void **s
 
 /* It reports sooner than this node applies its registration, and does not report again: an
  * assignment that is applied between the two must not forget what it said. */
-static void a_follower_of_a_registration_not_applied_yet_is_not_forgotten(void **state)
+TEST(a_follower_of_a_registration_not_applied_yet_is_not_forgotten)
 {
     struct partition_fixture *f = *state;
     f->quorum.may_not_join[1] = true;
@@ -244,7 +245,7 @@ static void a_follower_of_a_registration_not_applied_yet_is_not_forgotten(void *
 }
 
 /* Under load the high watermark waits for one that keeps up and may join, else it never could. */
-static void the_high_watermark_waits_for_one_about_to_join(void **state)
+TEST(the_high_watermark_waits_for_one_about_to_join)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -258,7 +259,7 @@ static void the_high_watermark_waits_for_one_about_to_join(void **state)
 }
 
 /* A member that lost what was committed is out of sync, whatever its last vote. */
-static void a_member_that_lost_committed_records_is_taken_out_at_once(void **state)
+TEST(a_member_that_lost_committed_records_is_taken_out_at_once)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -272,7 +273,7 @@ static void a_member_that_lost_committed_records_is_taken_out_at_once(void **sta
     fixture_expect_isr(f, "01");
 }
 
-static void of_two_sick_members_the_reached_one_stays(void **state)
+TEST(of_two_sick_members_the_reached_one_stays)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -287,7 +288,7 @@ static void of_two_sick_members_the_reached_one_stays(void **state)
     fixture_expect_isr(f, "02");
 }
 
-static void a_leader_yields_for_an_unreached_replica_outside_the_isr(void **state)
+TEST(a_leader_yields_for_an_unreached_replica_outside_the_isr)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -301,7 +302,7 @@ static void a_leader_yields_for_an_unreached_replica_outside_the_isr(void **stat
     assert_true(f->quorum.yielding);
 }
 
-static void a_sick_member_leaves_and_returns(void **state)
+TEST(a_sick_member_leaves_and_returns)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -318,7 +319,7 @@ static void a_sick_member_leaves_and_returns(void **state)
     fixture_expect_isr(f, "012");
 }
 
-static void a_sick_member_stays_when_the_other_one_leaves(void **state)
+TEST(a_sick_member_stays_when_the_other_one_leaves)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -345,7 +346,7 @@ static void cut(struct partition_fixture *f, const char *unreached)
     simulated_executor_run_for(f->events, 100);
 }
 
-static void a_leader_that_reaches_nobody_yields_at_once(void **state)
+TEST(a_leader_that_reaches_nobody_yields_at_once)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -363,7 +364,7 @@ static void a_leader_that_reaches_nobody_yields_at_once(void **state)
     fixture_append_done(&waits);
 }
 
-static void a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records(void **state)
+TEST(a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -380,7 +381,7 @@ static void a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records(vo
     fixture_expect_isr(f, "2");
 }
 
-static void a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over(void **state)
+TEST(a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over)
 {
     static const int32_t sequences[] = {0, 5, 0};
     struct partition_fixture *f = *state;
@@ -402,7 +403,7 @@ static void a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over(
 }
 
 /* Node 2 steps back for a link elsewhere. The sound node 1 lacks the records. */
-static void a_cut_leader_keeps_the_sick_member_that_it_reaches(void **state)
+TEST(a_cut_leader_keeps_the_sick_member_that_it_reaches)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "012");
@@ -419,7 +420,7 @@ static void a_cut_leader_keeps_the_sick_member_that_it_reaches(void **state)
     fixture_expect_isr(f, "2");
 }
 
-static void two_cut_members_do_not_hand_the_leadership_to_and_fro(void **state)
+TEST(two_cut_members_do_not_hand_the_leadership_to_and_fro)
 {
     struct partition_fixture *f = *state;
     struct step_back both = {
@@ -445,7 +446,7 @@ static void two_cut_members_do_not_hand_the_leadership_to_and_fro(void **state)
 }
 
 /* The third replica cannot come back under this leader. */
-static void a_cut_leader_yields_to_its_only_member_if_another_replica_is_up(void **state)
+TEST(a_cut_leader_yields_to_its_only_member_if_another_replica_is_up)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -460,7 +461,7 @@ static void a_cut_leader_yields_to_its_only_member_if_another_replica_is_up(void
     assert_true(f->quorum.yielding);
 }
 
-static void a_badly_linked_leader_of_two_replicas_hands_over(void **state)
+TEST(a_badly_linked_leader_of_two_replicas_hands_over)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -474,7 +475,7 @@ static void a_badly_linked_leader_of_two_replicas_hands_over(void **state)
 }
 
 /* A refused change is tried again, less and less often; a newer partition epoch makes it moot. */
-static void a_refused_change_is_tried_again(void **state)
+TEST(a_refused_change_is_tried_again)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "0");
@@ -493,7 +494,7 @@ static void a_refused_change_is_tried_again(void **state)
 }
 
 /* Without memory to propose nothing is under way, and it is tried again. */
-static void a_change_without_memory_is_tried_again(void **state)
+TEST(a_change_without_memory_is_tried_again)
 {
     struct partition_fixture *f = *state;
     f->quorum.out_of_memory = true;
@@ -509,7 +510,7 @@ static void a_change_without_memory_is_tried_again(void **state)
 }
 
 /* After an unclean election the leader says that it has recovered, alone if need be. */
-static void a_recovering_leader_ends_that(void **state)
+TEST(a_recovering_leader_ends_that)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment unclean = fixture_assignment(0, 5, 10, "0");
@@ -522,7 +523,7 @@ static void a_recovering_leader_ends_that(void **state)
 }
 
 /* A leader whose disk fails gives its place to whoever can take it, once there is somebody. */
-static void a_leader_whose_sync_failed_gives_its_place(void **state)
+TEST(a_leader_whose_sync_failed_gives_its_place)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "02");
@@ -545,7 +546,7 @@ static void a_leader_whose_sync_failed_gives_its_place(void **state)
 }
 
 /* A node that stood still itself takes nobody out for it. */
-static void a_leader_that_stood_still_forgives(void **state)
+TEST(a_leader_that_stood_still_forgives)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f, "01");
@@ -556,43 +557,4 @@ static void a_leader_that_stood_still_forgives(void **state)
     simulated_executor_run_for(f->events, 1000);
 
     fixture_expect_isr(f, NULL);
-}
-
-#define ISR_TEST(name)                                                                             \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ISR_TEST(a_member_that_lags_is_taken_out_and_frees_what_waited),
-        ISR_TEST(a_member_that_follows_a_busy_leader_stays),
-        ISR_TEST(a_joining_member_counts_when_the_same_assignment_comes_again),
-        ISR_TEST(a_member_of_a_partition_at_rest_stays),
-        ISR_TEST(a_follower_joins_once_its_vote_is_at_the_high_watermark),
-        ISR_TEST(producers_wait_for_a_copy_only_while_it_does_not_gain),
-        ISR_TEST(a_follower_joins_only_from_where_the_epoch_begins),
-        ISR_TEST(a_follower_at_a_resting_high_watermark_must_keep_up_to_join),
-        ISR_TEST(a_fenced_follower_joins_as_soon_as_it_may),
-        ISR_TEST(a_follower_that_registered_anew_joins_only_by_its_new_votes),
-        ISR_TEST(a_follower_of_a_registration_not_applied_yet_is_not_forgotten),
-        ISR_TEST(the_high_watermark_waits_for_one_about_to_join),
-        ISR_TEST(a_member_that_lost_committed_records_is_taken_out_at_once),
-        ISR_TEST(of_two_sick_members_the_reached_one_stays),
-        ISR_TEST(a_leader_yields_for_an_unreached_replica_outside_the_isr),
-        ISR_TEST(a_sick_member_leaves_and_returns),
-        ISR_TEST(a_sick_member_stays_when_the_other_one_leaves),
-        ISR_TEST(a_leader_that_reaches_nobody_yields_at_once),
-        ISR_TEST(a_badly_linked_leader_of_two_replicas_hands_over),
-        ISR_TEST(a_cut_leader_hands_on_to_the_member_with_its_acknowledged_records),
-        ISR_TEST(a_retry_does_not_hide_later_acknowledged_records_from_the_hand_over),
-        ISR_TEST(two_cut_members_do_not_hand_the_leadership_to_and_fro),
-        ISR_TEST(a_cut_leader_keeps_the_sick_member_that_it_reaches),
-        ISR_TEST(a_cut_leader_yields_to_its_only_member_if_another_replica_is_up),
-        ISR_TEST(a_refused_change_is_tried_again),
-        ISR_TEST(a_change_without_memory_is_tried_again),
-        ISR_TEST(a_recovering_leader_ends_that),
-        ISR_TEST(a_leader_whose_sync_failed_gives_its_place),
-        ISR_TEST(a_leader_that_stood_still_forgives),
-    };
-    return cmocka_run_group_tests_name("isr", tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
  * or a power cut at any call of that loses nothing. */
 #include "journal_load.h"
 #include "log/journal/format.h"
+#include "tests/test.h"
 
 #include <string.h>
 
@@ -42,7 +43,9 @@ static void ring_fill(struct partition_fixture *f)
     assert_true(files_with(f, "orders-1") > 0);
 }
 
-static void only_load_makes_an_idle_journal_grow(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(only_load_makes_an_idle_journal_grow)
 {
     struct partition_fixture *f = *state;
     for (int i = 0; i < 5; i++) {
@@ -77,7 +80,7 @@ static void burst_pretend(struct partition_fixture *f, uint64_t files)
     idle(f, IDLE_MS);
 }
 
-static void a_journal_in_memory_stays_small(void **state)
+TEST(a_journal_in_memory_stays_small)
 {
     struct partition_fixture *f = *state;
     f->table->journal.ring.storage->is_in_memory = true;
@@ -91,7 +94,7 @@ static void a_journal_in_memory_stays_small(void **state)
     assert_int_equal(file_count(f), 8);
 }
 
-static void the_ring_shrinks_to_the_load_of_the_last_hour(void **state)
+TEST(the_ring_shrinks_to_the_load_of_the_last_hour)
 {
     struct partition_fixture *f = *state;
     many_files_allow(f);
@@ -111,7 +114,7 @@ static void the_ring_shrinks_to_the_load_of_the_last_hour(void **state)
     load_expect_durable(f, 1, 5);
 }
 
-static void the_ring_of_the_last_run_shrinks_too(void **state)
+TEST(the_ring_of_the_last_run_shrinks_too)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -123,7 +126,7 @@ static void the_ring_of_the_last_run_shrinks_too(void **state)
     load_expect_durable(f, 2, ROUNDS);
 }
 
-static void a_start_reads_few_files_soon_after_a_burst(void **state)
+TEST(a_start_reads_few_files_soon_after_a_burst)
 {
     enum { BURST_ROUNDS = 36, PROBES_BYTES = MANY_FILES * 2 * JOURNAL_BLOCK_BYTES };
     struct partition_fixture *f = *state;
@@ -138,7 +141,7 @@ static void a_start_reads_few_files_soon_after_a_burst(void **state)
                     PROBES_BYTES + 4 * FILE_BYTES);
 }
 
-static void an_idle_journal_forgets_its_records(void **state)
+TEST(an_idle_journal_forgets_its_records)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -152,7 +155,7 @@ static void an_idle_journal_forgets_its_records(void **state)
 }
 
 /* The few new records overwrite only the beginning of each file. */
-static void a_node_that_is_never_idle_forgets_them_too(void **state)
+TEST(a_node_that_is_never_idle_forgets_them_too)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -165,7 +168,7 @@ static void a_node_that_is_never_idle_forgets_them_too(void **state)
     load_expect_durable(f, 1, ROUNDS + PROMISED_MS / 10000);
 }
 
-static void a_stop_keeps_the_files_without_their_records(void **state)
+TEST(a_stop_keeps_the_files_without_their_records)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -185,7 +188,7 @@ static void a_stop_keeps_the_files_without_their_records(void **state)
 }
 
 /* The old records have higher sequences, and would hide the new ones. */
-static void old_records_of_a_reused_journal_are_not_replayed(void **state)
+TEST(old_records_of_a_reused_journal_are_not_replayed)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -214,7 +217,7 @@ static void restart_cleanly(struct partition_fixture *f)
     fixture_open(f);
 }
 
-static void a_full_disk_gets_the_files_back(void **state)
+TEST(a_full_disk_gets_the_files_back)
 {
     struct partition_fixture *f = *state;
     ring_fill(f);
@@ -256,7 +259,7 @@ static bool fault_try(struct partition_fixture *f, void (*prepare)(struct partit
     return was_met;
 }
 
-static void any_call_of_erasing_reusing_or_shrinking_may_fail(void **state)
+TEST(any_call_of_erasing_reusing_or_shrinking_may_fail)
 {
     static void (*const scenes[])(struct partition_fixture *) = {fixture_run, restart_cleanly,
                                                                  load_power_cut, disk_fill};
@@ -269,22 +272,4 @@ static void any_call_of_erasing_reusing_or_shrinking_may_fail(void **state)
         }
         assert_true(countdown > FILES);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(only_load_makes_an_idle_journal_grow),
-        LOAD_TEST(a_journal_in_memory_stays_small),
-        LOAD_TEST(the_ring_shrinks_to_the_load_of_the_last_hour),
-        LOAD_TEST(the_ring_of_the_last_run_shrinks_too),
-        LOAD_TEST(a_start_reads_few_files_soon_after_a_burst),
-        LOAD_TEST(an_idle_journal_forgets_its_records),
-        LOAD_TEST(a_node_that_is_never_idle_forgets_them_too),
-        LOAD_TEST(a_stop_keeps_the_files_without_their_records),
-        LOAD_TEST(old_records_of_a_reused_journal_are_not_replayed),
-        LOAD_TEST(a_full_disk_gets_the_files_back),
-        LOAD_TEST(any_call_of_erasing_reusing_or_shrinking_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,8 +13,6 @@
 enum { LOAD_JOURNAL_BYTES = 128 << 10, LOAD_RECORDS_PER_TURN = 24, LOAD_PARTITIONS_MAX = 200 };
 
 int load_setup(void **state);
-#define LOAD_TEST(name)                                                                            \
-    cmocka_unit_test_setup_teardown(name, load_setup, partition_fixture_teardown)
 
 /* In each round the first `partitions` get one record at the same time, which is acknowledged. */
 void load_rounds(struct partition_fixture *f, int partitions, int rounds);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The ring turns, grows and fills up, and no acknowledged record is overwritten. */
 #include "journal_load.h"
+#include "tests/test.h"
 
 #include <string.h>
 
@@ -27,7 +28,9 @@ static void expect_turning(struct partition_fixture *f, int partitions)
     assert_true(records_written(f) - before > 2 * (uint64_t)LOAD_RECORDS_PER_TURN);
 }
 
-static void a_power_cut_after_any_round_loses_nothing(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(a_power_cut_after_any_round_loses_nothing)
 {
     for (int rounds = 3; rounds < TURNS_ROUNDS; rounds++) {
         struct partition_fixture *f = *state;
@@ -40,7 +43,7 @@ static void a_power_cut_after_any_round_loses_nothing(void **state)
     }
 }
 
-static void the_ring_grows_to_its_limit_and_turns(void **state)
+TEST(the_ring_grows_to_its_limit_and_turns)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 2, 1);
@@ -49,7 +52,7 @@ static void the_ring_grows_to_its_limit_and_turns(void **state)
     assert_int_equal(file_count(f), 4);
 }
 
-static void idle_and_deleted_partitions_do_not_hold_the_ring(void **state)
+TEST(idle_and_deleted_partitions_do_not_hold_the_ring)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, 4);
@@ -70,7 +73,7 @@ static void fill_ring_behind_failing_segment(struct partition_fixture *f)
     assert_true(records_written(f) <= LOAD_RECORDS_PER_TURN);
 }
 
-static void a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring(void **state)
+TEST(a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring)
 {
     struct partition_fixture *f = *state;
     fill_ring_behind_failing_segment(f);
@@ -80,7 +83,7 @@ static void a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring(void **s
 }
 
 /* The failed sync has dropped pages, and a second one alone would succeed without them. */
-static void one_failed_flush_does_not_hold_the_ring(void **state)
+TEST(one_failed_flush_does_not_hold_the_ring)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 2, 8);
@@ -92,7 +95,7 @@ static void one_failed_flush_does_not_hold_the_ring(void **state)
     assert_int_equal(fixture_end(load_partition(f, 1)), 8);
 }
 
-static void a_full_ring_turns_again_when_the_segment_can_be_synced(void **state)
+TEST(a_full_ring_turns_again_when_the_segment_can_be_synced)
 {
     struct partition_fixture *f = *state;
     fill_ring_behind_failing_segment(f);
@@ -103,7 +106,7 @@ static void a_full_ring_turns_again_when_the_segment_can_be_synced(void **state)
     assert_int_equal(fixture_end(load_partition(f, 1)), 5);
 }
 
-static void any_call_of_a_rewrite_may_fail(void **state)
+TEST(any_call_of_a_rewrite_may_fail)
 {
     for (long countdown = 0; countdown < 40; countdown++) {
         struct partition_fixture *f = *state;
@@ -125,7 +128,7 @@ static void any_call_of_a_rewrite_may_fail(void **state)
     fail();
 }
 
-static void a_rotten_entry_keeps_the_pin(void **state)
+TEST(a_rotten_entry_keeps_the_pin)
 {
     struct partition_fixture *f = *state;
     fill_ring_behind_failing_segment(f);
@@ -136,7 +139,7 @@ static void a_rotten_entry_keeps_the_pin(void **state)
     assert_true(is_pinning(load_partition(f, 1)));
 }
 
-static void a_disk_with_little_room_gets_no_journal(void **state)
+TEST(a_disk_with_little_room_gets_no_journal)
 {
     struct partition_fixture *f = *state;
     simulated_storage_limit(f->disk, 2 * (uint64_t)LOAD_JOURNAL_BYTES);
@@ -145,7 +148,7 @@ static void a_disk_with_little_room_gets_no_journal(void **state)
     load_expect_durable(f, 2, 5);
 }
 
-static void a_journal_that_met_a_full_disk_grows_later(void **state)
+TEST(a_journal_that_met_a_full_disk_grows_later)
 {
     static const char *const paths[] = {"topicfs.journal.0", "topicfs.journal.1", "meta.prop"};
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
@@ -165,7 +168,7 @@ static void a_journal_that_met_a_full_disk_grows_later(void **state)
 }
 
 /* Through the making of the journal, its growth, flushes and more than one turn. */
-static void any_call_may_fail_once(void **state)
+TEST(any_call_may_fail_once)
 {
     bool was_met = true;
     for (long countdown = 0; was_met; countdown++) {
@@ -182,22 +185,4 @@ static void any_call_may_fail_once(void **state)
         (void)partition_fixture_teardown(state);
         (void)load_setup(state);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(a_power_cut_after_any_round_loses_nothing),
-        LOAD_TEST(the_ring_grows_to_its_limit_and_turns),
-        LOAD_TEST(idle_and_deleted_partitions_do_not_hold_the_ring),
-        LOAD_TEST(a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring),
-        LOAD_TEST(one_failed_flush_does_not_hold_the_ring),
-        LOAD_TEST(a_full_ring_turns_again_when_the_segment_can_be_synced),
-        LOAD_TEST(any_call_of_a_rewrite_may_fail),
-        LOAD_TEST(a_rotten_entry_keeps_the_pin),
-        LOAD_TEST(a_disk_with_little_room_gets_no_journal),
-        LOAD_TEST(a_journal_that_met_a_full_disk_grows_later),
-        LOAD_TEST(any_call_may_fail_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Group commit through the journal: one sync for all partitions, and no answer without it. */
 #include "base/memory.h"
 #include "journal_load.h"
+#include "tests/test.h"
 
 #include <string.h>
 
@@ -14,7 +15,9 @@ static uint64_t all_syncs(const struct partition_fixture *f)
     return counters.syncs + counters.directory_syncs + counters.whole_syncs + counters.write_backs;
 }
 
-static void a_round_costs_one_sync_however_many_partitions_it_has(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(a_round_costs_one_sync_however_many_partitions_it_has)
 {
     static const int counts[] = {1, 6, 32, LOAD_PARTITIONS_MAX};
     struct partition_fixture *f = *state;
@@ -32,7 +35,7 @@ static void a_round_costs_one_sync_however_many_partitions_it_has(void **state)
     assert_int_equal(fixture_end(load_partition(f, LOAD_PARTITIONS_MAX - 1)), WARM_ROUNDS + 10);
 }
 
-static void a_clean_stop_leaves_no_journal(void **state)
+TEST(a_clean_stop_leaves_no_journal)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, 6);
@@ -45,7 +48,7 @@ static void a_clean_stop_leaves_no_journal(void **state)
     load_expect_durable(f, 3, 6);
 }
 
-static void a_stop_whose_sync_fails_keeps_the_journal(void **state)
+TEST(a_stop_whose_sync_fails_keeps_the_journal)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, 6);
@@ -57,7 +60,7 @@ static void a_stop_whose_sync_fails_keeps_the_journal(void **state)
     load_expect_durable(f, 3, 6);
 }
 
-static void after_a_failed_sync_of_the_journal_partitions_are_synced_in_place(void **state)
+TEST(after_a_failed_sync_of_the_journal_partitions_are_synced_in_place)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, 4);
@@ -89,7 +92,7 @@ static void fail_and_resume(struct partition_fixture *f, struct simulated_fault 
 }
 
 /* At every place in the ring. The record that failed may be on the disk, in part or whole. */
-static void the_journal_resumes_after_a_full_disk_or_a_failed_sync(void **state)
+TEST(the_journal_resumes_after_a_full_disk_or_a_failed_sync)
 {
     static const struct simulated_fault faults[] = {
         {SIMULATED_WRITE, "topicfs.journal", 0, ERROR_DISK_FULL, true},
@@ -101,7 +104,7 @@ static void the_journal_resumes_after_a_full_disk_or_a_failed_sync(void **state)
     }
 }
 
-static void a_segment_that_cannot_be_read_is_synced_in_place(void **state)
+TEST(a_segment_that_cannot_be_read_is_synced_in_place)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, 3);
@@ -112,7 +115,7 @@ static void a_segment_that_cannot_be_read_is_synced_in_place(void **state)
 }
 
 /* The later parts of the record move up, and its checksum is still right. */
-static void a_part_may_lack_an_entry(void **state)
+TEST(a_part_may_lack_an_entry)
 {
     struct partition_fixture *f = *state;
     fixture_close(f, true);
@@ -127,7 +130,7 @@ static void a_part_may_lack_an_entry(void **state)
 }
 
 /* A round needs several records here, so a draft waits while the ring fills or a record fails. */
-static void a_draft_that_cannot_be_written_is_synced_in_place(void **state)
+TEST(a_draft_that_cannot_be_written_is_synced_in_place)
 {
     for (int rounds = 1; rounds < 8; rounds += 3) {
         struct partition_fixture *f = *state;
@@ -148,7 +151,7 @@ static void choice_force(struct partition_fixture *f, bool is_in_place)
     choice->large_ended_ms = executor_monotonic_ms(f->table->options.executor);
 }
 
-static void the_first_sync_after_a_pause_uses_the_journal(void **state)
+TEST(the_first_sync_after_a_pause_uses_the_journal)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 3, WARM_ROUNDS + 1);
@@ -163,7 +166,7 @@ static void the_first_sync_after_a_pause_uses_the_journal(void **state)
     assert_false(partition_table_sync_figures(f->table).saves_bandwidth);
 }
 
-static void partitions_follow_the_choice_and_lose_nothing(void **state)
+TEST(partitions_follow_the_choice_and_lose_nothing)
 {
     for (int switches = 1; switches <= 4; switches++) {
         struct partition_fixture *f = *state;
@@ -182,7 +185,7 @@ static void partitions_follow_the_choice_and_lose_nothing(void **state)
     }
 }
 
-static void a_log_without_a_ticket_is_synced_in_place(void **state)
+TEST(a_log_without_a_ticket_is_synced_in_place)
 {
     struct partition_fixture *f = *state;
     load_fail(f, SIMULATED_SYNC, "topicfs.ticket");
@@ -191,7 +194,7 @@ static void a_log_without_a_ticket_is_synced_in_place(void **state)
     load_expect_durable(f, 1, WARM_ROUNDS + 3);
 }
 
-static void no_answer_is_wrong_when_memory_is_short(void **state)
+TEST(no_answer_is_wrong_when_memory_is_short)
 {
     bool was_refused = true;
     for (int countdown = 0; was_refused; countdown++) {
@@ -225,7 +228,7 @@ static bool is_syncing(void *partition)
 }
 
 /* The kernel reports lost pages once. The truncation's own sync would succeed. */
-static void a_truncation_keeps_the_entries_when_a_sync_beside_it_fails(void **state)
+TEST(a_truncation_keeps_the_entries_when_a_sync_beside_it_fails)
 {
     for (int64_t work_ms = 0; work_ms < 20; work_ms++) {
         struct partition_fixture *f = *state;
@@ -249,7 +252,7 @@ static void a_truncation_keeps_the_entries_when_a_sync_beside_it_fails(void **st
 }
 
 /* The ticket is written by name, so it could land in the next topic of that name. */
-static void a_directory_keeps_its_name_while_its_ticket_is_written(void **state)
+TEST(a_directory_keeps_its_name_while_its_ticket_is_written)
 {
     struct partition_fixture *f = *state;
     struct fixture_append append;
@@ -265,7 +268,7 @@ static void a_directory_keeps_its_name_while_its_ticket_is_written(void **state)
     assert_false(load_has_file(f, "orders-0/topicfs.ticket"));
 }
 
-static void a_topic_that_is_made_again_gets_no_old_record(void **state)
+TEST(a_topic_that_is_made_again_gets_no_old_record)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 2, 8);
@@ -274,26 +277,4 @@ static void a_topic_that_is_made_again_gets_no_old_record(void **state)
     load_rounds(f, 1, 3);
     load_expect_durable(f, 1, 3);
     assert_int_equal(fixture_end(load_partition(f, 1)), 8);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(a_round_costs_one_sync_however_many_partitions_it_has),
-        LOAD_TEST(a_clean_stop_leaves_no_journal),
-        LOAD_TEST(a_stop_whose_sync_fails_keeps_the_journal),
-        LOAD_TEST(after_a_failed_sync_of_the_journal_partitions_are_synced_in_place),
-        LOAD_TEST(the_journal_resumes_after_a_full_disk_or_a_failed_sync),
-        LOAD_TEST(a_segment_that_cannot_be_read_is_synced_in_place),
-        LOAD_TEST(a_part_may_lack_an_entry),
-        LOAD_TEST(a_draft_that_cannot_be_written_is_synced_in_place),
-        LOAD_TEST(the_first_sync_after_a_pause_uses_the_journal),
-        LOAD_TEST(partitions_follow_the_choice_and_lose_nothing),
-        LOAD_TEST(a_log_without_a_ticket_is_synced_in_place),
-        LOAD_TEST(no_answer_is_wrong_when_memory_is_short),
-        LOAD_TEST(a_truncation_keeps_the_entries_when_a_sync_beside_it_fails),
-        LOAD_TEST(a_directory_keeps_its_name_while_its_ticket_is_written),
-        LOAD_TEST(a_topic_that_is_made_again_gets_no_old_record),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 
 #include "partition/replica.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static enum error untouched(struct log_loan *loan, struct log *log)
 {
@@ -54,7 +53,9 @@ static enum error read_at(struct partition *partition, int64_t offset, struct lo
     return error;
 }
 
-static void appends_wait_for_a_lent_log_in_their_order(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(appends_wait_for_a_lent_log_in_their_order)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 1);
@@ -71,7 +72,7 @@ static void appends_wait_for_a_lent_log_in_their_order(void **state)
 }
 
 /* Twenty times: which of the two ends first is the seed's choice. */
-static void a_sync_that_ends_during_a_loan_counts(void **state)
+TEST(a_sync_that_ends_during_a_loan_counts)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 1);
@@ -87,7 +88,7 @@ static void a_sync_that_ends_during_a_loan_counts(void **state)
     }
 }
 
-static void nothing_is_stored_behind_an_append_that_timed_out(void **state)
+TEST(nothing_is_stored_behind_an_append_that_timed_out)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 1);
@@ -104,7 +105,7 @@ static void nothing_is_stored_behind_an_append_that_timed_out(void **state)
     assert_int_equal(fixture_end(partition), 1);
 }
 
-static void bytes_that_wait_for_a_log_are_bounded(void **state)
+TEST(bytes_that_wait_for_a_log_are_bounded)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 0);
@@ -119,7 +120,7 @@ static void bytes_that_wait_for_a_log_are_bounded(void **state)
     assert_int_equal(f->table->queued_bytes, 0);
 }
 
-static void a_lent_log_is_deleted_before_its_successor_is_made(void **state)
+TEST(a_lent_log_is_deleted_before_its_successor_is_made)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 3);
@@ -130,7 +131,7 @@ static void a_lent_log_is_deleted_before_its_successor_is_made(void **state)
     assert_string_equal(f->reported, "");
 }
 
-static void a_failed_opening_is_told_to_who_waited_and_tried_again_for_the_next(void **state)
+TEST(a_failed_opening_is_told_to_who_waited_and_tried_again_for_the_next)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 0);
@@ -141,7 +142,7 @@ static void a_failed_opening_is_told_to_who_waited_and_tried_again_for_the_next(
     assert_int_equal(settled_open(partition), ERROR_NONE);
 }
 
-static void a_reader_that_keeps_up_asks_the_disk_once(void **state)
+TEST(a_reader_that_keeps_up_asks_the_disk_once)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 1);
@@ -157,7 +158,7 @@ static void a_reader_that_keeps_up_asks_the_disk_once(void **state)
     log_lookup_end(&lookup);
 }
 
-static void an_answer_from_before_a_truncation_is_not_believed(void **state)
+TEST(an_answer_from_before_a_truncation_is_not_believed)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 5);
@@ -185,7 +186,7 @@ static void never(struct log_lookup *lookup)
     fail();
 }
 
-static void a_question_outlives_its_request_and_its_log(void **state)
+TEST(a_question_outlives_its_request_and_its_log)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = filled(f, 5);
@@ -197,23 +198,4 @@ static void a_question_outlives_its_request_and_its_log(void **state)
     partition_remove(partition);
     fixture_run(f);
     assert_true(partition_table_idle(f->table));
-}
-
-#define CASE(test)                                                                                 \
-    cmocka_unit_test_setup_teardown(test, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(appends_wait_for_a_lent_log_in_their_order),
-        CASE(a_sync_that_ends_during_a_loan_counts),
-        CASE(nothing_is_stored_behind_an_append_that_timed_out),
-        CASE(bytes_that_wait_for_a_log_are_bounded),
-        CASE(a_lent_log_is_deleted_before_its_successor_is_made),
-        CASE(a_failed_opening_is_told_to_who_waited_and_tried_again_for_the_next),
-        CASE(a_reader_that_keeps_up_asks_the_disk_once),
-        CASE(an_answer_from_before_a_truncation_is_not_believed),
-        CASE(a_question_outlives_its_request_and_its_log),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

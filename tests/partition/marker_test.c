@@ -3,8 +3,7 @@
  * are refused. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct waiter {
     struct partition_wait wait;
@@ -60,8 +59,10 @@ static int64_t readable(struct partition *partition, enum partition_isolation is
     return size;
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Readers of committed records stop before an open transaction, and hear of its end. */
-static void committed_records_are_read_once_the_marker_is_there(void **state)
+TEST(committed_records_are_read_once_the_marker_is_there)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -88,7 +89,7 @@ static void committed_records_are_read_once_the_marker_is_there(void **state)
 }
 
 /* Check 23 of handle/produce_checks.md, for both kinds of coordinators. */
-static void markers_of_older_transactions_are_refused(void **state)
+TEST(markers_of_older_transactions_are_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -103,7 +104,7 @@ static void markers_of_older_transactions_are_refused(void **state)
 }
 
 /* A node that does not lead refuses. */
-static void refusals_come_by_the_answer(void **state)
+TEST(refusals_come_by_the_answer)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment elsewhere = fixture_assignment(1, 1, 1, "01");
@@ -112,7 +113,7 @@ static void refusals_come_by_the_answer(void **state)
 }
 
 /* The coordinator may answer when the partition is gone. */
-static void a_guard_outlives_its_partition(void **state)
+TEST(a_guard_outlives_its_partition)
 {
     struct partition_fixture *f = *state;
     const struct batch_header first = {.producer_id = 7, .last_offset_delta = 0, .record_count = 1};
@@ -127,7 +128,7 @@ static void a_guard_outlives_its_partition(void **state)
     partition_guard_end(&guard);
 }
 
-static void only_the_previous_marker_spares_a_guard(void **state)
+TEST(only_the_previous_marker_spares_a_guard)
 {
     static const struct {
         int16_t batch_epoch, marker_epoch;
@@ -150,21 +151,4 @@ static void only_the_previous_marker_spares_a_guard(void **state)
         partition_guard_end(&guard);
         assert_int_equal(guard.is_broken, cases[i].breaks);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(committed_records_are_read_once_the_marker_is_there,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(markers_of_older_transactions_are_refused,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(refusals_come_by_the_answer, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_guard_outlives_its_partition, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(only_the_previous_marker_spares_a_guard,
-                                        partition_fixture_setup, partition_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

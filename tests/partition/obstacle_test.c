@@ -3,8 +3,7 @@
 #include "partition/obstacle.h"
 
 #include "partition_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { PATIENCE_MS = 400 };
 
@@ -13,7 +12,9 @@ static enum write_obstacle obstacle(const struct partition_fixture *f)
     return partition_table_obstacle(f->table, PATIENCE_MS, false);
 }
 
-static void only_a_leader_has_an_obstacle(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(only_a_leader_has_an_obstacle)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment follows = fixture_assignment(1, 0, 0, "012");
@@ -28,7 +29,7 @@ static void only_a_leader_has_an_obstacle(void **state)
     assert_int_equal(obstacle(f), OBSTACLE_NONE);
 }
 
-static void records_that_wait_count_until_one_is_committed(void **state)
+TEST(records_that_wait_count_until_one_is_committed)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment leads = fixture_assignment(0, 0, 0, "01");
@@ -56,7 +57,7 @@ static void append_while_the_disk_fails(struct partition_fixture *f, struct part
     simulated_storage_fail_end(f->disk);
 }
 
-static void a_failed_write_counts_until_one_succeeds(void **state)
+TEST(a_failed_write_counts_until_one_succeeds)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -77,17 +78,4 @@ static void a_failed_write_counts_until_one_succeeds(void **state)
     fault = (struct simulated_fault){.operations = SIMULATED_SYNC, .error = ERROR_STORAGE};
     append_while_the_disk_fails(f, partition, &fault);
     assert_int_equal(obstacle(f), OBSTACLE_STORAGE);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_a_leader_has_an_obstacle),
-        TEST(records_that_wait_count_until_one_is_committed),
-        TEST(a_failed_write_counts_until_one_succeeds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "partition/tiering.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define LOG_PATH "orders-0/00000000000000000000.log"
 
@@ -27,8 +26,10 @@ static uint64_t log_size(struct partition_fixture *f)
     return size;
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Being assigned and looked at makes nothing on the disk; the first append does. */
-static void a_log_is_made_on_first_use(void **state)
+TEST(a_log_is_made_on_first_use)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -42,7 +43,7 @@ static void a_log_is_made_on_first_use(void **state)
 
 /* What was committed before is readable at once; what a killed node had not synced, after a sync.
  */
-static void the_high_watermark_is_taken_up(void **state)
+TEST(the_high_watermark_is_taken_up)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, true);
@@ -113,7 +114,7 @@ static void expect_start_committed(struct partition *partition)
     assert_true(offsets.last_stable_offset <= offsets.high_watermark);
 }
 
-static void retention_of_pieces_does_not_pass_an_old_high_watermark(void **state)
+TEST(retention_of_pieces_does_not_pass_an_old_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct log *log;
@@ -124,7 +125,7 @@ static void retention_of_pieces_does_not_pass_an_old_high_watermark(void **state
     expect_start_committed(partition);
 }
 
-static void dropping_the_pieces_does_not_pass_an_old_high_watermark(void **state)
+TEST(dropping_the_pieces_does_not_pass_an_old_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct log *log;
@@ -135,7 +136,7 @@ static void dropping_the_pieces_does_not_pass_an_old_high_watermark(void **state
 }
 
 /* A torn tail is cut and told; writing goes on behind what is left. */
-static void a_torn_tail_is_reported(void **state)
+TEST(a_torn_tail_is_reported)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -166,7 +167,7 @@ static enum error read_at(struct partition *partition, int64_t offset)
 }
 
 /* The checkpoint is older than the records, so they count only after their sync. */
-static void a_damaged_log_is_not_settled_before_its_records_count(void **state)
+TEST(a_damaged_log_is_not_settled_before_its_records_count)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, false);
@@ -187,7 +188,7 @@ static void a_damaged_log_is_not_settled_before_its_records_count(void **state)
 }
 
 /* It is alone in the ISR. Another replica may repair it, so a consumer is told to retry. */
-static void a_damaged_leader_with_followers_shows_no_end(void **state)
+TEST(a_damaged_leader_with_followers_shows_no_end)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, false);
@@ -203,7 +204,7 @@ static void a_damaged_leader_with_followers_shows_no_end(void **state)
     assert_int_equal(read_at(partition, 2), ERROR_STORAGE);
 }
 
-static void records_whose_sync_fails_after_a_crash_are_no_end(void **state)
+TEST(records_whose_sync_fails_after_a_crash_are_no_end)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, false);
@@ -219,7 +220,7 @@ static void records_whose_sync_fails_after_a_crash_are_no_end(void **state)
 }
 
 /* Damage is reported. Its partition takes appends, and serves the records before it. */
-static void damage_is_reported_and_contained(void **state)
+TEST(damage_is_reported_and_contained)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, false);
@@ -249,7 +250,7 @@ static void damage_is_reported_and_contained(void **state)
 }
 
 /* A directory that held records and is gone is not made anew: that would hide the loss. */
-static void a_missing_directory_is_offline(void **state)
+TEST(a_missing_directory_is_offline)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, true);
@@ -267,7 +268,7 @@ static void a_missing_directory_is_offline(void **state)
 }
 
 /* A directory of another topic's id is kept under another name, and the log begins at 0. */
-static void a_foreign_directory_is_set_aside(void **state)
+TEST(a_foreign_directory_is_set_aside)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, true);
@@ -276,7 +277,7 @@ static void a_foreign_directory_is_set_aside(void **state)
     assert_string_equal(f->reported, "stray_directory orders-0;");
 }
 
-static void a_foreign_directory_that_cannot_be_moved_is_an_obstacle(void **state)
+TEST(a_foreign_directory_that_cannot_be_moved_is_an_obstacle)
 {
     struct partition_fixture *f = *state;
     struct simulated_fault fault = {SIMULATED_RENAME, "-stray", 0, ERROR_STORAGE, true};
@@ -292,7 +293,7 @@ static void a_foreign_directory_that_cannot_be_moved_is_an_obstacle(void **state
 }
 
 /* No room and no memory pass: the next use tries again, and nothing is reported as lost. */
-static void want_of_space_or_memory_passes(void **state)
+TEST(want_of_space_or_memory_passes)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -316,7 +317,7 @@ static void want_of_space_or_memory_passes(void **state)
 
 /* Any call of the disk that fails while a log is opened leaves a partition that either works or
  * says no, and never one with fewer records. */
-static void a_failed_call_never_costs_records(void **state)
+TEST(a_failed_call_never_costs_records)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, false);
@@ -339,27 +340,4 @@ static void a_failed_call_never_costs_records(void **state)
             break;
         assert_true(nth < 1000);
     }
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_log_is_made_on_first_use),
-        TEST(the_high_watermark_is_taken_up),
-        TEST(a_torn_tail_is_reported),
-        TEST(damage_is_reported_and_contained),
-        TEST(a_damaged_log_is_not_settled_before_its_records_count),
-        TEST(a_damaged_leader_with_followers_shows_no_end),
-        TEST(records_whose_sync_fails_after_a_crash_are_no_end),
-        TEST(a_missing_directory_is_offline),
-        TEST(a_foreign_directory_is_set_aside),
-        TEST(retention_of_pieces_does_not_pass_an_old_high_watermark),
-        TEST(dropping_the_pieces_does_not_pass_an_old_high_watermark),
-        TEST(a_foreign_directory_that_cannot_be_moved_is_an_obstacle),
-        TEST(want_of_space_or_memory_passes),
-        TEST(a_failed_call_never_costs_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

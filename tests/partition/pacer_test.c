@@ -4,6 +4,7 @@
 #include "journal_load.h"
 
 #include "base/disk_gate.h"
+#include "tests/test.h"
 
 struct counted_job {
     struct paced_job job;
@@ -43,7 +44,9 @@ static uint64_t mib_in_a_second(struct partition_fixture *f, uint32_t urgency, b
     return counted.bytes >> 20;
 }
 
-static void the_rate_grows_with_the_urgency(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(the_rate_grows_with_the_urgency)
 {
     uint64_t alone = mib_in_a_second(*state, PACE_CALM, false);
     uint64_t rate = mib_in_a_second(*state, PACE_CALM, true);
@@ -56,7 +59,7 @@ static void the_rate_grows_with_the_urgency(void **state)
     assert_int_equal(rate, alone);
 }
 
-static void only_urgency_or_a_stop_passes_a_piece_under_way(void **state)
+TEST(only_urgency_or_a_stop_passes_a_piece_under_way)
 {
     struct partition_fixture *f = *state;
     struct pacer *pacer = &f->table->pacer;
@@ -75,7 +78,7 @@ static void only_urgency_or_a_stop_passes_a_piece_under_way(void **state)
     assert_int_equal(jobs[1].bytes, PACE_BYTES_MAX);
 }
 
-static void an_urgent_job_does_not_starve_a_calm_one(void **state)
+TEST(an_urgent_job_does_not_starve_a_calm_one)
 {
     struct partition_fixture *f = *state;
     struct pacer *pacer = &f->table->pacer;
@@ -90,7 +93,7 @@ static void an_urgent_job_does_not_starve_a_calm_one(void **state)
     assert_int_equal(calm.bytes, PACE_BYTES_MIN);
 }
 
-static void a_producer_limits_the_gate_and_a_stop_opens_it(void **state)
+TEST(a_producer_limits_the_gate_and_a_stop_opens_it)
 {
     struct partition_fixture *f = *state;
     struct pacer *pacer = &f->table->pacer;
@@ -105,19 +108,4 @@ static void a_producer_limits_the_gate_and_a_stop_opens_it(void **state)
     assert_false(disk_gate_any_limits());
     pacer->executor->disk_gate = NULL;
     disk_gate_done(&gate);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_rate_grows_with_the_urgency, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(only_urgency_or_a_stop_passes_a_piece_under_way,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(an_urgent_job_does_not_starve_a_calm_one,
-                                        partition_fixture_setup, partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_producer_limits_the_gate_and_a_stop_opens_it,
-                                        partition_fixture_setup, partition_fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

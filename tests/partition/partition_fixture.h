@@ -41,7 +41,7 @@ struct partition_fixture {
     int64_t journal_bytes;     /* Of tables opened from now on; 0: no journal. */
 };
 
-/* For cmocka_unit_test_setup_teardown; *state is the fixture, without partitions. */
+/* For FIXTURE; *state is the fixture, without partitions. */
 int partition_fixture_setup(void **state);
 int partition_fixture_teardown(void **state);
 

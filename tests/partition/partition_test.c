@@ -2,8 +2,7 @@
 /* Reading, waiting, leader epochs, deleting records. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct waiter {
     struct partition_wait wait;
@@ -25,8 +24,10 @@ static void waiter_init(struct waiter *waiter)
     list_init(&waiter->wait.task.link);
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* A waiter wakes once when the high watermark passes, not before. */
-static void a_wait_wakes_when_the_high_watermark_moves(void **state)
+TEST(a_wait_wakes_when_the_high_watermark_moves)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -44,7 +45,7 @@ static void a_wait_wakes_when_the_high_watermark_moves(void **state)
 }
 
 /* A wait that is removed does not wake, also when its task was posted. */
-static void a_removed_wait_does_not_wake(void **state)
+TEST(a_removed_wait_does_not_wake)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -67,7 +68,7 @@ static void a_removed_wait_does_not_wake(void **state)
 
 /* With durability `replicated` a record is committed before it is on stable storage: fsync(2) goes
  * on waiting until a sync of its own has ended. */
-static void committed_records_are_durable_after_their_sync(void **state)
+TEST(committed_records_are_durable_after_their_sync)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -91,7 +92,7 @@ static void committed_records_are_durable_after_their_sync(void **state)
 }
 
 /* Deletion wakes whoever waits, and everybody who holds the partition hears of it. */
-static void a_deleted_partition_answers_so(void **state)
+TEST(a_deleted_partition_answers_so)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = partition_ref(fixture_assign(f, "orders", 1, 0));
@@ -119,7 +120,7 @@ static void a_deleted_partition_answers_so(void **state)
 }
 
 /* KIP-320: another epoch than the leader's is told apart as older or newer. */
-static void another_leader_epoch_is_refused(void **state)
+TEST(another_leader_epoch_is_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -136,7 +137,7 @@ static void another_leader_epoch_is_refused(void **state)
 }
 
 /* Reads end at the high watermark; between it and the log end there is nothing, beyond an error. */
-static void a_read_ends_at_the_high_watermark(void **state)
+TEST(a_read_ends_at_the_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -159,7 +160,7 @@ static void a_read_ends_at_the_high_watermark(void **state)
 }
 
 /* DeleteRecords moves the log start, not beyond the high watermark, and it stays there. */
-static void deleted_records_stay_deleted_after_a_power_cut(void **state)
+TEST(deleted_records_stay_deleted_after_a_power_cut)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -187,7 +188,7 @@ static void deleted_records_stay_deleted_after_a_power_cut(void **state)
 }
 
 /* A checkpoint that could not be written is written when the request is repeated. */
-static void a_repeated_deletion_is_kept_though_the_first_failed(void **state)
+TEST(a_repeated_deletion_is_kept_though_the_first_failed)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -208,21 +209,4 @@ static void a_repeated_deletion_is_kept_though_the_first_failed(void **state)
                      ERROR_NONE);
     assert_int_equal(log_directory_start_offset(found, "orders", 0), 2);
     log_directory_close(found);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_wait_wakes_when_the_high_watermark_moves),
-        TEST(a_removed_wait_does_not_wake),
-        TEST(committed_records_are_durable_after_their_sync),
-        TEST(a_deleted_partition_answers_so),
-        TEST(another_leader_epoch_is_refused),
-        TEST(a_read_ends_at_the_high_watermark),
-        TEST(deleted_records_stay_deleted_after_a_power_cut),
-        TEST(a_repeated_deletion_is_kept_though_the_first_failed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which logs get blocks ahead, and when they give them back. */
 #include "journal_load.h"
+#include "tests/test.h"
 
 enum { MIB = 1 << 20, GRANTS = 16, LOOK_MS = 5000, SYNCS = 10 };
 
@@ -46,6 +47,8 @@ static int noting_setup(void **state)
     return 0;
 }
 
+FIXTURE(noting_setup, partition_fixture_teardown);
+
 static void sync_in_place(struct partition_fixture *f, int partitions)
 {
     fixture_close(f, true);
@@ -56,14 +59,14 @@ static void sync_in_place(struct partition_fixture *f, int partitions)
     load_rounds(f, partitions, SYNCS);
 }
 
-static void a_journaled_log_gets_none(void **state)
+TEST(a_journaled_log_gets_none)
 {
     append_mib(*state, 0);
     load_rounds(*state, 1, 2 * SYNCS);
     assert_int_equal(noted.steps, 0);
 }
 
-static void grants_are_few_and_end_when_idle_or_deleted(void **state)
+TEST(grants_are_few_and_end_when_idle_or_deleted)
 {
     struct partition_fixture *f = *state;
     sync_in_place(f, GRANTS + 2);
@@ -76,7 +79,7 @@ static void grants_are_few_and_end_when_idle_or_deleted(void **state)
     assert_int_equal(f->table->preallocation.count, 0);
 }
 
-static void a_roll_gives_them_back(void **state)
+TEST(a_roll_gives_them_back)
 {
     struct partition_fixture *f = *state;
     sync_in_place(f, 1);
@@ -86,14 +89,14 @@ static void a_roll_gives_them_back(void **state)
     assert_int_equal(noted.returns, 1);
 }
 
-static void the_close_and_the_opening_give_them_back(void **state)
+TEST(the_close_and_the_opening_give_them_back)
 {
     sync_in_place(*state, 1);
     load_expect_durable(*state, 1, 2 + SYNCS);
     assert_int_equal(noted.returns, 2);
 }
 
-static void a_filling_disk_gets_them_back(void **state)
+TEST(a_filling_disk_gets_them_back)
 {
     struct partition_fixture *f = *state;
     sync_in_place(f, 1);
@@ -104,7 +107,7 @@ static void a_filling_disk_gets_them_back(void **state)
     assert_int_equal(noted.steps, 1);
 }
 
-static void a_refusal_costs_no_append(void **state)
+TEST(a_refusal_costs_no_append)
 {
     struct partition_fixture *f = *state;
     noted.error = ERROR_DISK_FULL;
@@ -118,15 +121,4 @@ static void a_refusal_costs_no_append(void **state)
     assert_int_equal(noted.steps, 2);
     assert_int_equal(storage_full_count(simulated_storage_seam(f->disk)), 0);
     assert_string_equal(f->reported, "");
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, noting_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_journaled_log_gets_none),     TEST(grants_are_few_and_end_when_idle_or_deleted),
-        TEST(a_roll_gives_them_back),        TEST(the_close_and_the_opening_give_them_back),
-        TEST(a_filling_disk_gets_them_back), TEST(a_refusal_costs_no_append),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

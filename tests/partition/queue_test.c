@@ -4,8 +4,7 @@
 #include "partition_fixture.h"
 
 #include "partition/replica.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { IN_FLIGHT = 5, RETENTION_MS = 300000 };
 
@@ -17,9 +16,11 @@ static void expect(struct fixture_append *append, enum error error, int64_t base
     fixture_append_done(append);
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* A client sends five batches without waiting for an answer: each is checked against those before
  * it, though none is in the log, and those that wait go with one write. */
-static void five_batches_in_flight_are_in_order(void **state)
+TEST(five_batches_in_flight_are_in_order)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -39,7 +40,7 @@ static void five_batches_in_flight_are_in_order(void **state)
     assert_int_equal(fixture_end(partition), 1 + 2 * IN_FLIGHT);
 }
 
-static void batches_that_wait_share_one_sync(void **state)
+TEST(batches_that_wait_share_one_sync)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -58,7 +59,7 @@ static void batches_that_wait_share_one_sync(void **state)
         expect(&appends[i], ERROR_NONE, 1 + i);
 }
 
-static void a_queue_that_is_never_empty_is_synced(void **state)
+TEST(a_queue_that_is_never_empty_is_synced)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -80,7 +81,7 @@ static void a_queue_that_is_never_empty_is_synced(void **state)
 }
 
 /* A client that lost its connection sends again what is still in the queue. */
-static void a_repetition_waits_for_the_queued_batch(void **state)
+TEST(a_repetition_waits_for_the_queued_batch)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -99,7 +100,7 @@ static void a_repetition_waits_for_the_queued_batch(void **state)
 }
 
 /* What waits behind a write that fails would leave a gap: it is refused too, and may come again. */
-static void a_failed_write_refuses_the_queue(void **state)
+TEST(a_failed_write_refuses_the_queue)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -130,7 +131,7 @@ static void a_failed_write_refuses_the_queue(void **state)
 }
 
 /* Old segments go in between: what was refused is no repetition then, either. */
-static void a_refused_batch_comes_again_while_old_segments_go(void **state)
+TEST(a_refused_batch_comes_again_while_old_segments_go)
 {
     struct partition_fixture *f = *state;
     f->config.log.segment_bytes = 400;
@@ -158,7 +159,7 @@ static void a_refused_batch_comes_again_while_old_segments_go(void **state)
 
 /* Another batch is being written and one waits when a sync fails: both are refused, and a client
  * that sends the second again at once hears the same. */
-static void a_failed_sync_refuses_the_queue(void **state)
+TEST(a_failed_sync_refuses_the_queue)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -187,7 +188,7 @@ static void a_failed_sync_refuses_the_queue(void **state)
 }
 
 /* Who is interrupted, or out of time, is let go at once. The queue holds the bytes. */
-static void bytes_outlive_the_append_that_gives_up(void **state)
+TEST(bytes_outlive_the_append_that_gives_up)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -217,7 +218,7 @@ static void change_role(struct partition_fixture *f, int32_t leader, int32_t lea
 }
 
 /* A new epoch begins at the end of the log: nothing of an older one comes behind it. */
-static void a_write_of_an_older_epoch_does_not_count(void **state)
+TEST(a_write_of_an_older_epoch_does_not_count)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -249,7 +250,7 @@ static void a_write_of_an_older_epoch_does_not_count(void **state)
 }
 
 /* A clean stop keeps what was being written, and refuses what waited. */
-static void a_stop_ends_the_write_under_way(void **state)
+TEST(a_stop_ends_the_write_under_way)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -268,7 +269,7 @@ static void a_stop_ends_the_write_under_way(void **state)
 }
 
 /* The files of a deleted partition are still written by name: one of the same name waits. */
-static void a_deleted_partition_ends_before_its_successor_begins(void **state)
+TEST(a_deleted_partition_ends_before_its_successor_begins)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -287,7 +288,7 @@ static void a_deleted_partition_ends_before_its_successor_begins(void **state)
 }
 
 /* A disk that does not keep up fills no memory: who comes then is told to come again. */
-static void the_queue_is_bounded(void **state)
+TEST(the_queue_is_bounded)
 {
     enum { BATCH_BYTES = 1 << 20, APPENDS = 70 };
     struct partition_fixture *f = *state;
@@ -310,7 +311,7 @@ static void the_queue_is_bounded(void **state)
 
 /* A disk that hangs gives no error: after replica.lag.time.max.ms another replica is to lead, and
  * when it answers again this one may. */
-static void a_disk_that_hangs_costs_the_lead(void **state)
+TEST(a_disk_that_hangs_costs_the_lead)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment assignment = fixture_assignment(0, 5, 10, "012");
@@ -331,26 +332,4 @@ static void a_disk_that_hangs_costs_the_lead(void **state)
     f->quorum.may_yield = false;
     simulated_executor_work_takes(f->events, 2);
     fixture_run(f);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(five_batches_in_flight_are_in_order),
-        TEST(batches_that_wait_share_one_sync),
-        TEST(a_queue_that_is_never_empty_is_synced),
-        TEST(a_repetition_waits_for_the_queued_batch),
-        TEST(a_failed_write_refuses_the_queue),
-        TEST(a_refused_batch_comes_again_while_old_segments_go),
-        TEST(a_failed_sync_refuses_the_queue),
-        TEST(bytes_outlive_the_append_that_gives_up),
-        TEST(a_write_of_an_older_epoch_does_not_count),
-        TEST(a_stop_ends_the_write_under_way),
-        TEST(a_deleted_partition_ends_before_its_successor_begins),
-        TEST(the_queue_is_bounded),
-        TEST(a_disk_that_hangs_costs_the_lead),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,12 @@
 /* Leftovers of a stop that was not clean. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
 
 /* A deletion whose renamed directory was left behind ends at the next start. */
-static void an_interrupted_removal_ends(void **state)
+TEST(an_interrupted_removal_ends)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
@@ -28,7 +29,7 @@ static void an_interrupted_removal_ends(void **state)
 }
 
 /* A directory of no known topic gives its name free and loses nothing. */
-static void a_directory_of_no_topic_is_set_aside(void **state)
+TEST(a_directory_of_no_topic_is_set_aside)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
@@ -44,7 +45,7 @@ static void a_directory_of_no_topic_is_set_aside(void **state)
 }
 
 /* The same after a clean stop, so that topicfs set-aside lists it. */
-static void a_clean_start_names_strays_and_ends_deletions(void **state)
+TEST(a_clean_start_names_strays_and_ends_deletions)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
@@ -70,7 +71,7 @@ static void a_clean_start_names_strays_and_ends_deletions(void **state)
 }
 
 /* Acknowledged records are there after a power cut, and what was torn is not. */
-static void a_power_cut_keeps_what_was_acknowledged(void **state)
+TEST(a_power_cut_keeps_what_was_acknowledged)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -90,7 +91,7 @@ static void a_power_cut_keeps_what_was_acknowledged(void **state)
 }
 
 /* The port opens when the recovery ends, so the first reader must find every record. */
-static void acknowledged_records_are_visible_when_the_recovery_ends(void **state)
+TEST(acknowledged_records_are_visible_when_the_recovery_ends)
 {
     enum { MANY = 100 };
     struct partition_fixture *f = *state;
@@ -113,7 +114,7 @@ static void acknowledged_records_are_visible_when_the_recovery_ends(void **state
 }
 
 /* One partition that cannot be opened does not stop the others. */
-static void one_bad_partition_does_not_stop_the_rest(void **state)
+TEST(one_bad_partition_does_not_stop_the_rest)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "bad", 1, 0));
@@ -138,7 +139,7 @@ static void one_bad_partition_does_not_stop_the_rest(void **state)
 }
 
 /* Thousands of logs are not opened in one go; what holds nothing gets no log by it. */
-static void many_logs_are_opened_in_turns(void **state)
+TEST(many_logs_are_opened_in_turns)
 {
     enum { MANY = 100 };
     struct partition_fixture *f = *state;
@@ -179,7 +180,7 @@ static enum error list_slowly(struct storage *storage, const char *path,
 }
 
 /* One work does not scan several large logs in a row. Those it hands back are opened, once. */
-static void slow_logs_are_opened_by_a_work_each(void **state)
+TEST(slow_logs_are_opened_by_a_work_each)
 {
     enum { MANY = 100 };
     struct partition_fixture *f = *state;
@@ -224,7 +225,7 @@ static void files_fail(struct partition_fixture *f, const char *path_part)
 
 /* Offsets of a deleted topic that could not be taken out of the checkpoint are not those of the
  * next topic of its name: no log of that name begins before they are gone. */
-static void a_new_log_does_not_begin_below_its_predecessors_offsets(void **state)
+TEST(a_new_log_does_not_begin_below_its_predecessors_offsets)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -258,7 +259,7 @@ static void a_new_log_does_not_begin_below_its_predecessors_offsets(void **state
 
 /* Nor are they those of a topic that holds nothing when the node goes down again: it has no log,
  * and with offsets that would be a loss. */
-static void an_empty_topic_does_not_get_its_predecessors_offsets(void **state)
+TEST(an_empty_topic_does_not_get_its_predecessors_offsets)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
@@ -278,7 +279,7 @@ static void an_empty_topic_does_not_get_its_predecessors_offsets(void **state)
 }
 
 /* The deletion has reached only the first of the checkpoint files. */
-static void a_new_topic_does_not_get_its_predecessors_log_start(void **state)
+TEST(a_new_topic_does_not_get_its_predecessors_log_start)
 {
     struct partition_fixture *f = *state;
     assert_int_equal(log_directory_set(f->directory, "orders", 0, -1, 110, 120), ERROR_NONE);
@@ -293,7 +294,7 @@ static void a_new_topic_does_not_get_its_predecessors_log_start(void **state)
 }
 
 /* The same when the old directory is still there under the name. */
-static void a_foreign_directory_is_set_aside_with_its_offsets(void **state)
+TEST(a_foreign_directory_is_set_aside_with_its_offsets)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -314,25 +315,4 @@ static void a_foreign_directory_is_set_aside_with_its_offsets(void **state)
     assert_int_equal(log_end_offset(log), 0);
     assert_int_equal(log_damage(log).offset, -1);
     assert_int_equal(fixture_append_one(f, partition), 0);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(an_interrupted_removal_ends),
-        TEST(a_directory_of_no_topic_is_set_aside),
-        TEST(a_clean_start_names_strays_and_ends_deletions),
-        TEST(a_power_cut_keeps_what_was_acknowledged),
-        TEST(acknowledged_records_are_visible_when_the_recovery_ends),
-        TEST(one_bad_partition_does_not_stop_the_rest),
-        TEST(many_logs_are_opened_in_turns),
-        TEST(slow_logs_are_opened_by_a_work_each),
-        TEST(a_new_log_does_not_begin_below_its_predecessors_offsets),
-        TEST(an_empty_topic_does_not_get_its_predecessors_offsets),
-        TEST(a_new_topic_does_not_get_its_predecessors_log_start),
-        TEST(a_foreign_directory_is_set_aside_with_its_offsets),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 #include "partition_fixture.h"
 
 #include "partition/refusals.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct partition *take_over(struct partition_fixture *f)
 {
@@ -26,7 +25,9 @@ static enum error produce(struct partition_fixture *f, struct partition *partiti
     return append.append.error;
 }
 
-static void a_batch_that_comes_early_is_stored_in_its_turn(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(a_batch_that_comes_early_is_stored_in_its_turn)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = take_over(f);
@@ -38,7 +39,7 @@ static void a_batch_that_comes_early_is_stored_in_its_turn(void **state)
     assert_int_equal(fixture_end(partition), 4);
 }
 
-static void a_lasting_gap_gets_kafkas_answer(void **state)
+TEST(a_lasting_gap_gets_kafkas_answer)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = take_over(f);
@@ -50,7 +51,7 @@ static void a_lasting_gap_gets_kafkas_answer(void **state)
     assert_int_equal(produce(f, partition, 50), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
-static void a_settled_leader_defers_nothing(void **state)
+TEST(a_settled_leader_defers_nothing)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = take_over(f);
@@ -59,7 +60,7 @@ static void a_settled_leader_defers_nothing(void **state)
     assert_int_equal(produce(f, partition, 50), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
-static void a_late_retry_of_the_last_leaders_batch_is_a_duplicate(void **state)
+TEST(a_late_retry_of_the_last_leaders_batch_is_a_duplicate)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment first = fixture_assignment(0, 0, 0, "0");
@@ -79,10 +80,9 @@ static void a_late_retry_of_the_last_leaders_batch_is_a_duplicate(void **state)
     assert_int_not_equal(produce(f, partition, 6), ERROR_NONE);
 }
 
-static void the_oldest_refusal_is_forgotten(void **state)
+TEST_WITH(the_oldest_refusal_is_forgotten, NULL, NULL)
 {
     static struct refusals refusals;
-    (void)state;
     for (int64_t id = 0; id <= REFUSALS_MAX; id++)
         refusals_note(&refusals, 0, &(struct batch_header){.producer_id = id}, ERROR_DISK_FULL);
     struct batch_header next = {.base_sequence = 1};
@@ -92,19 +92,4 @@ static void the_oldest_refusal_is_forgotten(void **state)
     assert_true(refusals_take(&refusals, 0, &next));
     next.producer_id = REFUSALS_MAX;
     assert_true(refusals_take(&refusals, 0, &next));
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_batch_that_comes_early_is_stored_in_its_turn),
-        TEST(a_lasting_gap_gets_kafkas_answer),
-        TEST(a_settled_leader_defers_nothing),
-        TEST(a_late_retry_of_the_last_leaders_batch_is_a_duplicate),
-        cmocka_unit_test(the_oldest_refusal_is_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "partition/repair/repairing.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 #define LOG_PATH "orders-0/00000000000000000000.log"
@@ -90,8 +90,10 @@ static int copies_aside(struct partition_fixture *f)
     return count;
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Whoever says so, it is looked at here: nothing is believed, nothing happens. */
-static void a_sound_log_is_not_suspected_for_long(void **state)
+TEST(a_sound_log_is_not_suspected_for_long)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -104,7 +106,7 @@ static void a_sound_log_is_not_suspected_for_long(void **state)
 }
 
 /* Not a byte is moved before the quorum has agreed and the leader's log has proved whole. */
-static void a_damaged_leader_steps_down_and_begins_anew(void **state)
+TEST(a_damaged_leader_steps_down_and_begins_anew)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -154,18 +156,18 @@ static void expect_set_aside(struct partition_fixture *f, enum error answer, int
     assert_string_equal(f->reported, "log_damaged orders-0;records_set_aside orders-0;");
 }
 
-static void committed_records_that_the_leader_lacks_are_set_aside(void **state)
+TEST(committed_records_that_the_leader_lacks_are_set_aside)
 {
     expect_set_aside(*state, ERROR_NONE, RECORDS - 1);
 }
 
-static void a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked(void **state)
+TEST(a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked)
 {
     expect_set_aside(*state, ERROR_UNSUPPORTED_VERSION, RECORDS);
 }
 
 /* Nobody else has the records: it leads on, takes more, and asks again now and then. */
-static void the_last_copy_stays(void **state)
+TEST(the_last_copy_stays)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -191,7 +193,7 @@ static void the_last_copy_stays(void **state)
 }
 
 /* An unclean election after the quorum agreed: what this node has is all there is. */
-static void who_is_elected_after_all_keeps_its_records(void **state)
+TEST(who_is_elected_after_all_keeps_its_records)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -223,7 +225,7 @@ static void fail_disk(struct partition_fixture *f, struct partition *partition)
 }
 
 /* The quorum was told of a sound copy and still counts upon it: first it is told better. */
-static void what_is_found_damaged_while_it_yields_is_told_before_it_goes(void **state)
+TEST(what_is_found_damaged_while_it_yields_is_told_before_it_goes)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -242,7 +244,7 @@ static void what_is_found_damaged_while_it_yields_is_told_before_it_goes(void **
 }
 
 /* Two whose disks failed would hand the partition to each other as fast as the quorum goes. */
-static void a_lead_that_comes_back_is_not_handed_on_at_once(void **state)
+TEST(a_lead_that_comes_back_is_not_handed_on_at_once)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -262,7 +264,7 @@ static void a_lead_that_comes_back_is_not_handed_on_at_once(void **state)
 }
 
 /* Damage that stops a truncation half way is no failed disk: no restart is needed. */
-static void a_truncation_that_meets_damage_begins_anew(void **state)
+TEST(a_truncation_that_meets_damage_begins_anew)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
@@ -277,23 +279,4 @@ static void a_truncation_that_meets_damage_begins_anew(void **state)
     leader_answers(f, ERROR_NONE, RECORDS);
     assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     assert_int_equal(position.end_offset, 0);
-}
-
-#define RENEWAL_TEST(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RENEWAL_TEST(a_sound_log_is_not_suspected_for_long),
-        RENEWAL_TEST(a_damaged_leader_steps_down_and_begins_anew),
-        RENEWAL_TEST(committed_records_that_the_leader_lacks_are_set_aside),
-        RENEWAL_TEST(a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked),
-        RENEWAL_TEST(the_last_copy_stays),
-        RENEWAL_TEST(a_truncation_that_meets_damage_begins_anew),
-        RENEWAL_TEST(who_is_elected_after_all_keeps_its_records),
-        RENEWAL_TEST(what_is_found_damaged_while_it_yields_is_told_before_it_goes),
-        RENEWAL_TEST(a_lead_that_comes_back_is_not_handed_on_at_once),
-    };
-    return cmocka_run_group_tests_name("renewal", tests, NULL, NULL);
 }

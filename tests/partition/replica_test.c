@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 /* Batches of another log, for a follower's hands. */
@@ -26,9 +26,11 @@ static enum error check(const struct batches *batches, struct partition_batches 
     return partition_batches_check(batches->bytes, batches->size, NULL, ret_batches);
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Everything a leader has arrives as it is, offsets, epochs and all; what it committed is committed
  * here, and no more. */
-static void a_follower_becomes_a_copy(void **state)
+TEST(a_follower_becomes_a_copy)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -49,7 +51,7 @@ static void a_follower_becomes_a_copy(void **state)
 }
 
 /* A position of a partition that never held anything costs no log. */
-static void a_follower_without_records_makes_no_log(void **state)
+TEST(a_follower_without_records_makes_no_log)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -65,7 +67,7 @@ static void a_follower_without_records_makes_no_log(void **state)
 }
 
 /* A flipped bit anywhere in the second of three batches: nothing is written, not even the first. */
-static void damage_on_the_way_is_never_written(void **state)
+TEST(damage_on_the_way_is_never_written)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -88,7 +90,7 @@ static void damage_on_the_way_is_never_written(void **state)
 }
 
 /* Offsets that go back, inside an answer or against the log, are refused. */
-static void offsets_out_of_order_are_refused(void **state)
+TEST(offsets_out_of_order_are_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -112,7 +114,7 @@ static void offsets_out_of_order_are_refused(void **state)
 }
 
 /* A batch of an epoch that is yet to come cannot be from this leader. */
-static void a_batch_of_a_later_epoch_is_refused(void **state)
+TEST(a_batch_of_a_later_epoch_is_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 7);
@@ -130,7 +132,7 @@ static void a_batch_of_a_later_epoch_is_refused(void **state)
 }
 
 /* An answer cut short keeps its whole batches. */
-static void a_torn_batch_at_the_end_is_left_out(void **state)
+TEST(a_torn_batch_at_the_end_is_left_out)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -148,7 +150,7 @@ static void a_torn_batch_at_the_end_is_left_out(void **state)
 }
 
 /* A follower that was made leader, or follows another epoch, takes nothing for the old one. */
-static void an_answer_for_another_epoch_is_fenced(void **state)
+TEST(an_answer_for_another_epoch_is_fenced)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -167,7 +169,7 @@ static void an_answer_for_another_epoch_is_fenced(void **state)
 }
 
 /* A leader tells a replica of another epoch so, whichever is behind (KIP-320). */
-static void a_leader_serves_replicas_of_its_epoch_only(void **state)
+TEST(a_leader_serves_replicas_of_its_epoch_only)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 3);
@@ -186,7 +188,7 @@ static void a_leader_serves_replicas_of_its_epoch_only(void **state)
 }
 
 /* Replicas read what is not committed yet, consumers and files do not. */
-static void replicas_read_beyond_the_high_watermark(void **state)
+TEST(replicas_read_beyond_the_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment led = fixture_assignment(0, 1, 1, "012");
@@ -218,7 +220,7 @@ static void woken(struct task *task)
 }
 
 /* A file on a follower sees a record once the leader says it is committed, and wakes then. */
-static void a_files_reader_on_a_follower_wakes_at_the_high_watermark(void **state)
+TEST(a_files_reader_on_a_follower_wakes_at_the_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment led = fixture_assignment(0, 1, 1, "012");
@@ -247,7 +249,7 @@ static void a_files_reader_on_a_follower_wakes_at_the_high_watermark(void **stat
 }
 
 /* The leader's log start moves the follower's, never beyond what is committed here. */
-static void the_log_start_follows_the_leader(void **state)
+TEST(the_log_start_follows_the_leader)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -269,7 +271,7 @@ static void the_log_start_follows_the_leader(void **state)
 }
 
 /* Without memory at any point nothing is half-known, and the next try succeeds. */
-static void taking_over_survives_refused_memory(void **state)
+TEST(taking_over_survives_refused_memory)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -316,7 +318,7 @@ static void append_replica(struct partition_fixture *f, struct partition *follow
 
 /* Records that come while a sync runs are synced after it, though no more come: the leader waits
  * for this vote. */
-static void what_came_during_a_followers_sync_is_synced_too(void **state)
+TEST(what_came_during_a_followers_sync_is_synced_too)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -337,7 +339,7 @@ static void what_came_during_a_followers_sync_is_synced_too(void **state)
 }
 
 /* A killed node has records it had not synced: it votes for them once it is back. */
-static void a_follower_that_was_killed_syncs_what_it_finds(void **state)
+TEST(a_follower_that_was_killed_syncs_what_it_finds)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -371,7 +373,7 @@ static void news_changed(struct partition_news *news, unsigned kinds)
 
 /* Synced offsets become votes when the topic's durability does: what was never asked for, or never
  * told, is now. */
-static void a_stricter_durability_makes_a_follower_vote_anew(void **state)
+TEST(a_stricter_durability_makes_a_follower_vote_anew)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -392,29 +394,4 @@ static void a_stricter_durability_makes_a_follower_vote_anew(void **state)
     assert_int_equal(seen.told, 2);
     assert_int_equal(synced_offset(b), 3);
     partition_news_remove(&seen.news);
-}
-
-#define REPLICA_TEST(name)                                                                         \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICA_TEST(a_follower_becomes_a_copy),
-        REPLICA_TEST(a_follower_without_records_makes_no_log),
-        REPLICA_TEST(damage_on_the_way_is_never_written),
-        REPLICA_TEST(offsets_out_of_order_are_refused),
-        REPLICA_TEST(a_batch_of_a_later_epoch_is_refused),
-        REPLICA_TEST(a_torn_batch_at_the_end_is_left_out),
-        REPLICA_TEST(an_answer_for_another_epoch_is_fenced),
-        REPLICA_TEST(a_leader_serves_replicas_of_its_epoch_only),
-        REPLICA_TEST(replicas_read_beyond_the_high_watermark),
-        REPLICA_TEST(a_files_reader_on_a_follower_wakes_at_the_high_watermark),
-        REPLICA_TEST(the_log_start_follows_the_leader),
-        REPLICA_TEST(taking_over_survives_refused_memory),
-        REPLICA_TEST(what_came_during_a_followers_sync_is_synced_too),
-        REPLICA_TEST(a_follower_that_was_killed_syncs_what_it_finds),
-        REPLICA_TEST(a_stricter_durability_makes_a_follower_vote_anew),
-    };
-    return cmocka_run_group_tests_name("replica", tests, NULL, NULL);
 }

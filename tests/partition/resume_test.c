@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a node writes resume points, and what has to wait for that. */
 #include "journal_load.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -27,7 +28,9 @@ static bool never(void *context)
     return false;
 }
 
-static void a_checkpoint_gives_idle_logs_their_points(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(a_checkpoint_gives_idle_logs_their_points)
 {
     struct partition_fixture *f = *state;
     simulated_storage_syncs_all(f->disk, true);
@@ -45,7 +48,7 @@ static void a_checkpoint_gives_idle_logs_their_points(void **state)
         assert_int_equal(has_point(f, i), i > 0);
 }
 
-static void a_directory_keeps_its_name_while_its_point_is_written(void **state)
+TEST(a_directory_keeps_its_name_while_its_point_is_written)
 {
     struct partition_fixture *f = *state;
     struct fixture_append append;
@@ -74,7 +77,7 @@ static void cut_done(struct log_loan *loan, struct partition *partition, enum er
     assert_int_equal(error, ERROR_NONE);
 }
 
-static void a_cut_waits_for_the_point_and_removes_it(void **state)
+TEST(a_cut_waits_for_the_point_and_removes_it)
 {
     static const struct log_loan_kind cut = {.run = cut_run, .done = cut_done, .cuts = true};
     struct partition_fixture *f = *state;
@@ -89,14 +92,4 @@ static void a_cut_waits_for_the_point_and_removes_it(void **state)
     fixture_append_done(&append);
     assert_int_equal(fixture_end(partition), 0);
     assert_false(has_point(f, 0));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(a_checkpoint_gives_idle_logs_their_points),
-        LOAD_TEST(a_directory_keeps_its_name_while_its_point_is_written),
-        LOAD_TEST(a_cut_waits_for_the_point_and_removes_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Retention: which partitions are looked at, and how much at a time. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { RETENTION_MS = 300000 };
@@ -21,8 +21,10 @@ static void append_many(struct partition_fixture *f, struct partition *partition
     }
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Segments beyond retention.bytes go when retention looks, their files after the delay. */
-static void retention_deletes_when_its_time_comes(void **state)
+TEST(retention_deletes_when_its_time_comes)
 {
     struct partition_fixture *f = *state;
     f->config.log.segment_bytes = 400;
@@ -47,7 +49,7 @@ static void retention_deletes_when_its_time_comes(void **state)
 }
 
 /* A partition nobody uses and that keeps everything is not even opened. */
-static void retention_leaves_idle_partitions_closed(void **state)
+TEST(retention_leaves_idle_partitions_closed)
 {
     struct partition_fixture *f = *state;
     append_many(f, fixture_assign(f, "orders", 1, 0), 3);
@@ -64,7 +66,7 @@ static void retention_leaves_idle_partitions_closed(void **state)
 }
 
 /* A failed deletion is told, costs nothing, and is tried again. */
-static void a_failed_deletion_is_reported_and_tried_again(void **state)
+TEST(a_failed_deletion_is_reported_and_tried_again)
 {
     struct partition_fixture *f = *state;
     f->config.log.segment_bytes = 400;
@@ -88,7 +90,7 @@ static void a_failed_deletion_is_reported_and_tried_again(void **state)
 
 /* Hundreds of old segments go in turns of a few, so that nobody waits for all of them; their files
  * go on the pool. */
-static void many_segments_go_a_few_at_a_time(void **state)
+TEST(many_segments_go_a_few_at_a_time)
 {
     struct partition_fixture *f = *state;
     f->config.log.segment_bytes = 100;
@@ -117,7 +119,7 @@ static void many_segments_go_a_few_at_a_time(void **state)
 }
 
 /* Every one of many partitions has its turn in each round. */
-static void all_partitions_have_their_turn(void **state)
+TEST(all_partitions_have_their_turn)
 {
     enum { PARTITIONS = 150 };
     struct partition_fixture *f = *state;
@@ -144,9 +146,8 @@ static int64_t start_after(struct partition_fixture *f, struct partition *partit
     return log_start_offset(log);
 }
 
-static void a_follower_leaves_the_size_to_its_leader(void **state)
+TEST_WITH(a_follower_leaves_the_size_to_its_leader, NULL, NULL)
 {
-    (void)state;
     enum { FULL, NO_LEASE, NO_ANSWER, CAUSES };
     for (int cause = 0; cause < CAUSES; cause++) {
         void *own;
@@ -171,7 +172,7 @@ static void a_follower_leaves_the_size_to_its_leader(void **state)
     }
 }
 
-static void a_leader_follows_a_start_only_past_expired_records(void **state)
+TEST(a_leader_follows_a_start_only_past_expired_records)
 {
     struct partition_fixture *f = *state;
     f->config.log.retention_ms = executor_wall_clock_ms(simulated_executor_seam(f->events)) - 1;
@@ -184,20 +185,4 @@ static void a_leader_follows_a_start_only_past_expired_records(void **state)
     partition_table_configure(f->table, "orders", &f->config);
     partition_replica_progress(partition, 1, f->quorum.epochs[1], 10, 10, 4);
     assert_int_equal(start_after(f, partition, 10), 4);
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_follower_leaves_the_size_to_its_leader),
-        TEST(a_leader_follows_a_start_only_past_expired_records),
-        TEST(retention_deletes_when_its_time_comes),
-        TEST(retention_leaves_idle_partitions_closed),
-        TEST(a_failed_deletion_is_reported_and_tried_again),
-        TEST(many_segments_go_a_few_at_a_time),
-        TEST(all_partitions_have_their_turn),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "pair_fixture.h"
 #include "partition/mirrored.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void note(struct partition *partition, const char *text)
 {
@@ -23,7 +22,9 @@ static struct partition *restart(struct partition_fixture *f, int32_t epoch, con
     return partition;
 }
 
-static void each_rewind_is_followed_once(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(each_rewind_is_followed_once)
 {
     struct partition_fixture *f = *state;
     struct partition_position position;
@@ -40,7 +41,7 @@ static void each_rewind_is_followed_once(void **state)
     assert_int_equal(fixture_end(restart(f, 9, "2 3 5 6 7 8")), 6);
 }
 
-static void a_lost_file_cuts_nothing(void **state)
+TEST(a_lost_file_cuts_nothing)
 {
     struct partition_fixture *f = *state;
     char path[FILE_PATH_BYTES];
@@ -57,7 +58,7 @@ static void a_lost_file_cuts_nothing(void **state)
     assert_int_equal(fixture_end(restart(f, 3, "2 3")), 9);
 }
 
-static void a_full_disk_only_delays_the_cut(void **state)
+TEST(a_full_disk_only_delays_the_cut)
 {
     struct partition_fixture *f = *state;
     struct simulated_fault fault = {.operations = SIMULATED_OPEN | SIMULATED_WRITE |
@@ -82,27 +83,12 @@ static void a_full_disk_only_delays_the_cut(void **state)
     }
 }
 
-static void old_rewinds_are_joined(void **state)
+TEST_WITH(old_rewinds_are_joined, NULL, NULL)
 {
-    (void)state;
     char text[REWINDS_TEXT_BYTES];
     struct rewinds rewinds = rewinds_read("2 3 5 6 7 8 9 0");
     rewinds_add(&rewinds, INT32_MAX, INT64_MAX);
     rewinds_write(&rewinds, text);
     assert_string_equal(text, "5 3 7 8 9 0 2147483647 9223372036854775807");
     assert_int_equal(rewinds_read("nonsense").count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_rewind_is_followed_once, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_full_disk_only_delays_the_cut, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_lost_file_cuts_nothing, partition_fixture_setup,
-                                        partition_fixture_teardown),
-        cmocka_unit_test(old_rewinds_are_joined),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "pair_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 struct notes {
@@ -17,9 +17,11 @@ static void note(struct partition_news *news, unsigned kinds)
     container_of(news, struct notes, news)->kinds |= kinds;
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* A leader that is deposed tells those who wait, keeps its high watermark, and refuses from then
  * on. */
-static void a_deposed_leader_ends_what_waits_and_keeps_its_high_watermark(void **state)
+TEST(a_deposed_leader_ends_what_waits_and_keeps_its_high_watermark)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment led = fixture_assignment(0, 5, 10, "01");
@@ -52,7 +54,7 @@ static void a_deposed_leader_ends_what_waits_and_keeps_its_high_watermark(void *
 }
 
 /* Led on in a new epoch: what waits goes on waiting, for votes of the new epoch. */
-static void a_leader_reelected_goes_on_with_what_waits(void **state)
+TEST(a_leader_reelected_goes_on_with_what_waits)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment led = fixture_assignment(0, 5, 10, "01");
@@ -74,7 +76,7 @@ static void a_leader_reelected_goes_on_with_what_waits(void **state)
 
 /* Invariant 10: a new leader serves what it knew to be committed, and more only by the votes of its
  * own epoch. */
-static void a_new_leader_moves_the_high_watermark_only_by_its_own_epochs_votes(void **state)
+TEST(a_new_leader_moves_the_high_watermark_only_by_its_own_epochs_votes)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -96,7 +98,7 @@ static void a_new_leader_moves_the_high_watermark_only_by_its_own_epochs_votes(v
 }
 
 /* An assignment that came too late changes nothing (invariant 1). */
-static void an_older_assignment_changes_nothing(void **state)
+TEST(an_older_assignment_changes_nothing)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment led = fixture_assignment(0, 5, 10, "01");
@@ -112,7 +114,7 @@ static void an_older_assignment_changes_nothing(void **state)
 }
 
 /* Without memory for its followers a leader does not lead; the next try does. */
-static void leading_without_memory_is_refused_and_tried_again(void **state)
+TEST(leading_without_memory_is_refused_and_tried_again)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment follows = fixture_assignment(1, 1, 1, "012");
@@ -161,7 +163,7 @@ static void unfollow(struct partition_feed *feed, struct partition *partition)
 }
 
 /* The feed hears of every leader and epoch once, and of nothing that changes neither. */
-static void the_feed_hears_of_each_leader_and_epoch_once(void **state)
+TEST(the_feed_hears_of_each_leader_and_epoch_once)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment steps[] = {
@@ -179,20 +181,4 @@ static void the_feed_hears_of_each_leader_and_epoch_once(void **state)
 
     assert_string_equal(feed.said, "+1@1 - +2@2 - +1@4 - +1@6 - ");
     assert_int_equal(partition_table_feed(f->table, NULL), ERROR_NONE);
-}
-
-#define ROLE_TEST(name)                                                                            \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROLE_TEST(a_deposed_leader_ends_what_waits_and_keeps_its_high_watermark),
-        ROLE_TEST(a_leader_reelected_goes_on_with_what_waits),
-        ROLE_TEST(a_new_leader_moves_the_high_watermark_only_by_its_own_epochs_votes),
-        ROLE_TEST(an_older_assignment_changes_nothing),
-        ROLE_TEST(leading_without_memory_is_refused_and_tried_again),
-        ROLE_TEST(the_feed_hears_of_each_leader_and_epoch_once),
-    };
-    return cmocka_run_group_tests_name("role", tests, NULL, NULL);
 }

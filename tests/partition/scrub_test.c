@@ -5,8 +5,7 @@
 #include "partition/repair/loss.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { ROUND_MS = 60000 };
 
@@ -27,8 +26,10 @@ static struct partition *filled(struct partition_fixture *f, const char *topic, 
     return partition;
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* In a sealed segment that nobody reads, in the round that follows; others are as they were. */
-static void rot_is_found_in_the_next_round(void **state)
+TEST(rot_is_found_in_the_next_round)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -46,7 +47,7 @@ static void rot_is_found_in_the_next_round(void **state)
     assert_string_equal(f->reported, "log_damaged orders-0;"); /* Once. */
 }
 
-static void a_log_that_opens_after_the_round_is_read_at_once(void **state)
+TEST(a_log_that_opens_after_the_round_is_read_at_once)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -61,7 +62,7 @@ static void a_log_that_opens_after_the_round_is_read_at_once(void **state)
     assert_int_equal(partition_damage(partition), 1);
 }
 
-static void the_second_round_opens_an_unused_log(void **state)
+TEST(the_second_round_opens_an_unused_log)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -73,7 +74,7 @@ static void the_second_round_opens_an_unused_log(void **state)
     assert_int_equal(partition_damage(partition), 1);
 }
 
-static void the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment(void **state)
+TEST(the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment)
 {
     struct partition_fixture *f = *state;
     struct partition_glance glance;
@@ -100,7 +101,7 @@ static void the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment(void 
     assert_int_equal(partition_damage(late), 0);
 }
 
-static void a_log_that_grows_faster_than_it_is_read_holds_no_other_up(void **state)
+TEST(a_log_that_grows_faster_than_it_is_read_holds_no_other_up)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -124,7 +125,7 @@ static void a_log_that_grows_faster_than_it_is_read_holds_no_other_up(void **sta
 }
 
 /* A table that stops ends what is being read. */
-static void a_stop_does_not_wait_for_the_round(void **state)
+TEST(a_stop_does_not_wait_for_the_round)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -161,7 +162,7 @@ static struct partition *killed_and_started(struct partition_fixture *f)
     return fixture_assign(f, "orders", 1, 0);
 }
 
-static void it_keeps_its_place_through_kills(void **state)
+TEST(it_keeps_its_place_through_kills)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -178,7 +179,7 @@ static void it_keeps_its_place_through_kills(void **state)
     assert_in_range(runs, 2, 5);
 }
 
-static void short_runs_add_up_to_a_pass_over_closed_logs(void **state)
+TEST(short_runs_add_up_to_a_pass_over_closed_logs)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -193,7 +194,7 @@ static void short_runs_add_up_to_a_pass_over_closed_logs(void **state)
     }
 }
 
-static void a_pass_hurries_to_end_within_its_interval(void **state)
+TEST(a_pass_hurries_to_end_within_its_interval)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -210,7 +211,7 @@ static void a_pass_hurries_to_end_within_its_interval(void **state)
     }
 }
 
-static void only_a_slow_pass_is_behind(void **state)
+TEST(only_a_slow_pass_is_behind)
 {
     enum { HOUR_MS = 3600000 };
     struct partition_fixture *f = *state;
@@ -241,7 +242,7 @@ static void only_a_slow_pass_is_behind(void **state)
     assert_false(scrub_figures_of(f->table).is_behind);
 }
 
-static void rot_is_found_behind_a_hole_that_stays(void **state)
+TEST(rot_is_found_behind_a_hole_that_stays)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -254,7 +255,7 @@ static void rot_is_found_behind_a_hole_that_stays(void **state)
     assert_int_equal(loss_extent_of(fixture_assign(f, "orders", 1, 0)).count, 2);
 }
 
-static void a_damaged_place_begins_a_pass(void **state)
+TEST(a_damaged_place_begins_a_pass)
 {
     struct partition_fixture *f = *state;
     open_again(f);
@@ -291,7 +292,7 @@ static struct partition *with_wrong_epoch(struct partition_fixture *f, int32_t e
     return fixture_assign(f, "orders", 1, 0);
 }
 
-static void a_wrong_epoch_is_found_without_a_seal(void **state)
+TEST(a_wrong_epoch_is_found_without_a_seal)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = with_wrong_epoch(f, 64);
@@ -301,7 +302,7 @@ static void a_wrong_epoch_is_found_without_a_seal(void **state)
 }
 
 /* The log takes -1 for a batch from before the epochs, but no follower would copy it. */
-static void a_read_that_fails_without_damage_holds_nothing_up(void **state)
+TEST(a_read_that_fails_without_damage_holds_nothing_up)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = with_wrong_epoch(f, -1);
@@ -315,28 +316,4 @@ static void a_read_that_fails_without_damage_holds_nothing_up(void **state)
     simulated_storage_rot(f->disk, "orders-0/00000000000000000022.log", 100, 1);
     simulated_executor_run_for(f->events, ROUND_MS);
     assert_int_equal(partition_damage(partition), 22);
-}
-
-#define SCRUB_TEST(name)                                                                           \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCRUB_TEST(rot_is_found_in_the_next_round),
-        SCRUB_TEST(a_log_that_opens_after_the_round_is_read_at_once),
-        SCRUB_TEST(the_second_round_opens_an_unused_log),
-        SCRUB_TEST(the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment),
-        SCRUB_TEST(a_log_that_grows_faster_than_it_is_read_holds_no_other_up),
-        SCRUB_TEST(a_stop_does_not_wait_for_the_round),
-        SCRUB_TEST(it_keeps_its_place_through_kills),
-        SCRUB_TEST(short_runs_add_up_to_a_pass_over_closed_logs),
-        SCRUB_TEST(a_pass_hurries_to_end_within_its_interval),
-        SCRUB_TEST(only_a_slow_pass_is_behind),
-        SCRUB_TEST(rot_is_found_behind_a_hole_that_stays),
-        SCRUB_TEST(a_wrong_epoch_is_found_without_a_seal),
-        SCRUB_TEST(a_read_that_fails_without_damage_holds_nothing_up),
-        SCRUB_TEST(a_damaged_place_begins_a_pass),
-    };
-    return cmocka_run_group_tests_name("scrub", tests, NULL, NULL);
 }

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The choice against modelled disks: it comes near the better way, and follows disk and load. */
 #include "partition/sync_choice.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 enum { KIB = 1024, MIB = 1024 * KIB, PARTITIONS_MAX = 256, COMMIT_BYTES = 24 * KIB };
 
@@ -156,11 +155,10 @@ static int percent_of_better_way(struct model m)
     return (int)(100 * rate_of(m, CHOSEN) / later(rate_of(m, JOURNAL), rate_of(m, IN_PLACE)));
 }
 
-static void it_comes_near_the_better_way(void **state)
+TEST(it_comes_near_the_better_way)
 {
     const struct disk disks[] = {narrow, throttled, few_operations, {125, 3000, 1, 1000, 0}};
     const struct group loads[] = {{1, 80 * KIB}, {6, 80 * KIB}, {50, 400 * KIB}, {200, 4 * KIB}};
-    (void)state;
     for (int i = 0; i < 32; i++) {
         struct model m = model_of(disks[i % 4], loads[i / 4 % 4].count, loads[i / 4 % 4].bytes);
         m.flush_bytes = i < 16 ? 16 << 20 : 128 << 20;
@@ -170,11 +168,10 @@ static void it_comes_near_the_better_way(void **state)
     }
 }
 
-static void a_disk_with_room_and_small_syncs_get_no_trial(void **state)
+TEST(a_disk_with_room_and_small_syncs_get_no_trial)
 {
     struct model models[] = {model_of(fast, 1, 80 * KIB), model_of(throttled, 200, 16 * KIB),
                              model_of(narrow, 1, 80 * KIB)};
-    (void)state;
     models[2].pause_ms = 20;
     for (int i = 0; i < 3; i++) {
         (void)run(&models[i], 20);
@@ -182,29 +179,26 @@ static void a_disk_with_room_and_small_syncs_get_no_trial(void **state)
     }
 }
 
-static void each_partition_gets_its_own_way(void **state)
+TEST(each_partition_gets_its_own_way)
 {
     struct model m = model_of(throttled, 4, 400 * KIB);
-    (void)state;
     m.groups[1] = (struct group){200, KIB};
     assert_in_range(percent_of_better_way(m), 140, 200);
     (void)run(&m, 10);
     assert_true(m.loads[3].is_in_place && !m.loads[4].is_in_place);
 }
 
-static void only_the_largest_leave_when_operations_are_scarce_too(void **state)
+TEST(only_the_largest_leave_when_operations_are_scarce_too)
 {
     struct model m = model_of(few_operations, 8, 480 * KIB);
-    (void)state;
     m.groups[1] = (struct group){60, 28 * KIB};
     m.flush_bytes = 64 << 20;
     assert_in_range(percent_of_better_way(m), 120, 200);
 }
 
-static void it_follows_the_load(void **state)
+TEST(it_follows_the_load)
 {
     struct model m = model_of(throttled, 6, 80 * KIB);
-    (void)state;
     for (int i = 0; i < 3; i++) {
         m.groups[0].bytes = 80 * KIB;
         (void)run(&m, 3);
@@ -224,9 +218,8 @@ static void expect_burst_journaled(struct model *m)
     assert_int_equal(run(m, 2), 0);
 }
 
-static void a_pause_ends_the_choice_also_beside_small_syncs(void **state)
+TEST(a_pause_ends_the_choice_also_beside_small_syncs)
 {
-    (void)state;
     for (int trickle_bytes = 0; trickle_bytes <= 100; trickle_bytes += 100) {
         struct model m = model_of(throttled, 6, 80 * KIB);
         assert_in_range(run(&m, 10), 80, 100);
@@ -241,10 +234,9 @@ static void a_pause_ends_the_choice_also_beside_small_syncs(void **state)
     }
 }
 
-static void a_flush_in_a_pause_does_not_send_the_next_burst_in_place(void **state)
+TEST(a_flush_in_a_pause_does_not_send_the_next_burst_in_place)
 {
     struct model m = model_of(throttled, 6, 80 * KIB);
-    (void)state;
     for (int i = 0; i < 3; i++) {
         expect_burst_journaled(&m);
         m.flush_bytes = 0;
@@ -253,48 +245,28 @@ static void a_flush_in_a_pause_does_not_send_the_next_burst_in_place(void **stat
     }
 }
 
-static void it_follows_a_disk_whose_burst_ends(void **state)
+TEST(it_follows_a_disk_whose_burst_ends)
 {
     struct model m = model_of((struct disk){40, 3000, 2, 200000, 0}, 6, 80 * KIB);
-    (void)state;
     assert_int_equal(run(&m, 15), 0);
     (void)run(&m, 10);
     assert_in_range(run(&m, 60), 90, 100);
 }
 
 /* Syncs in place stay as fast as they were, so only a new measurement shows it. */
-static void it_returns_when_the_disk_gets_more_bandwidth(void **state)
+TEST(it_returns_when_the_disk_gets_more_bandwidth)
 {
     struct model m = model_of((struct disk){40, 1500, 0.5, 100, 100}, 6, 80 * KIB);
-    (void)state;
     assert_in_range(run(&m, 10), 80, 100);
     m.disk.mib_per_second = 400;
     (void)run(&m, 10);
     assert_in_range(run(&m, 30), 0, 3);
 }
 
-static void one_stall_does_not_end_a_trial_that_wins(void **state)
+TEST(one_stall_does_not_end_a_trial_that_wins)
 {
     struct model m = model_of(throttled, 6, 80 * KIB);
-    (void)state;
     (void)run(&m, 5);
     m.bytes_paid_ms += 400;
     assert_int_equal(run(&m, 5), 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_comes_near_the_better_way),
-        cmocka_unit_test(a_disk_with_room_and_small_syncs_get_no_trial),
-        cmocka_unit_test(each_partition_gets_its_own_way),
-        cmocka_unit_test(only_the_largest_leave_when_operations_are_scarce_too),
-        cmocka_unit_test(it_follows_the_load),
-        cmocka_unit_test(a_pause_ends_the_choice_also_beside_small_syncs),
-        cmocka_unit_test(a_flush_in_a_pause_does_not_send_the_next_burst_in_place),
-        cmocka_unit_test(it_follows_a_disk_whose_burst_ends),
-        cmocka_unit_test(it_returns_when_the_disk_gets_more_bandwidth),
-        cmocka_unit_test(one_stall_does_not_end_a_trial_that_wins),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

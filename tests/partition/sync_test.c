@@ -5,6 +5,7 @@
 #include "partition/table_fixture.h"
 #include "record/validate.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -138,9 +139,8 @@ static void start_due(struct node *node)
 }
 
 /* One producer, nobody else: its sync begins at once, and nothing is answered before it. */
-static void a_lone_producer_waits_for_its_sync_only(void **state)
+TEST(a_lone_producer_waits_for_its_sync_only)
 {
-    (void)state;
     struct node node;
     struct producer producers[PARTITIONS] = {0};
     node_start(&node);
@@ -161,9 +161,8 @@ static void a_lone_producer_waits_for_its_sync_only(void **state)
 }
 
 /* A crowd at once on every partition: one sync a partition for all of them. */
-static void appends_that_come_together_share_a_sync(void **state)
+TEST(appends_that_come_together_share_a_sync)
 {
-    (void)state;
     struct node node;
     static struct producer producers[CROWD];
     node_start(&node);
@@ -177,9 +176,8 @@ static void appends_that_come_together_share_a_sync(void **state)
 }
 
 /* After a crowd was answered, the first of it to come back waits for the others. */
-static void a_round_begins_when_the_crowd_is_back(void **state)
+TEST(a_round_begins_when_the_crowd_is_back)
 {
-    (void)state;
     struct node node;
     static struct producer producers[CROWD];
     node_start(&node);
@@ -200,9 +198,8 @@ static void a_round_begins_when_the_crowd_is_back(void **state)
 }
 
 /* The crowd went home: who stays is answered a millisecond later, and then without that wait. */
-static void a_crowd_that_stays_away_is_waited_for_once(void **state)
+TEST(a_crowd_that_stays_away_is_waited_for_once)
 {
-    (void)state;
     struct node node;
     static struct producer producers[CROWD];
     node_start(&node);
@@ -227,9 +224,8 @@ static void a_crowd_that_stays_away_is_waited_for_once(void **state)
 }
 
 /* A sync that takes long holds up another partition's producer for a millisecond at most. */
-static void a_slow_sync_does_not_hold_up_others(void **state)
+TEST(a_slow_sync_does_not_hold_up_others)
 {
-    (void)state;
     struct node node;
     static struct producer producers[PARTITIONS];
     node_start(&node);
@@ -249,9 +245,8 @@ static void a_slow_sync_does_not_hold_up_others(void **state)
 }
 
 /* The node stops while appends wait for a round: they are told so, and the stop syncs them. */
-static void a_stop_ends_those_who_wait_for_a_round(void **state)
+TEST(a_stop_ends_those_who_wait_for_a_round)
 {
-    (void)state;
     struct node node;
     static struct producer producers[CROWD];
     node_start(&node);
@@ -269,9 +264,8 @@ static void a_stop_ends_those_who_wait_for_a_round(void **state)
 }
 
 /* A partition is deleted while it waits for a round: its producers are refused, others answered. */
-static void a_deleted_partition_leaves_the_round(void **state)
+TEST(a_deleted_partition_leaves_the_round)
 {
-    (void)state;
     struct node node;
     static struct producer producers[PARTITIONS];
     node_start(&node);
@@ -287,9 +281,8 @@ static void a_deleted_partition_leaves_the_round(void **state)
 }
 
 /* A failed sync refuses those who waited for it, and that partition from then on; no other. */
-static void a_failed_sync_is_final_for_its_partition(void **state)
+TEST(a_failed_sync_is_final_for_its_partition)
 {
-    (void)state;
     struct node node;
     static struct producer producers[PARTITIONS];
     node_start(&node);
@@ -308,9 +301,8 @@ static void a_failed_sync_is_final_for_its_partition(void **state)
 }
 
 /* Bytes that cannot be written back are their partition's failure, and are not synced once more. */
-static void a_failed_write_back_is_final_for_its_partition(void **state)
+TEST(a_failed_write_back_is_final_for_its_partition)
 {
-    (void)state;
     struct node node;
     static struct producer producers[PARTITIONS];
     node_start(&node);
@@ -351,9 +343,8 @@ static uint64_t whole_syncs(const struct node *node)
 
 /* Many partitions, new files and their names included, cost one sync of the storage and none of a
  * file, and what was answered is there after a power cut that takes all it may. */
-static void many_partitions_are_synced_as_a_whole(void **state)
+TEST(many_partitions_are_synced_as_a_whole)
 {
-    (void)state;
     struct node node;
     static struct producer producers[MANY];
     node_start(&node);
@@ -375,9 +366,8 @@ static void many_partitions_are_synced_as_a_whole(void **state)
 
 /* Who comes while so many are synced waits and is synced with the others: one by one they would
  * queue for the disk before the next sync of all. */
-static void those_who_come_while_many_are_synced_go_together(void **state)
+TEST(those_who_come_while_many_are_synced_go_together)
 {
-    (void)state;
     struct node node;
     static struct producer producers[MANY];
     node_start(&node);
@@ -401,9 +391,8 @@ static void those_who_come_while_many_are_synced_go_together(void **state)
 }
 
 /* Where the storage cannot, each is synced. */
-static void many_partitions_are_synced_one_by_one_where_need_be(void **state)
+TEST(many_partitions_are_synced_one_by_one_where_need_be)
 {
-    (void)state;
     struct node node;
     static struct producer producers[MANY];
     node_start(&node);
@@ -418,9 +407,8 @@ static void many_partitions_are_synced_one_by_one_where_need_be(void **state)
 
 /* Nobody knows what a failed sync of everything lost: all who waited for it are refused, for good,
  * and no file of theirs is synced once more. A partition that was not in the round goes on. */
-static void a_failed_sync_of_all_is_final_for_the_round(void **state)
+TEST(a_failed_sync_of_all_is_final_for_the_round)
 {
-    (void)state;
     struct node node;
     static struct producer producers[MANY];
     node_start(&node);
@@ -447,9 +435,8 @@ static void a_failed_sync_of_all_is_final_for_the_round(void **state)
 
 /* A stop seals every index and writes the producers first, so that one sync covers them all, and
  * the next start trusts what it finds. */
-static void a_stop_of_many_is_one_sync(void **state)
+TEST(a_stop_of_many_is_one_sync)
 {
-    (void)state;
     struct node node;
     static struct producer producers[MANY];
     node_start(&node);
@@ -489,9 +476,8 @@ static void a_stop_of_many_is_one_sync(void **state)
 }
 
 /* The power goes at any moment of a round of many: what was answered is there. */
-static void a_power_cut_in_a_round_of_many_loses_nothing_answered(void **state)
+TEST(a_power_cut_in_a_round_of_many_loses_nothing_answered)
 {
-    (void)state;
     for (int change = 0; change < 200; change += 7) {
         struct node node;
         static struct producer producers[MANY];
@@ -523,26 +509,4 @@ static void a_power_cut_in_a_round_of_many_loses_nothing_answered(void **state)
         assert_true(kept >= answered);
         fixture_done(&node.disk);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lone_producer_waits_for_its_sync_only),
-        cmocka_unit_test(appends_that_come_together_share_a_sync),
-        cmocka_unit_test(a_round_begins_when_the_crowd_is_back),
-        cmocka_unit_test(a_crowd_that_stays_away_is_waited_for_once),
-        cmocka_unit_test(a_slow_sync_does_not_hold_up_others),
-        cmocka_unit_test(a_stop_ends_those_who_wait_for_a_round),
-        cmocka_unit_test(a_deleted_partition_leaves_the_round),
-        cmocka_unit_test(a_failed_sync_is_final_for_its_partition),
-        cmocka_unit_test(a_failed_write_back_is_final_for_its_partition),
-        cmocka_unit_test(many_partitions_are_synced_as_a_whole),
-        cmocka_unit_test(those_who_come_while_many_are_synced_go_together),
-        cmocka_unit_test(many_partitions_are_synced_one_by_one_where_need_be),
-        cmocka_unit_test(a_failed_sync_of_all_is_final_for_the_round),
-        cmocka_unit_test(a_stop_of_many_is_one_sync),
-        cmocka_unit_test(a_power_cut_in_a_round_of_many_loses_nothing_answered),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,13 +4,15 @@
 
 #include "base/memory.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <malloc.h>
 #include <stdio.h>
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* Both ways lead to the same replica; assigning again changes nothing. */
-static void a_replica_is_found_by_name_and_by_id(void **state)
+TEST(a_replica_is_found_by_name_and_by_id)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 3);
@@ -29,7 +31,7 @@ static void a_replica_is_found_by_name_and_by_id(void **state)
 
 /* Invariant 18: a topic made again under a deleted one's name shares nothing with it, also while
  * the old one is held, and after restarts of both kinds. */
-static void a_topic_made_again_is_empty(void **state)
+TEST(a_topic_made_again_is_empty)
 {
     struct partition_fixture *f = *state;
     struct partition *old = partition_ref(fixture_assign(f, "orders", 1, 0));
@@ -55,7 +57,7 @@ static void a_topic_made_again_is_empty(void **state)
 }
 
 /* The checkpoints of a deleted topic are not believed of a later one. */
-static void a_deletion_takes_its_checkpoints_along(void **state)
+TEST(a_deletion_takes_its_checkpoints_along)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -77,7 +79,7 @@ static void a_deletion_takes_its_checkpoints_along(void **state)
 
 /* A clean stop keeps everything, also of durability replicated, and a power cut after it nothing
  * less. */
-static void a_clean_stop_keeps_what_was_not_synced(void **state)
+TEST(a_clean_stop_keeps_what_was_not_synced)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -96,7 +98,7 @@ static void a_clean_stop_keeps_what_was_not_synced(void **state)
 }
 
 /* Who waits at a stop hears of it; a stopped table takes nothing. */
-static void a_stop_ends_those_that_wait(void **state)
+TEST(a_stop_ends_those_that_wait)
 {
     struct partition_fixture *f = *state;
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
@@ -115,7 +117,7 @@ static void a_stop_ends_those_that_wait(void **state)
 }
 
 /* A stop waits for the files of deleted topics. */
-static void a_stop_waits_for_removals(void **state)
+TEST(a_stop_waits_for_removals)
 {
     struct partition_fixture *f = *state;
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
@@ -126,7 +128,7 @@ static void a_stop_waits_for_removals(void **state)
 }
 
 /* One idle partition stays under 8 KiB: a log is opened on first use. */
-static void ten_thousand_idle_partitions_are_cheap(void **state)
+TEST(ten_thousand_idle_partitions_are_cheap)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment alone = partition_assigned_alone(0, 0);
@@ -148,7 +150,7 @@ static void ten_thousand_idle_partitions_are_cheap(void **state)
 }
 
 /* Refused memory leaves no half-made replica. */
-static void assigning_without_memory_changes_nothing(void **state)
+TEST(assigning_without_memory_changes_nothing)
 {
     struct partition_fixture *f = *state;
     struct uuid id = fixture_id(1);
@@ -164,21 +166,4 @@ static void assigning_without_memory_changes_nothing(void **state)
         }
     }
     assert_non_null(partition_table_find(f->table, slice_of("orders"), 0));
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_replica_is_found_by_name_and_by_id),
-        TEST(a_topic_made_again_is_empty),
-        TEST(a_deletion_takes_its_checkpoints_along),
-        TEST(a_clean_stop_keeps_what_was_not_synced),
-        TEST(a_stop_ends_those_that_wait),
-        TEST(a_stop_waits_for_removals),
-        TEST(ten_thousand_idle_partitions_are_cheap),
-        TEST(assigning_without_memory_changes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

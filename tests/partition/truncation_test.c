@@ -3,12 +3,13 @@
 #include "base/memory.h"
 #include "pair_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
 
 /* A deposed leader's tail, which nobody else has, goes; what it shares with the new leader stays.
  */
-static void a_deposed_leaders_tail_goes(void **state)
+TEST(a_deposed_leaders_tail_goes)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -28,7 +29,7 @@ static void a_deposed_leaders_tail_goes(void **state)
 
 /* KIP-101, scenario 1: a follower restarts with an old high watermark and must not cut what its
  * leader has; when it is then elected nothing is lost. */
-static void an_old_high_watermark_cuts_nothing(void **state)
+TEST(an_old_high_watermark_cuts_nothing)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -49,7 +50,7 @@ static void an_old_high_watermark_cuts_nothing(void **state)
 
 /* KIP-101, scenario 2: both went down, the one with less comes up first and leads on; the logs hold
  * different records at the same offset, and the epochs tell. */
-static void different_records_at_one_offset_are_told_by_their_epochs(void **state)
+TEST(different_records_at_one_offset_are_told_by_their_epochs)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -69,7 +70,7 @@ static void different_records_at_one_offset_are_told_by_their_epochs(void **stat
 
 /* KIP-279: two leader changes in a row leave epochs on each side that the other does not know; one
  * answer is not enough. */
-static void two_fast_leader_changes_take_more_than_one_round(void **state)
+TEST(two_fast_leader_changes_take_more_than_one_round)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -93,7 +94,7 @@ static void two_fast_leader_changes_take_more_than_one_round(void **state)
 }
 
 /* A leader that led an epoch without a record of it leaves no trace in the others' way. */
-static void an_epoch_without_records_is_no_divergence(void **state)
+TEST(an_epoch_without_records_is_no_divergence)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -112,7 +113,7 @@ static void an_epoch_without_records_is_no_divergence(void **state)
 
 /* A leader knows its own epoch before the first record of it: its followers' last epoch ends where
  * it began. */
-static void a_leader_answers_for_its_epoch_before_its_first_record(void **state)
+TEST(a_leader_answers_for_its_epoch_before_its_first_record)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -132,7 +133,7 @@ static void a_leader_answers_for_its_epoch_before_its_first_record(void **state)
 }
 
 /* After an unclean election committed records go, and the operator is told. */
-static void what_an_unclean_election_gave_up_is_set_aside(void **state)
+TEST(what_an_unclean_election_gave_up_is_set_aside)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -153,7 +154,7 @@ static void what_an_unclean_election_gave_up_is_set_aside(void **state)
 }
 
 /* The next open believes the recovery point: it must not lie above what was cut. */
-static void a_recovery_point_above_the_cut_is_checkpointed_away(void **state)
+TEST(a_recovery_point_above_the_cut_is_checkpointed_away)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -181,7 +182,7 @@ static void a_recovery_point_above_the_cut_is_checkpointed_away(void **state)
 }
 
 /* A leader whose log begins above our end leaves us nothing to keep. */
-static void a_follower_below_the_leaders_start_begins_anew(void **state)
+TEST(a_follower_below_the_leaders_start_begins_anew)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -200,7 +201,7 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
     pair_expect_equal(a, b);
 }
 
-static void a_cut_below_the_log_start_lowers_it_also_across_a_crash(void **state)
+TEST(a_cut_below_the_log_start_lowers_it_also_across_a_crash)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -231,7 +232,7 @@ static void a_cut_below_the_log_start_lowers_it_also_across_a_crash(void **state
 }
 
 /* An answer that would change nothing is refused instead of asked for again and again. */
-static void an_answer_without_sense_is_refused(void **state)
+TEST(an_answer_without_sense_is_refused)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -247,7 +248,7 @@ static void an_answer_without_sense_is_refused(void **state)
 }
 
 /* Who follows another epoch by now, or leads, keeps its log as it is. */
-static void a_truncation_for_another_epoch_is_fenced(void **state)
+TEST(a_truncation_for_another_epoch_is_fenced)
 {
     struct partition_fixture *f = *state;
     struct partition *a = pair_lead(f, 'a', 1);
@@ -304,13 +305,13 @@ static void truncate_with_each_fault(struct partition_fixture *f, struct simulat
     }
 }
 
-static void a_truncation_survives_any_failing_call(void **state)
+TEST(a_truncation_survives_any_failing_call)
 {
     struct simulated_fault fault = {.operations = SIMULATED_ANY, .error = ERROR_STORAGE};
     truncate_with_each_fault(*state, fault, false);
 }
 
-static void a_shortage_during_a_truncation_needs_no_restart(void **state)
+TEST(a_shortage_during_a_truncation_needs_no_restart)
 {
     struct simulated_fault fault = {.operations = SIMULATED_OPEN | SIMULATED_WRITE |
                                                   SIMULATED_TRUNCATE | SIMULATED_RENAME,
@@ -320,7 +321,7 @@ static void a_shortage_during_a_truncation_needs_no_restart(void **state)
 }
 
 /* It is made leader all the same, and a client sends again what was cut: that is no repetition. */
-static void after_a_failed_truncation_nothing_is_taken(void **state)
+TEST(after_a_failed_truncation_nothing_is_taken)
 {
     struct partition_fixture *f = *state;
     bool failed = true;
@@ -424,7 +425,7 @@ static void cut_with_each_kill(struct partition_fixture *f, int64_t start, int64
     }
 }
 
-static void a_cut_at_a_gap_leaves_no_damage(void **state)
+TEST(a_cut_at_a_gap_leaves_no_damage)
 {
     cut_with_each_kill(*state, 0, 8, 6);
     cut_with_each_kill(*state, 0, 10, 6);
@@ -432,41 +433,13 @@ static void a_cut_at_a_gap_leaves_no_damage(void **state)
     cut_with_each_kill(*state, 7, 9, 7);
 }
 
-static void a_cut_below_the_log_start_leaves_no_damage(void **state)
+TEST(a_cut_below_the_log_start_leaves_no_damage)
 {
     cut_with_each_kill(*state, 6, 3, 3);
 }
 
-static void a_cut_of_the_batch_that_holds_the_log_start_ends_at_the_start(void **state)
+TEST(a_cut_of_the_batch_that_holds_the_log_start_ends_at_the_start)
 {
     cut_with_each_kill(*state, 4, 5, 4);
     cut_with_each_kill(*state, 4, 4, 4);
-}
-
-#define TRUNCATION_TEST(name)                                                                      \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TRUNCATION_TEST(a_shortage_during_a_truncation_needs_no_restart),
-        TRUNCATION_TEST(a_deposed_leaders_tail_goes),
-        TRUNCATION_TEST(an_old_high_watermark_cuts_nothing),
-        TRUNCATION_TEST(different_records_at_one_offset_are_told_by_their_epochs),
-        TRUNCATION_TEST(two_fast_leader_changes_take_more_than_one_round),
-        TRUNCATION_TEST(an_epoch_without_records_is_no_divergence),
-        TRUNCATION_TEST(a_leader_answers_for_its_epoch_before_its_first_record),
-        TRUNCATION_TEST(what_an_unclean_election_gave_up_is_set_aside),
-        TRUNCATION_TEST(a_recovery_point_above_the_cut_is_checkpointed_away),
-        TRUNCATION_TEST(a_follower_below_the_leaders_start_begins_anew),
-        TRUNCATION_TEST(a_cut_below_the_log_start_lowers_it_also_across_a_crash),
-        TRUNCATION_TEST(an_answer_without_sense_is_refused),
-        TRUNCATION_TEST(a_truncation_for_another_epoch_is_fenced),
-        TRUNCATION_TEST(a_truncation_survives_any_failing_call),
-        TRUNCATION_TEST(after_a_failed_truncation_nothing_is_taken),
-        TRUNCATION_TEST(a_cut_at_a_gap_leaves_no_damage),
-        TRUNCATION_TEST(a_cut_below_the_log_start_leaves_no_damage),
-        TRUNCATION_TEST(a_cut_of_the_batch_that_holds_the_log_start_ends_at_the_start),
-    };
-    return cmocka_run_group_tests_name("truncation", tests, NULL, NULL);
 }

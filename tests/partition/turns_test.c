@@ -3,6 +3,7 @@
 #include "journal_load.h"
 #include "partition/cleaner.h"
 #include "partition/journal/internal.h"
+#include "tests/test.h"
 
 enum { PARTITIONS = 9, TURN = 2, MINUTE_MS = 60000 };
 
@@ -32,7 +33,9 @@ static bool is_noted(struct partition_fixture *f, int index)
     return log_directory_high_watermark(f->directory, "orders", index) == 1;
 }
 
-static void a_checkpoint_takes_turns(void **state)
+FIXTURE(load_setup, partition_fixture_teardown);
+
+TEST(a_checkpoint_takes_turns)
 {
     load_rounds(*state, PARTITIONS, 1);
     expect_turns(*state, is_noted);
@@ -43,7 +46,7 @@ static bool has_begun_sync(struct partition_fixture *f, int index)
     return !log_needs_sync(load_partition(f, index)->log);
 }
 
-static void a_round_of_syncs_is_bounded(void **state)
+TEST(a_round_of_syncs_is_bounded)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -68,14 +71,14 @@ static bool is_flushed(struct partition_fixture *f, int index)
     return !is_pinning(load_partition(f, index));
 }
 
-static void a_flush_takes_turns(void **state)
+TEST(a_flush_takes_turns)
 {
     flush_prepare(*state);
     expect_turns(*state, is_flushed);
     load_expect_durable(*state, PARTITIONS, 4);
 }
 
-static void a_stop_may_come_in_any_turn_of_a_flush(void **state)
+TEST(a_stop_may_come_in_any_turn_of_a_flush)
 {
     for (int events = 0; events < 20; events++) {
         struct partition_fixture *f = *state;
@@ -97,13 +100,13 @@ static bool is_retained(struct partition_fixture *f, int index)
     return load_partition(f, index)->offer_round > 0;
 }
 
-static void retention_takes_turns(void **state)
+TEST(retention_takes_turns)
 {
     load_rounds(*state, PARTITIONS, 1);
     expect_turns(*state, is_retained);
 }
 
-static void a_partition_may_leave_while_it_waits_for_retention(void **state)
+TEST(a_partition_may_leave_while_it_waits_for_retention)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, 2, 1);
@@ -131,7 +134,7 @@ static void cleaning_ignore(struct cleaner_gate *gate, struct partition *partiti
     (void)gate, (void)partition;
 }
 
-static void a_cleaning_costs_one_window_of_looks(void **state)
+TEST(a_cleaning_costs_one_window_of_looks)
 {
     struct partition_fixture *f = *state;
     struct counting_gate counter = {.gate = {.limit = look_count, .cleaned = cleaning_ignore}};
@@ -147,7 +150,7 @@ static void a_cleaning_costs_one_window_of_looks(void **state)
     assert_in_range(counter.looks, PARTITIONS, 3 * TURN * PARTITIONS);
 }
 
-static void the_scrub_passes_closed_logs_in_turns(void **state)
+TEST(the_scrub_passes_closed_logs_in_turns)
 {
     struct partition_fixture *f = *state;
     fixture_close(f, true);
@@ -167,27 +170,11 @@ static bool is_moved(struct partition_fixture *f, int index)
     return !log_directory_is_present(f->directory, "orders", index);
 }
 
-static void directories_are_deleted_in_rounds(void **state)
+TEST(directories_are_deleted_in_rounds)
 {
     struct partition_fixture *f = *state;
     load_rounds(f, PARTITIONS, 1);
     for (int i = 0; i < PARTITIONS; i++)
         partition_table_remove(f->table, "orders", i);
     expect_turns(f, is_moved);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOAD_TEST(a_checkpoint_takes_turns),
-        LOAD_TEST(a_round_of_syncs_is_bounded),
-        LOAD_TEST(a_flush_takes_turns),
-        LOAD_TEST(a_stop_may_come_in_any_turn_of_a_flush),
-        LOAD_TEST(retention_takes_turns),
-        LOAD_TEST(a_partition_may_leave_while_it_waits_for_retention),
-        LOAD_TEST(a_cleaning_costs_one_window_of_looks),
-        LOAD_TEST(the_scrub_passes_closed_logs_in_turns),
-        LOAD_TEST(directories_are_deleted_in_rounds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* Checkpoints, when their time comes; files when they are scarce. */
 #include "partition_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { CHECKPOINT_MS = 60000, RETENTION_MS = 300000 };
 
@@ -20,8 +19,10 @@ static void append_many(struct partition_fixture *f, struct partition *partition
     }
 }
 
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
 /* A node that is killed after a checkpoint has its offsets, also where nothing else syncs. */
-static void a_checkpoint_keeps_offsets(void **state)
+TEST(a_checkpoint_keeps_offsets)
 {
     struct partition_fixture *f = *state;
     f->config.durability = PARTITION_REPLICATED;
@@ -41,7 +42,7 @@ static void a_checkpoint_keeps_offsets(void **state)
 }
 
 /* A checkpoint that cannot be written is written the next time. */
-static void a_failed_checkpoint_is_tried_again(void **state)
+TEST(a_failed_checkpoint_is_tried_again)
 {
     struct partition_fixture *f = *state;
     append_many(f, fixture_assign(f, "orders", 1, 0), 2);
@@ -59,7 +60,7 @@ static void a_failed_checkpoint_is_tried_again(void **state)
 }
 
 /* After a stop nothing comes any more, however long one waits. */
-static void upkeep_ends_with_the_table(void **state)
+TEST(upkeep_ends_with_the_table)
 {
     struct partition_fixture *f = *state;
     append_many(f, fixture_assign(f, "orders", 1, 0), 2);
@@ -71,7 +72,7 @@ static void upkeep_ends_with_the_table(void **state)
     assert_int_equal(simulated_storage_counters(f->disk).calls, calls);
 }
 
-static void scarce_files_are_reported(void **state)
+TEST(scarce_files_are_reported)
 {
     struct partition_fixture *f = *state;
     struct storage *storage = simulated_storage_seam(f->disk);
@@ -86,17 +87,4 @@ static void scarce_files_are_reported(void **state)
     assert_string_equal(f->reported, "files_scarce orders-1;");
     simulated_executor_run_for(f->events, 130000);
     assert_non_null(strstr(f->reported, "files_scarce_over"));
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(scarce_files_are_reported),
-        TEST(a_checkpoint_keeps_offsets),
-        TEST(a_failed_checkpoint_is_tried_again),
-        TEST(upkeep_ends_with_the_table),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,11 @@
 /* A walk takes turns, and its cursor survives changes of the table. */
 #include "partition/walk.h"
 #include "partition_fixture.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 struct visits {
     struct partition_walk walk;
@@ -42,7 +41,9 @@ static void visits_start(struct partition_fixture *f, struct visits *visits)
     assert_string_equal(visits->text, "a0a2b0");
 }
 
-static void a_visit_may_remove_its_partition(void **state)
+FIXTURE(partition_fixture_setup, partition_fixture_teardown);
+
+TEST(a_visit_may_remove_its_partition)
 {
     struct partition_fixture *f = *state;
     struct visits visits = {.removes = true};
@@ -52,7 +53,7 @@ static void a_visit_may_remove_its_partition(void **state)
     assert_false(partition_walk_is_running(&visits.walk));
 }
 
-static void a_topic_that_leaves_and_returns_hides_no_other(void **state)
+TEST(a_topic_that_leaves_and_returns_hides_no_other)
 {
     struct partition_fixture *f = *state;
     struct visits visits = {0};
@@ -64,7 +65,7 @@ static void a_topic_that_leaves_and_returns_hides_no_other(void **state)
     assert_string_equal(visits.text, "a0a2b0c0c2b1.");
 }
 
-static void a_stopped_walk_calls_nothing(void **state)
+TEST(a_stopped_walk_calls_nothing)
 {
     struct partition_fixture *f = *state;
     struct visits visits = {0};
@@ -72,16 +73,4 @@ static void a_stopped_walk_calls_nothing(void **state)
     partition_walk_stop(&visits.walk);
     simulated_executor_run_for(f->events, 1);
     assert_string_equal(visits.text, "a0a2b0");
-}
-
-int main(void)
-{
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_visit_may_remove_its_partition),
-        TEST(a_topic_that_leaves_and_returns_hides_no_other),
-        TEST(a_stopped_walk_calls_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The runner of a pipe's program, with real programs that behave well and badly. */
 #include "pipe/child/child.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
@@ -40,7 +40,7 @@ static enum child_outcome trial_run(struct trial *trial, const char *script)
     return trial->run.outcome;
 }
 
-static void each_failure_has_its_outcome_and_words(void **state)
+TEST(each_failure_has_its_outcome_and_words)
 {
     static const struct {
         const char *script;
@@ -62,7 +62,6 @@ static void each_failure_has_its_outcome_and_words(void **state)
         {"cat; kill -9 $$", CHILD_SIGNAL, "signal 9"},
         {"cat; sleep 600 &", CHILD_LEFT_BEHIND, "left a process"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct trial trial = {.run.input = slice_of("a\nb\n")};
         if (trial_run(&trial, rows[i].script) != rows[i].outcome ||
@@ -75,11 +74,10 @@ static void each_failure_has_its_outcome_and_words(void **state)
     assert_int_equal(trial_run(&slow, "trap '' TERM; exec >&- 2>&-; sleep 600"), CHILD_TOO_SLOW);
 }
 
-static void options_accept_a_run(void **state)
+TEST(options_accept_a_run)
 {
     struct trial trial = {.program = {.is_ok[3] = true, .logs_errors = true, .takes_value = true},
                           .run.input = slice_of("unread")};
-    (void)state;
     assert_int_equal(trial_run(&trial, "echo a note >&2; printf half; exit 3"), CHILD_OK);
     assert_string_equal(trial.run.output.bytes, "half");
     child_run_done(&trial.run);
@@ -92,12 +90,11 @@ static void *trial_thread(void *context)
     return NULL;
 }
 
-static void threads_pass_more_than_the_pipes_hold(void **state)
+TEST(threads_pass_more_than_the_pipes_hold)
 {
     struct trial owner = {0}, trials[THREADS];
     pthread_t threads[THREADS];
     struct text input = {0};
-    (void)state;
     while (input.size < BYTES_MAX - 2000)
         text_add(&input, "%1000zu\n", input.size);
     trial_open(&owner, "cat");
@@ -116,12 +113,11 @@ static void threads_pass_more_than_the_pipes_hold(void **state)
     text_done(&input);
 }
 
-static void the_state_goes_in_and_out(void **state)
+TEST(the_state_goes_in_and_out)
 {
     static const char *const scripts[] = {"echo b >&3", "echo b >> /dev/fd/3",
                                           "sed -i '$a b' \"$STATE\""};
     struct trial trial = {.program.has_state = true, .run.state = slice_of("a\n")};
-    (void)state;
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
         assert_int_equal(trial_run(&trial, scripts[i]), CHILD_OK);
         assert_string_equal(trial.run.new_state.bytes, "a\nb\n");
@@ -132,7 +128,7 @@ static void the_state_goes_in_and_out(void **state)
     child_run_done(&trial.run);
 }
 
-static void the_program_inherits_no_secret_and_no_descriptor(void **state)
+TEST(the_program_inherits_no_secret_and_no_descriptor)
 {
     struct trial trial = {.program.secrets = (const char *[]){"bin", "a-long-password", NULL},
                           .run.variables = (const char *[]){"E=new", NULL}};
@@ -141,7 +137,6 @@ static void the_program_inherits_no_secret_and_no_descriptor(void **state)
                                                {"KAFKA_OPTS", "c"},
                                                {"D", "/bin"},
                                                {"E", "old"}};
-    (void)state;
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         assert_int_equal(setenv(variables[i][0], variables[i][1], 1), 0);
     assert_int_equal(dup2(STDERR_FILENO, 77), 77);
@@ -152,12 +147,11 @@ static void the_program_inherits_no_secret_and_no_descriptor(void **state)
     child_run_done(&trial.run);
 }
 
-static void a_missing_program_is_no_failure_of_records(void **state)
+TEST(a_missing_program_is_no_failure_of_records)
 {
     char path[] = "/tmp/pipe_child_test.XXXXXX", *arguments[] = {path, NULL};
     struct trial trial = {.program = {.arguments = arguments, .limit_ms = PATIENT_MS}};
     struct failure failure = {0};
-    (void)state;
     assert_int_equal(child_runner_open(&trial.program, &trial.runner, &failure), ERROR_NOT_FOUND);
     trial_open(&trial, "");
     trial.arguments[0] = path; /* As if it were removed while the pipe runs. */
@@ -175,10 +169,9 @@ static FILE *reporting_script(char ret_script[PATH_MAX], int ret_ends[2], const 
     return fdopen(ret_ends[0], "r");
 }
 
-static void nothing_outlives_a_run(void **state)
+TEST(nothing_outlives_a_run)
 {
     enum { BY_EXIT, BY_CANCEL, BY_KILL };
-    (void)state;
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
     for (int way = BY_KILL; way >= BY_EXIT; way--) {
         char script[PATH_MAX], line[PATH_MAX], *path;
@@ -215,16 +208,7 @@ static void nothing_outlives_a_run(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_outlives_a_run),
-        cmocka_unit_test(each_failure_has_its_outcome_and_words),
-        cmocka_unit_test(options_accept_a_run),
-        cmocka_unit_test(threads_pass_more_than_the_pipes_hold),
-        cmocka_unit_test(the_state_goes_in_and_out),
-        cmocka_unit_test(the_program_inherits_no_secret_and_no_descriptor),
-        cmocka_unit_test(a_missing_program_is_no_failure_of_records),
-    };
     (void)signal(SIGPIPE, SIG_IGN); /* As in the worker. */
     (void)alarm(300);               /* A sleeper that survives must not end by itself first. */
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "pipe/input/merge.h"
 #include "pipe/state/store.h"
 #include "pipe/work/decimal.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -115,9 +115,8 @@ static void world_live(struct world *world, int64_t grace_ms, bool sorts, uint32
     merge_close(&world->merge);
 }
 
-static void batches_and_takeovers_change_nothing(void **state)
+TEST(batches_and_takeovers_change_nothing)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         struct world calm = {.seed = seed, .has_fast_clocks = seed % 2 == 0}, rough = calm;
         rough.is_rough = true;
@@ -128,9 +127,8 @@ static void batches_and_takeovers_change_nothing(void **state)
     }
 }
 
-static void disorder_within_the_grace_is_sorted(void **state)
+TEST(disorder_within_the_grace_is_sorted)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= SEEDS / 10; seed++) {
         struct world world = {.seed = seed, .is_rough = true, .has_fast_clocks = seed % 2 == 0};
         world_live(&world, 8, true, 9);
@@ -139,9 +137,8 @@ static void disorder_within_the_grace_is_sorted(void **state)
     }
 }
 
-static void a_fast_clock_makes_no_record_late(void **state)
+TEST(a_fast_clock_makes_no_record_late)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= SEEDS / 10; seed++) {
         struct world world = {.seed = seed, .is_rough = true, .has_fast_clocks = true};
         world_live(&world, 0, seed % 2 == 0, 1);
@@ -150,12 +147,11 @@ static void a_fast_clock_makes_no_record_late(void **state)
     }
 }
 
-static void due_dates_and_yearly_figures_are_believed(void **state)
+TEST(due_dates_and_yearly_figures_are_believed)
 {
     const struct trust_rules rules = {1000, true};
     const int64_t year = INT64_C(365) * 86400000;
     struct trust due = {0}, mixed = {0}, yearly = {0};
-    (void)state;
     assert_false(trust_doubts(&mixed, &rules, BEGIN_MS + 1000, BEGIN_MS));
     for (int i = 0; i < 2 * TRUST_DOUBTS; i++) {
         assert_int_equal(trust_doubts(&due, &rules, BEGIN_MS + 1001, BEGIN_MS), i == 0);
@@ -166,9 +162,8 @@ static void due_dates_and_yearly_figures_are_believed(void **state)
                          i == 1);
 }
 
-static void each_record_comes_once_whatever_arrives(void **state)
+TEST(each_record_comes_once_whatever_arrives)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         struct world world = {
             .seed = seed, .is_rough = true, .is_live = true, .has_fast_clocks = seed % 2 == 0};
@@ -177,12 +172,11 @@ static void each_record_comes_once_whatever_arrives(void **state)
     }
 }
 
-static void a_record_passes_no_end_that_is_older_than_it(void **state)
+TEST(a_record_passes_no_end_that_is_older_than_it)
 {
     struct world world = {.watermark = PIPE_NO_TIME};
     struct inbox batch = {0};
     struct merge_order order = {&batch, ALL, SIZE_MAX, .flushes_until = PIPE_NO_TIME};
-    (void)state;
     take_over(&world, 0, false);
     sources_fetch(&world);
     assert_int_equal(merge_fill(&world.merge, &order), ERROR_NONE);
@@ -200,12 +194,11 @@ static enum error due_note(void *context, const struct stored *stored)
     return ERROR_NONE;
 }
 
-static void the_deadlines_agree_with_an_array(void **state)
+TEST(the_deadlines_agree_with_an_array)
 {
     struct world world = {.seed = 1};
     struct store store = {0};
     int64_t ends[KEYS] = {0};
-    (void)state;
     store_init(&store, 1, true);
     for (int step = 0; step < 50000; step++) {
         uint8_t key = (uint8_t)below(&world, KEYS);
@@ -231,7 +224,7 @@ static void the_deadlines_agree_with_an_array(void **state)
 
 #define NINES "99999999999999999999999999999999999999"
 
-static void sums_are_exact_or_refused(void **state)
+TEST(sums_are_exact_or_refused)
 {
     /* The smaller term is first. */
     static const char *const rows[][3] = {
@@ -250,7 +243,6 @@ static void sums_are_exact_or_refused(void **state)
         {"1e-99999999999999999", "0." NINES "5", "1.00000000000000000000000000000000000000"}};
     static const char *const refused[] = {"", "1,5", "NaN", "1e38", "1e99999999999999999"};
     struct decimal sum, term;
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct text text = {0};
         assert_true(decimal_parse(slice_of(rows[i][0]), &sum));
@@ -265,19 +257,4 @@ static void sums_are_exact_or_refused(void **state)
     }
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
         assert_false(decimal_parse(slice_of(refused[i]), &sum));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(batches_and_takeovers_change_nothing),
-        cmocka_unit_test(disorder_within_the_grace_is_sorted),
-        cmocka_unit_test(a_fast_clock_makes_no_record_late),
-        cmocka_unit_test(due_dates_and_yearly_figures_are_believed),
-        cmocka_unit_test(each_record_comes_once_whatever_arrives),
-        cmocka_unit_test(a_record_passes_no_end_that_is_older_than_it),
-        cmocka_unit_test(the_deadlines_agree_with_an_array),
-        cmocka_unit_test(sums_are_exact_or_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,13 +3,13 @@
 #include "pipe/lines/rounding.h"
 #include "pipe/state/key_table.h"
 #include "pipe/worker/pace.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 enum { KEYS = 280, STEPS = 50000, LIMIT_MS = 60000 };
 
-static void the_table_agrees_with_an_array(void **state)
+TEST(the_table_agrees_with_an_array)
 {
     const struct slice values[] = {SLICE_NULL, SLICE_EMPTY, slice_of("one"), slice_of("two")};
     const struct slice *expected[KEYS] = {0};
@@ -17,7 +17,6 @@ static void the_table_agrees_with_an_array(void **state)
     struct slice key, value;
     unsigned seed = 1;
     size_t count = 0;
-    (void)state;
     for (int step = 0; step < STEPS; step++) {
         int number = rand_r(&seed) % KEYS, choice = rand_r(&seed) % 6;
         key = slice_from(&number, sizeof number);
@@ -50,10 +49,9 @@ static uint32_t settled(struct pace *pace, int64_t start_us, int64_t record_us)
     return pace->records;
 }
 
-static void runs_grow_and_shrink_with_the_program(void **state)
+TEST(runs_grow_and_shrink_with_the_program)
 {
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
-    (void)state;
     assert_int_equal(settled(&pace, 1000, 1), PACE_RECORDS_MAX);
     assert_int_equal(pace.bytes, PACE_BYTES_MIN);
     pace_note(&pace, 1, 1000);
@@ -62,12 +60,11 @@ static void runs_grow_and_shrink_with_the_program(void **state)
     assert_int_equal(settled(&pace, 1000, 5000000), 1);
 }
 
-static void transactions_fit_a_quota(void **state)
+TEST(transactions_fit_a_quota)
 {
     enum { RECORD_BYTES = 1000, TIMEOUT_MS = 60000 };
     static const int64_t rates[] = {INT32_MAX, 10000, 100000, 2000, INT32_MAX};
     struct pace pace = pace_begin(PACE_RECORDS_MAX, 1, LIMIT_MS);
-    (void)state;
     for (size_t i = 0; i < sizeof rates / sizeof rates[0]; i++) {
         struct pace_commit commit = {.timeout_ms = TIMEOUT_MS};
         for (int round = 0; round < 16; round++) {
@@ -92,19 +89,17 @@ static void transactions_fit_a_quota(void **state)
     assert_int_equal(pace_piece_records(&pace), 16);
 }
 
-static void a_slow_start_gets_long_runs_within_the_limit(void **state)
+TEST(a_slow_start_gets_long_runs_within_the_limit)
 {
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
-    (void)state;
     assert_in_range(settled(&pace, 3000000, 1000), 8000, 10000);
     assert_int_equal(pace.bytes, PACE_BYTES_MAX);
     pace = pace_begin(32, 1, LIMIT_MS);
     assert_in_range(settled(&pace, 20000000, 10000), 1300, 1400);
 }
 
-static void runs_do_not_shrink_where_that_saves_no_time(void **state)
+TEST(runs_do_not_shrink_where_that_saves_no_time)
 {
-    (void)state;
     for (int64_t start_us = 2000000; start_us < INT64_C(1000) * LIMIT_MS; start_us += 7000000) {
         struct pace pace = pace_begin(32, 1, LIMIT_MS);
         assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
@@ -116,10 +111,9 @@ static void runs_do_not_shrink_where_that_saves_no_time(void **state)
     }
 }
 
-static void a_size_that_reached_the_limit_is_not_tried_again(void **state)
+TEST(a_size_that_reached_the_limit_is_not_tried_again)
 {
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
-    (void)state;
     pace_note_timeout(&pace, 2);
     assert_int_equal(settled(&pace, 0, 40000000), 1);
 }
@@ -128,7 +122,7 @@ static void a_size_that_reached_the_limit_is_not_tried_again(void **state)
 #define ROUND "1234567890123456800"
 #define QUOTED(json) "{\"key\":\"" ID "\",\"payload\":\"" json "\"}\n"
 
-static void only_rounding_is_refused(void **state)
+TEST(only_rounding_is_refused)
 {
     static const struct {
         const char *read, *written;
@@ -164,7 +158,6 @@ static void only_rounding_is_refused(void **state)
         {"0.33333333333333331", "0.3333333333333333", false, ROUNDING_PLAIN},
     };
     char cause[400];
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct rounding_watch watch = {.lines = rows[i].lines, .kinds = ROUNDING_ALL};
         const struct rounding_texts texts = {{slice_of(rows[i].read)}, {slice_of(rows[i].written)}};
@@ -172,18 +165,4 @@ static void only_rounding_is_refused(void **state)
             (rows[i].is_rounded ? ERROR_INVALID_RECORD : ERROR_NONE))
             fail_msg("%s became %s", rows[i].read, rows[i].written);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_agrees_with_an_array),
-        cmocka_unit_test(runs_grow_and_shrink_with_the_program),
-        cmocka_unit_test(transactions_fit_a_quota),
-        cmocka_unit_test(a_slow_start_gets_long_runs_within_the_limit),
-        cmocka_unit_test(runs_do_not_shrink_where_that_saves_no_time),
-        cmocka_unit_test(a_size_that_reached_the_limit_is_not_tried_again),
-        cmocka_unit_test(only_rounding_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

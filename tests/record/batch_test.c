@@ -3,16 +3,14 @@
 #include "record/batch.h"
 
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
-#include <cmocka.h>
-
 /* Every field of a batch written by hand is found at its place. */
-static void a_golden_header_is_read_field_by_field(void **state)
+TEST(a_golden_header_is_read_field_by_field)
 {
-    (void)state;
     struct batch_header header;
 
     enum error error = batch_header_read(golden_batch, sizeof golden_batch, &header);
@@ -35,9 +33,8 @@ static void a_golden_header_is_read_field_by_field(void **state)
 }
 
 /* A header that is cut anywhere is refused, and so is a batch that is cut anywhere. */
-static void every_prefix_is_refused(void **state)
+TEST(every_prefix_is_refused)
 {
-    (void)state;
     for (size_t size = 0; size < sizeof golden_batch; size++) {
         struct batch_header header;
         uint8_t *copy = sample_copy(golden_batch, size);
@@ -49,9 +46,8 @@ static void every_prefix_is_refused(void **state)
 }
 
 /* Lengths from outside: negative, below an empty batch, beyond the bytes. */
-static void impossible_lengths_are_refused(void **state)
+TEST(impossible_lengths_are_refused)
 {
-    (void)state;
     const int32_t lengths[] = {INT32_MIN, -1, 0, 48, sizeof golden_batch - 11, INT32_MAX};
     for (size_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
         uint8_t bytes[sizeof golden_batch];
@@ -63,9 +59,8 @@ static void impossible_lengths_are_refused(void **state)
 }
 
 /* Old message sets are told apart from garbage. */
-static void magic_0_and_1_are_unsupported_and_others_corrupt(void **state)
+TEST(magic_0_and_1_are_unsupported_and_others_corrupt)
 {
-    (void)state;
     uint8_t bytes[sizeof golden_batch];
     memcpy(bytes, golden_batch, sizeof bytes);
     for (unsigned magic = 0; magic < 256; magic++) {
@@ -80,9 +75,8 @@ static void magic_0_and_1_are_unsupported_and_others_corrupt(void **state)
 }
 
 /* The CRC covers everything from the attributes on and nothing before them. */
-static void each_byte_behind_the_crc_is_covered_by_it(void **state)
+TEST(each_byte_behind_the_crc_is_covered_by_it)
 {
-    (void)state;
     uint8_t bytes[sizeof golden_batch];
     memcpy(bytes, golden_batch, sizeof bytes);
     for (size_t at = 0; at < sizeof bytes; at++) {
@@ -93,9 +87,8 @@ static void each_byte_behind_the_crc_is_covered_by_it(void **state)
 }
 
 /* Offset and epoch are assigned by the leader without touching the CRC. */
-static void base_offset_and_epoch_are_outside_the_crc(void **state)
+TEST(base_offset_and_epoch_are_outside_the_crc)
 {
-    (void)state;
     uint8_t bytes[sizeof golden_batch];
     memcpy(bytes, golden_batch, sizeof bytes);
 
@@ -111,9 +104,8 @@ static void base_offset_and_epoch_are_outside_the_crc(void **state)
 
 /* LogAppendTime: the bit, the timestamp and the CRC change together; setting the same again or
  * back leaves the original bytes. */
-static void append_time_is_set_and_taken_back(void **state)
+TEST(append_time_is_set_and_taken_back)
 {
-    (void)state;
     uint8_t bytes[sizeof golden_batch];
     memcpy(bytes, golden_batch, sizeof bytes);
     struct batch_header header;
@@ -132,9 +124,8 @@ static void append_time_is_set_and_taken_back(void **state)
 }
 
 /* Producer id, epoch and sequence are set with the CRC; set back, the original bytes are there. */
-static void the_producer_is_set_and_taken_back(void **state)
+TEST(the_producer_is_set_and_taken_back)
 {
-    (void)state;
     uint8_t bytes[sizeof golden_batch];
     memcpy(bytes, golden_batch, sizeof bytes);
     struct batch_header before, header;
@@ -153,9 +144,8 @@ static void the_producer_is_set_and_taken_back(void **state)
 }
 
 /* KIP-98: 2147483647 is followed by 0. */
-static void sequences_wrap_to_zero(void **state)
+TEST(sequences_wrap_to_zero)
 {
-    (void)state;
     assert_int_equal(sequence_add(0, 0), 0);
     assert_int_equal(sequence_add(5, 10), 15);
     assert_int_equal(sequence_add(INT32_MAX, 0), INT32_MAX);
@@ -165,26 +155,8 @@ static void sequences_wrap_to_zero(void **state)
 }
 
 /* The last sequence of a batch that wraps in its middle. */
-static void the_last_sequence_of_a_batch_wraps(void **state)
+TEST(the_last_sequence_of_a_batch_wraps)
 {
-    (void)state;
     struct batch_header header = {.base_sequence = INT32_MAX - 1, .last_offset_delta = 3};
     assert_int_equal(batch_last_sequence(&header), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_golden_header_is_read_field_by_field),
-        cmocka_unit_test(every_prefix_is_refused),
-        cmocka_unit_test(impossible_lengths_are_refused),
-        cmocka_unit_test(magic_0_and_1_are_unsupported_and_others_corrupt),
-        cmocka_unit_test(each_byte_behind_the_crc_is_covered_by_it),
-        cmocka_unit_test(base_offset_and_epoch_are_outside_the_crc),
-        cmocka_unit_test(append_time_is_set_and_taken_back),
-        cmocka_unit_test(the_producer_is_set_and_taken_back),
-        cmocka_unit_test(sequences_wrap_to_zero),
-        cmocka_unit_test(the_last_sequence_of_a_batch_wraps),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

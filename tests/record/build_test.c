@@ -5,11 +5,10 @@
 #include "base/memory.h"
 #include "record/walk.h"
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 static struct batch_header header_of(const struct buffer *batch)
 {
@@ -21,9 +20,8 @@ static struct batch_header header_of(const struct buffer *batch)
 }
 
 /* The hand-written batch comes out byte for byte. */
-static void the_golden_batch_is_built_byte_for_byte(void **state)
+TEST(the_golden_batch_is_built_byte_for_byte)
 {
-    (void)state;
     struct batch_options options = batch_options_default();
     options.base_offset = 0x102;
     options.leader_epoch = 7;
@@ -52,9 +50,8 @@ static void the_golden_batch_is_built_byte_for_byte(void **state)
 }
 
 /* The end marker of a transaction, byte for byte but its CRC (EndTransactionMarker's schema). */
-static void an_abort_marker_has_kafkas_bytes(void **state)
+TEST(an_abort_marker_has_kafkas_bytes)
 {
-    (void)state;
     const uint8_t record[] = {0x20, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 1, 2, 0};
     struct transaction_marker marker = {.producer_id = 5, .coordinator_epoch = 0x102};
     struct buffer *batch;
@@ -68,9 +65,8 @@ static void an_abort_marker_has_kafkas_bytes(void **state)
 
 /* A record that would exceed the limit is refused and leaves the batch as it was; the bound for
  * planning is one. */
-static void a_full_batch_refuses_and_stays_whole(void **state)
+TEST(a_full_batch_refuses_and_stays_whole)
 {
-    (void)state;
     struct batch_options options = batch_options_default();
     options.size_bytes_max = 200;
     struct batch_builder builder;
@@ -95,9 +91,8 @@ static void a_full_batch_refuses_and_stays_whole(void **state)
 }
 
 /* A builder goes on with the same options after each batch; leftovers die with it. */
-static void a_builder_makes_one_batch_after_another(void **state)
+TEST(a_builder_makes_one_batch_after_another)
 {
-    (void)state;
     struct batch_options options = batch_options_default();
     options.producer_id = 77;
     options.producer_epoch = 3;
@@ -127,9 +122,8 @@ static void a_builder_makes_one_batch_after_another(void **state)
 }
 
 /* Offsets beyond what a delta can say, and timestamps as far apart as they can be. */
-static void extreme_offsets_and_timestamps_are_kept_or_refused(void **state)
+TEST(extreme_offsets_and_timestamps_are_kept_or_refused)
 {
-    (void)state;
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     batch_builder_init(&builder, &options);
@@ -180,9 +174,8 @@ static void assert_same_records(const struct batch_header *a, const struct batch
 }
 
 /* From every codec to every other: only the codec changes. */
-static void recompression_keeps_all_but_the_codec(void **state)
+TEST(recompression_keeps_all_but_the_codec)
 {
-    (void)state;
     struct codec_context context;
     codec_context_init(&context);
     for (unsigned from = CODEC_NONE; from < CODEC_COUNT; from++) {
@@ -245,9 +238,8 @@ static enum error build_some(struct codec_context *context, enum codec codec)
 }
 
 /* The Nth refused allocation is reported, for every N and codec. */
-static void a_refused_allocation_leaves_nothing_behind(void **state)
+TEST(a_refused_allocation_leaves_nothing_behind)
 {
-    (void)state;
     for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
         for (long countdown = 0;; countdown++) {
             struct codec_context context;
@@ -265,9 +257,8 @@ static void a_refused_allocation_leaves_nothing_behind(void **state)
 }
 
 /* An append that finds no memory leaves the batch as it was. */
-static void an_append_without_memory_can_be_repeated(void **state)
+TEST(an_append_without_memory_can_be_repeated)
 {
-    (void)state;
     static const uint8_t value[2000] = {7};
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
@@ -286,19 +277,4 @@ static void an_append_without_memory_can_be_repeated(void **state)
     assert_int_equal(batch_builder_finish(&builder, NULL, &batch), ERROR_NONE);
     assert_int_equal(header_of(batch).last_offset_delta, 1);
     buffer_unref(batch);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_golden_batch_is_built_byte_for_byte),
-        cmocka_unit_test(an_abort_marker_has_kafkas_bytes),
-        cmocka_unit_test(a_full_batch_refuses_and_stays_whole),
-        cmocka_unit_test(a_builder_makes_one_batch_after_another),
-        cmocka_unit_test(extreme_offsets_and_timestamps_are_kept_or_refused),
-        cmocka_unit_test(recompression_keeps_all_but_the_codec),
-        cmocka_unit_test(a_refused_allocation_leaves_nothing_behind),
-        cmocka_unit_test(an_append_without_memory_can_be_repeated),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

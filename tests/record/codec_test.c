@@ -6,11 +6,11 @@
 #include "base/memory.h"
 #include "tests/record/samples.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
-#include <cmocka.h>
 #include <dlfcn.h>
 #include <zstd.h>
 
@@ -30,6 +30,8 @@ static int context_end(void **state)
     free(*state);
     return 0;
 }
+
+FIXTURE(context_begin, context_end);
 
 /* Half of it noise, half text: a fixed generator, so that a failure comes again. */
 static uint8_t *mixed_bytes(size_t size)
@@ -58,7 +60,7 @@ static struct slice slice_of_buffer(const struct buffer *buffer)
 }
 
 /* Sizes around each codec's block sizes, at the default, the lowest and the highest level. */
-static void every_size_and_level_comes_back(void **state)
+TEST(every_size_and_level_comes_back)
 {
     struct codec_context *context = *state;
     const size_t sizes[] = {0,     1,     2,      100,    32767,  32768,  32769,
@@ -86,7 +88,7 @@ static void every_size_and_level_comes_back(void **state)
 }
 
 /* The cap is exact: one byte less refuses. */
-static void the_cap_is_exact(void **state)
+TEST(the_cap_is_exact)
 {
     struct codec_context *context = *state;
     const size_t sizes[] = {1, 100, 16384, 16385, 65536, 200000};
@@ -124,7 +126,7 @@ static struct buffer *make_bomb(struct codec_context *context, unsigned codec)
 }
 
 /* Hostile input 44: it fails at the cap, and no buffer beyond the cap was made or kept. */
-static void bombs_fail_at_the_cap(void **state)
+TEST(bombs_fail_at_the_cap)
 {
     struct codec_context *context = *state;
     for (unsigned codec = FIRST; codec < CODEC_COUNT; codec++) {
@@ -146,7 +148,7 @@ static void bombs_fail_at_the_cap(void **state)
 }
 
 /* A stream that is cut anywhere is refused; none is taken for a shorter one. */
-static void every_prefix_is_refused(void **state)
+TEST(every_prefix_is_refused)
 {
     struct codec_context *context = *state;
     uint8_t *bytes = mixed_bytes(3000);
@@ -171,7 +173,7 @@ static void every_prefix_is_refused(void **state)
 
 /* Bytes behind the end that begin no further stream: ignored where Apache Kafka's readers ignore
  * them (gzip, lz4), so that its directories stay readable; else refused. */
-static void bytes_behind_the_end_mean_nothing(void **state)
+TEST(bytes_behind_the_end_mean_nothing)
 {
     struct codec_context *context = *state;
     uint8_t *bytes = mixed_bytes(3000);
@@ -195,7 +197,7 @@ static void bytes_behind_the_end_mean_nothing(void **state)
 }
 
 /* Changing any byte never crashes, and the context still decodes what is sound. */
-static void every_mutation_leaves_the_context_usable(void **state)
+TEST(every_mutation_leaves_the_context_usable)
 {
     struct codec_context *context = *state;
     uint8_t *bytes = mixed_bytes(1500);
@@ -220,7 +222,7 @@ static void every_mutation_leaves_the_context_usable(void **state)
 }
 
 /* RFC 1952: members follow one another; zstd frames and snappy-java streams do too. */
-static void streams_may_follow_one_another(void **state)
+TEST(streams_may_follow_one_another)
 {
     struct codec_context *context = *state;
     const unsigned codecs[] = {CODEC_GZIP, CODEC_SNAPPY, CODEC_ZSTD};
@@ -240,7 +242,7 @@ static void streams_may_follow_one_another(void **state)
 }
 
 /* librdkafka's raw block, an empty one, and one that claims more than it can hold. */
-static void raw_snappy_blocks_are_told_by_the_missing_magic(void **state)
+TEST(raw_snappy_blocks_are_told_by_the_missing_magic)
 {
     struct codec_context *context = *state;
     const uint8_t raw[] = {5, 4 << 2, 'h', 'e', 'l', 'l', 'o'}, empty[] = {0};
@@ -261,7 +263,7 @@ static void raw_snappy_blocks_are_told_by_the_missing_magic(void **state)
 }
 
 /* Hostile input 46 (CVE-2023-34455): a block length beyond the bytes, and negative ones. */
-static void snappy_framing_that_lies_about_a_length_is_corrupt(void **state)
+TEST(snappy_framing_that_lies_about_a_length_is_corrupt)
 {
     struct codec_context *context = *state;
     uint8_t frame[28] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1};
@@ -276,7 +278,7 @@ static void snappy_framing_that_lies_about_a_length_is_corrupt(void **state)
 }
 
 /* Hostile input 45: a claimed content of 2^60 bytes, a window of 2 TiB. */
-static void zstd_claims_are_not_believed(void **state)
+TEST(zstd_claims_are_not_believed)
 {
     struct codec_context *context = *state;
     const uint8_t content[] = {0x28, 0xb5, 0x2f, 0xfd, 0xc0, 0x50, 0, 0, 0,
@@ -334,9 +336,8 @@ static bool zstd_drops_decoder(int window_log, size_t blocks)
     return zstd_decoders_made > 0;
 }
 
-static void a_zstd_decoder_is_kept_unless_it_is_large(void **state)
+TEST_WITH(a_zstd_decoder_is_kept_unless_it_is_large, NULL, NULL)
 {
-    (void)state;
     assert_false(zstd_drops_decoder(21, 1)); /* The window of Java and librdkafka. */
     assert_false(zstd_drops_decoder(23, 1));
     assert_true(zstd_drops_decoder(24, 1));
@@ -344,7 +345,7 @@ static void a_zstd_decoder_is_kept_unless_it_is_large(void **state)
 }
 
 /* What Kafka's Java readers refuse, so that no consumer gets stuck on what we took. */
-static void lz4_frames_that_java_cannot_read_are_refused(void **state)
+TEST(lz4_frames_that_java_cannot_read_are_refused)
 {
     struct codec_context *context = *state;
     struct buffer *packed = compress(context, CODEC_LZ4, 9, slice_of("some text"));
@@ -367,7 +368,7 @@ static void lz4_frames_that_java_cannot_read_are_refused(void **state)
 }
 
 /* A scratch that somebody holds is not written again. */
-static void a_held_scratch_is_left_alone(void **state)
+TEST(a_held_scratch_is_left_alone)
 {
     struct codec_context *context = *state;
     struct buffer *first = compress(context, CODEC_ZSTD, 3, slice_of("first"));
@@ -392,9 +393,8 @@ static void a_held_scratch_is_left_alone(void **state)
 }
 
 /* Each allocation of ours refused in turn, in both directions. */
-static void a_refused_allocation_is_reported(void **state)
+TEST(a_refused_allocation_is_reported)
 {
-    (void)state;
     uint8_t *bytes = mixed_bytes(200000);
     for (unsigned codec = FIRST; codec < CODEC_COUNT; codec++) {
         for (long countdown = 0;; countdown++) {
@@ -420,9 +420,8 @@ static void a_refused_allocation_is_reported(void **state)
 }
 
 /* The configuration's names give Kafka's ids. */
-static void names_and_ids_agree(void **state)
+TEST(names_and_ids_agree)
 {
-    (void)state;
     static const char *const names[CODEC_COUNT] = {"none", "gzip", "snappy", "lz4", "zstd"};
     enum codec codec = CODEC_NONE;
     for (unsigned id = 0; id < CODEC_COUNT; id++) {
@@ -435,28 +434,4 @@ static void names_and_ids_agree(void **state)
     for (unsigned id = CODEC_COUNT; id < 9; id++)
         assert_int_equal(codec_decompress(context, id, SLICE_EMPTY, 1, &out),
                          ERROR_UNSUPPORTED_COMPRESSION_TYPE);
-}
-
-#define CONTEXT_TEST(name) cmocka_unit_test_setup_teardown(name, context_begin, context_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CONTEXT_TEST(every_size_and_level_comes_back),
-        CONTEXT_TEST(the_cap_is_exact),
-        CONTEXT_TEST(bombs_fail_at_the_cap),
-        CONTEXT_TEST(every_prefix_is_refused),
-        CONTEXT_TEST(bytes_behind_the_end_mean_nothing),
-        CONTEXT_TEST(every_mutation_leaves_the_context_usable),
-        CONTEXT_TEST(streams_may_follow_one_another),
-        CONTEXT_TEST(raw_snappy_blocks_are_told_by_the_missing_magic),
-        CONTEXT_TEST(snappy_framing_that_lies_about_a_length_is_corrupt),
-        CONTEXT_TEST(zstd_claims_are_not_believed),
-        cmocka_unit_test(a_zstd_decoder_is_kept_unless_it_is_large),
-        CONTEXT_TEST(lz4_frames_that_java_cannot_read_are_refused),
-        CONTEXT_TEST(a_held_scratch_is_left_alone),
-        CONTEXT_TEST(a_refused_allocation_is_reported),
-        CONTEXT_TEST(names_and_ids_agree),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,11 +6,10 @@
 #include "record/build.h"
 #include "record/validate.h"
 #include "record/walk.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 enum { BASE = 1000, RECORDS = 20, HORIZON_MS = 123456 };
 
@@ -102,9 +101,8 @@ static void odd_check(const struct buffer *batch, struct codec_context *context,
     record_walk_done(&walk);
 }
 
-static void what_stays_keeps_its_place(void **state)
+TEST(what_stays_keeps_its_place)
 {
-    (void)state;
     struct batch_filter filter = {.fate = odd_stay, .delete_horizon_ms = HORIZON_MS};
     struct codec_context context;
     codec_context_init(&context);
@@ -132,9 +130,8 @@ static void what_stays_keeps_its_place(void **state)
     codec_context_done(&context);
 }
 
-static void all_or_nothing_makes_no_batch(void **state)
+TEST(all_or_nothing_makes_no_batch)
 {
-    (void)state;
     struct batch_filter all = {.fate = all_stay};
     struct batch_filter none = {.fate = none_stay};
     struct codec_context context;
@@ -160,9 +157,8 @@ static void all_or_nothing_makes_no_batch(void **state)
     codec_context_done(&context);
 }
 
-static void refused_memory_is_said(void **state)
+TEST(refused_memory_is_said)
 {
-    (void)state;
     struct batch_filter filter = {.fate = odd_stay, .delete_horizon_ms = HORIZON_MS};
     struct buffer *batch = batch_make(CODEC_ZSTD, TIMESTAMP_CREATE);
     struct batch_header header = header_of(batch);
@@ -183,9 +179,8 @@ static void refused_memory_is_said(void **state)
     buffer_unref(batch);
 }
 
-static void repeated_offset_deltas_are_made_to_rise(void **state)
+TEST(repeated_offset_deltas_are_made_to_rise)
 {
-    (void)state;
     static const struct {
         int32_t last_delta, deltas[3], wanted[3];
     } cases[] = {{2, {0, 0, 0}, {0, 1, 2}},
@@ -222,15 +217,4 @@ static void repeated_offset_deltas_are_made_to_rise(void **state)
         record_walk_done(&walk);
         buffer_unref(made);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_stays_keeps_its_place),
-        cmocka_unit_test(all_or_nothing_makes_no_batch),
-        cmocka_unit_test(refused_memory_is_said),
-        cmocka_unit_test(repeated_offset_deltas_are_made_to_rise),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

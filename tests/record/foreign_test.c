@@ -6,12 +6,11 @@
 #include "record/walk.h"
 #include "tests/record/foreign_batches.h"
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static void assert_record(const struct record *record, int index)
 {
@@ -65,9 +64,8 @@ static void assert_foreign(const uint8_t *bytes, size_t size, enum codec codec)
 }
 
 /* Java's writer, at the default and at the highest levels. */
-static void batches_of_apache_kafka_are_read(void **state)
+TEST(batches_of_apache_kafka_are_read)
 {
-    (void)state;
     assert_foreign(java_none, sizeof java_none, CODEC_NONE);
     assert_foreign(java_gzip, sizeof java_gzip, CODEC_GZIP);
     assert_foreign(java_snappy, sizeof java_snappy, CODEC_SNAPPY);
@@ -78,9 +76,8 @@ static void batches_of_apache_kafka_are_read(void **state)
 }
 
 /* Python's: snappy with its own framing writer, LZ4 with a content size in its frame. */
-static void batches_of_kafka_python_are_read(void **state)
+TEST(batches_of_kafka_python_are_read)
 {
-    (void)state;
     assert_foreign(python_gzip, sizeof python_gzip, CODEC_GZIP);
     assert_foreign(python_snappy, sizeof python_snappy, CODEC_SNAPPY);
     assert_foreign(python_lz4, sizeof python_lz4, CODEC_LZ4);
@@ -88,16 +85,14 @@ static void batches_of_kafka_python_are_read(void **state)
 }
 
 /* The other snappy framing: none. */
-static void raw_snappy_is_read(void **state)
+TEST(raw_snappy_is_read)
 {
-    (void)state;
     assert_foreign(raw_snappy, sizeof raw_snappy, CODEC_SNAPPY);
 }
 
 /* Our builder writes what Java's writes, byte for byte, when nothing is compressed. */
-static void the_builder_writes_javas_bytes(void **state)
+TEST(the_builder_writes_javas_bytes)
 {
-    (void)state;
     struct batch_options options = batch_options_default();
     options.producer_id = 1234;
     options.producer_epoch = 5;
@@ -129,9 +124,8 @@ static void the_builder_writes_javas_bytes(void **state)
 }
 
 /* And the same marker. */
-static void the_commit_marker_is_javas(void **state)
+TEST(the_commit_marker_is_javas)
 {
-    (void)state;
     struct transaction_marker marker = {
         .producer_id = 1234,
         .producer_epoch = 5,
@@ -144,16 +138,4 @@ static void the_commit_marker_is_javas(void **state)
     assert_int_equal(batch->size, sizeof java_commit);
     assert_memory_equal(batch->data, java_commit, sizeof java_commit);
     buffer_unref(batch);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(batches_of_apache_kafka_are_read),
-        cmocka_unit_test(batches_of_kafka_python_are_read),
-        cmocka_unit_test(raw_snappy_is_read),
-        cmocka_unit_test(the_builder_writes_javas_bytes),
-        cmocka_unit_test(the_commit_marker_is_javas),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,11 +5,10 @@
 
 #include "record/walk.h"
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 /* Validates a batch whose records section is `section`, claiming `count` records. */
 static enum error check_section_why(unsigned codec, struct slice section, int32_t count,
@@ -50,9 +49,8 @@ static enum error check_section(unsigned codec, struct slice section, int32_t co
 }
 
 /* Zeros beyond the cap, and a record that claims to be as long. */
-static void a_bomb_is_an_invalid_record(void **state)
+TEST(a_bomb_is_an_invalid_record)
 {
-    (void)state;
     size_t size = sample_limits().decompressed_bytes_max + 1;
     uint8_t *zeros = calloc(1, size);
     struct codec_context context;
@@ -73,9 +71,8 @@ static void a_bomb_is_an_invalid_record(void **state)
 }
 
 /* A count of 2^31 - 1 over a few bytes, compressed or not. */
-static void a_huge_count_over_a_tiny_body_is_invalid(void **state)
+TEST(a_huge_count_over_a_tiny_body_is_invalid)
 {
-    (void)state;
     struct codec_context context;
     codec_context_init(&context);
     for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
@@ -92,9 +89,8 @@ static void a_huge_count_over_a_tiny_body_is_invalid(void **state)
 }
 
 /* The chunk of CVE-2023-34455 is answered CORRUPT_MESSAGE, unlike other damage. */
-static void lying_snappy_framing_is_corrupt(void **state)
+TEST(lying_snappy_framing_is_corrupt)
 {
-    (void)state;
     const uint8_t frame[] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y',  0,    0,    0,
                              0,    1,   0,   0,   0,   1,   0x7f, 0xff, 0xff, 0xff};
     assert_int_equal(check_section(CODEC_SNAPPY, slice_from(frame, sizeof frame), 1),
@@ -103,9 +99,8 @@ static void lying_snappy_framing_is_corrupt(void **state)
 }
 
 /* A batch as the records of another, compressed or not, is no record. */
-static void a_batch_inside_a_batch_is_invalid(void **state)
+TEST(a_batch_inside_a_batch_is_invalid)
 {
-    (void)state;
     struct codec_context context;
     codec_context_init(&context);
     struct buffer *inner = sample_batch(CODEC_GZIP, 3, 10);
@@ -124,9 +119,8 @@ static void a_batch_inside_a_batch_is_invalid(void **state)
 }
 
 /* Empty or foreign sections under each codec's name. */
-static void sections_of_another_codec_are_invalid(void **state)
+TEST(sections_of_another_codec_are_invalid)
 {
-    (void)state;
     for (unsigned codec = CODEC_GZIP; codec < CODEC_COUNT; codec++) {
         assert_int_equal(check_section(codec, SLICE_EMPTY, 1), ERROR_INVALID_RECORD);
         for (unsigned other = CODEC_NONE; other < CODEC_COUNT; other++) {
@@ -140,16 +134,4 @@ static void sections_of_another_codec_are_invalid(void **state)
             buffer_unref(batch);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_bomb_is_an_invalid_record),
-        cmocka_unit_test(a_huge_count_over_a_tiny_body_is_invalid),
-        cmocka_unit_test(lying_snappy_framing_is_corrupt),
-        cmocka_unit_test(a_batch_inside_a_batch_is_invalid),
-        cmocka_unit_test(sections_of_another_codec_are_invalid),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

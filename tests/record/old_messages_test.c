@@ -6,11 +6,10 @@
 #include "record/walk.h"
 #include "tests/record/old_samples.h"
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 static struct slice bytes_of(const struct text *text)
 {
@@ -77,9 +76,8 @@ static void wrapper_add(struct text *set, uint8_t magic, uint8_t attributes, int
     text_done(&inner);
 }
 
-static void a_log_may_change_its_format(void **state)
+TEST(a_log_may_change_its_format)
 {
-    (void)state;
     struct text set = {0};
     assert_false(old_messages_found(slice_from(golden_batch, sizeof golden_batch)));
     old_message_add(&set, 0, 0, 5, slice_of("k"), SLICE_NULL);
@@ -96,9 +94,8 @@ static void a_log_may_change_its_format(void **state)
     text_done(&set);
 }
 
-static void compressed_messages_have_their_offsets_and_times(void **state)
+TEST(compressed_messages_have_their_offsets_and_times)
 {
-    (void)state;
     for (int i = CODEC_GZIP; i <= CODEC_LZ4; i++) {
         uint8_t codec = (uint8_t)i;
         struct text set = {0};
@@ -111,9 +108,8 @@ static void compressed_messages_have_their_offsets_and_times(void **state)
     }
 }
 
-static void damage_ends_the_records_and_is_an_error_next_time(void **state)
+TEST(damage_ends_the_records_and_is_an_error_next_time)
 {
-    (void)state;
     struct text set = {0}, out = {0};
     old_message_add(&set, 1, 0, 0, SLICE_NULL, slice_of("good"));
     size_t first = set.size;
@@ -137,9 +133,8 @@ static void damage_ends_the_records_and_is_an_error_next_time(void **state)
     text_done(&set);
 }
 
-static void a_refused_allocation_is_reported(void **state)
+TEST(a_refused_allocation_is_reported)
 {
-    (void)state;
     struct text set = {0};
     wrapper_add(&set, 0, CODEC_LZ4, 11, 10, 11);
     bool has_fired = true;
@@ -155,15 +150,4 @@ static void a_refused_allocation_is_reported(void **state)
     }
     assert_true(countdown > 1); /* At least one allocation was refused. */
     text_done(&set);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_may_change_its_format),
-        cmocka_unit_test(compressed_messages_have_their_offsets_and_times),
-        cmocka_unit_test(damage_ends_the_records_and_is_an_error_next_time),
-        cmocka_unit_test(a_refused_allocation_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

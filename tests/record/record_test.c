@@ -3,11 +3,10 @@
 #include "record/record.h"
 
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 /* With a null and an empty header value, and an empty key. */
 static size_t write_sample(uint8_t *at, size_t size)
@@ -29,9 +28,8 @@ static size_t write_sample(uint8_t *at, size_t size)
 }
 
 /* What is written is read back, null and empty kept apart. */
-static void a_written_record_is_read_back(void **state)
+TEST(a_written_record_is_read_back)
 {
-    (void)state;
     uint8_t bytes[100];
     size_t size = write_sample(bytes, sizeof bytes);
     struct record record;
@@ -57,9 +55,8 @@ static void a_written_record_is_read_back(void **state)
 }
 
 /* A record that ends anywhere too early does not decode, and nothing behind it is read. */
-static void every_prefix_of_a_record_is_refused(void **state)
+TEST(every_prefix_of_a_record_is_refused)
 {
-    (void)state;
     uint8_t bytes[100];
     size_t size = write_sample(bytes, sizeof bytes);
     for (size_t cut = 0; cut < size; cut++) {
@@ -71,9 +68,8 @@ static void every_prefix_of_a_record_is_refused(void **state)
 }
 
 /* Every value of every byte: it decodes to fields inside the record, or not at all. */
-static void every_byte_value_decodes_inside_the_record_or_not(void **state)
+TEST(every_byte_value_decodes_inside_the_record_or_not)
 {
-    (void)state;
     uint8_t bytes[100];
     size_t size = write_sample(bytes, sizeof bytes);
     uint8_t *copy = sample_copy(bytes, size);
@@ -100,9 +96,8 @@ static void every_byte_value_decodes_inside_the_record_or_not(void **state)
 }
 
 /* Java reads no varint beyond 5 bytes and no varlong beyond 10, padded or not. */
-static void padded_varints_are_read_up_to_their_length(void **state)
+TEST(padded_varints_are_read_up_to_their_length)
 {
-    (void)state;
     for (size_t padding = 0; padding <= 10; padding++) {
         for (int is_timestamp = 0; is_timestamp <= 1; is_timestamp++) {
             uint8_t bytes[32] = {0};
@@ -125,25 +120,12 @@ static void padded_varints_are_read_up_to_their_length(void **state)
 }
 
 /* A value longer than a record can say is refused before anything is written. */
-static void a_record_beyond_two_gib_has_no_size(void **state)
+TEST(a_record_beyond_two_gib_has_no_size)
 {
-    (void)state;
     struct record record = {.value = slice_from("", (size_t)INT32_MAX)};
     assert_true(record_size(&record, 0, 0) == SIZE_MAX);
     record.value.size = (size_t)INT32_MAX + 1;
     assert_true(record_size(&record, 0, 0) == SIZE_MAX);
     record.value.size = SIZE_MAX;
     assert_true(record_size(&record, 0, 0) == SIZE_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_written_record_is_read_back),
-        cmocka_unit_test(every_prefix_of_a_record_is_refused),
-        cmocka_unit_test(every_byte_value_decodes_inside_the_record_or_not),
-        cmocka_unit_test(padded_varints_are_read_up_to_their_length),
-        cmocka_unit_test(a_record_beyond_two_gib_has_no_size),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,11 +6,10 @@
 #include "base/memory.h"
 #include "record/walk.h"
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-
-#include <cmocka.h>
 
 struct fixture {
     struct codec_context context;
@@ -35,6 +34,8 @@ static int fixture_end(void **state)
     free(f);
     return 0;
 }
+
+FIXTURE(fixture_begin, fixture_end);
 
 static enum error check(struct fixture *f, const uint8_t *bytes, size_t size)
 {
@@ -62,7 +63,7 @@ static enum error check_with(struct fixture *f, int at, int width, int64_t value
 }
 
 /* The facts of a good batch, whatever its codec. */
-static void a_good_batch_tells_its_facts(void **state)
+TEST(a_good_batch_tells_its_facts)
 {
     struct fixture *f = *state;
     for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
@@ -85,7 +86,7 @@ static void a_good_batch_tells_its_facts(void **state)
 }
 
 /* A null value is an empty line; the newest timestamp is its first record's. */
-static void null_values_and_the_first_newest_timestamp_count(void **state)
+TEST(null_values_and_the_first_newest_timestamp_count)
 {
     struct fixture *f = *state;
     const int64_t timestamps[] = {5, 9, 7, 9, -1};
@@ -108,7 +109,7 @@ static void null_values_and_the_first_newest_timestamp_count(void **state)
 }
 
 /* Check 3: there is a batch, of magic 2, and only one. */
-static void anything_but_one_batch_of_magic_2_is_invalid(void **state)
+TEST(anything_but_one_batch_of_magic_2_is_invalid)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 3, 20);
@@ -142,7 +143,7 @@ static void anything_but_one_batch_of_magic_2_is_invalid(void **state)
 }
 
 /* Check 4: zstd came with version 7 (KIP-110). */
-static void zstd_before_version_7_is_unsupported(void **state)
+TEST(zstd_before_version_7_is_unsupported)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_ZSTD, 3, 20);
@@ -154,7 +155,7 @@ static void zstd_before_version_7_is_unsupported(void **state)
 }
 
 /* Check 8, hostile input 28: lengths that cannot be, and a batch cut anywhere. */
-static void a_batch_that_is_not_whole_is_corrupt(void **state)
+TEST(a_batch_that_is_not_whole_is_corrupt)
 {
     struct fixture *f = *state;
     const int32_t lengths[] = {INT32_MIN, -1, 0, 13, 48, 100000, INT32_MAX};
@@ -172,7 +173,7 @@ static void a_batch_that_is_not_whole_is_corrupt(void **state)
 }
 
 /* Checks 9 to 13 and the inputs 29 to 37 of the hostile list, one field at a time. */
-static void each_header_field_a_client_may_not_send_is_refused(void **state)
+TEST(each_header_field_a_client_may_not_send_is_refused)
 {
     struct fixture *f = *state;
     const struct {
@@ -221,7 +222,7 @@ static void each_header_field_a_client_may_not_send_is_refused(void **state)
 }
 
 /* A producer's batch needs all three of its fields; a transactional one is then fine. */
-static void a_transactional_batch_with_its_producer_is_accepted(void **state)
+TEST(a_transactional_batch_with_its_producer_is_accepted)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 3, 20);
@@ -238,7 +239,7 @@ static void a_transactional_batch_with_its_producer_is_accepted(void **state)
 }
 
 /* Checks 10 and 17: exactly at the limits is allowed; max.message.bytes is looked at first. */
-static void sizes_are_limited_by_message_and_segment(void **state)
+TEST(sizes_are_limited_by_message_and_segment)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 3, 20);
@@ -252,7 +253,7 @@ static void sizes_are_limited_by_message_and_segment(void **state)
 }
 
 /* The first check that fails answers: base offset, size, CRC, counts, in this order. */
-static void the_checks_keep_kafkas_order(void **state)
+TEST(the_checks_keep_kafkas_order)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 3, 20);
@@ -271,7 +272,7 @@ static void the_checks_keep_kafkas_order(void **state)
 }
 
 /* Check 15: each record without a key is named, and only those. */
-static void null_keys_on_a_compacted_topic_are_named(void **state)
+TEST(null_keys_on_a_compacted_topic_are_named)
 {
     struct fixture *f = *state;
     struct batch_options options = batch_options_default();
@@ -312,7 +313,7 @@ static enum error check_timestamp(struct fixture *f, int64_t timestamp)
 }
 
 /* Check 16 and hostile input 42, at each edge. */
-static void timestamps_out_of_range_are_refused_at_the_edge(void **state)
+TEST(timestamps_out_of_range_are_refused_at_the_edge)
 {
     struct fixture *f = *state;
     f->limits.timestamp_before_max_ms = 1000;
@@ -332,7 +333,7 @@ static void timestamps_out_of_range_are_refused_at_the_edge(void **state)
 }
 
 /* LogAppendTime: the client's timestamps do not matter, the log's is now. */
-static void an_append_time_topic_ignores_the_clients_timestamps(void **state)
+TEST(an_append_time_topic_ignores_the_clients_timestamps)
 {
     struct fixture *f = *state;
     f->limits.timestamp_type = TIMESTAMP_APPEND;
@@ -342,7 +343,7 @@ static void an_append_time_topic_ignores_the_clients_timestamps(void **state)
 }
 
 /* A refusal for a timestamp outweighs one for a key (LogValidator.processRecordErrors). */
-static void a_bad_timestamp_wins_over_a_missing_key(void **state)
+TEST(a_bad_timestamp_wins_over_a_missing_key)
 {
     struct fixture *f = *state;
     f->limits.is_compacted = true;
@@ -360,7 +361,7 @@ static void a_bad_timestamp_wins_over_a_missing_key(void **state)
 }
 
 /* Check 14 and hostile input 35: damage inside the records of a batch whose CRC is right. */
-static void records_that_do_not_decode_are_invalid(void **state)
+TEST(records_that_do_not_decode_are_invalid)
 {
     struct fixture *f = *state;
     const struct {
@@ -404,7 +405,7 @@ static void records_that_do_not_decode_are_invalid(void **state)
 
 /* Kafka rewrites batches whose deltas are not 0, 1, 2: the facts ask for it, a log refuses them
  * unless they rise within the batch. */
-static void offsets_out_of_order_ask_for_a_rewrite(void **state)
+TEST(offsets_out_of_order_ask_for_a_rewrite)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 2, 0);
@@ -441,7 +442,7 @@ static void walk_accepted(struct fixture *f)
 
 /* Every byte of a batch changed to several values, CRC left wrong and put right: it is refused or
  * what it says can be walked. */
-static void every_single_byte_mutation_is_refused_or_walks(void **state)
+TEST(every_single_byte_mutation_is_refused_or_walks)
 {
     struct fixture *f = *state;
     const uint8_t changes[] = {0x01, 0x02, 0x40, 0x80, 0x7f, 0xff};
@@ -468,7 +469,7 @@ static void every_single_byte_mutation_is_refused_or_walks(void **state)
 }
 
 /* What a log may hold and a client may not send: gaps by compaction, emptied batches, markers. */
-static void a_log_may_hold_compacted_and_control_batches(void **state)
+TEST(a_log_may_hold_compacted_and_control_batches)
 {
     struct fixture *f = *state;
     struct batch_options options = batch_options_default();
@@ -506,7 +507,7 @@ static void a_log_may_hold_compacted_and_control_batches(void **state)
 }
 
 /* On disk, a last offset that the offset's type cannot hold is damage. */
-static void a_log_refuses_offsets_that_overflow(void **state)
+TEST(a_log_refuses_offsets_that_overflow)
 {
     struct fixture *f = *state;
     struct buffer *batch = sample_batch(CODEC_NONE, 3, 5);
@@ -524,7 +525,7 @@ static void a_log_refuses_offsets_that_overflow(void **state)
 }
 
 /* With the Nth allocation refused, validation says so and succeeds once memory is back. */
-static void a_refused_allocation_is_reported(void **state)
+TEST(a_refused_allocation_is_reported)
 {
     struct fixture *f = *state;
     for (unsigned codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
@@ -547,32 +548,4 @@ static void a_refused_allocation_is_reported(void **state)
         }
         buffer_unref(batch);
     }
-}
-
-#define FIXTURE_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_begin, fixture_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FIXTURE_TEST(a_good_batch_tells_its_facts),
-        FIXTURE_TEST(null_values_and_the_first_newest_timestamp_count),
-        FIXTURE_TEST(anything_but_one_batch_of_magic_2_is_invalid),
-        FIXTURE_TEST(zstd_before_version_7_is_unsupported),
-        FIXTURE_TEST(a_batch_that_is_not_whole_is_corrupt),
-        FIXTURE_TEST(each_header_field_a_client_may_not_send_is_refused),
-        FIXTURE_TEST(a_transactional_batch_with_its_producer_is_accepted),
-        FIXTURE_TEST(sizes_are_limited_by_message_and_segment),
-        FIXTURE_TEST(the_checks_keep_kafkas_order),
-        FIXTURE_TEST(null_keys_on_a_compacted_topic_are_named),
-        FIXTURE_TEST(timestamps_out_of_range_are_refused_at_the_edge),
-        FIXTURE_TEST(an_append_time_topic_ignores_the_clients_timestamps),
-        FIXTURE_TEST(a_bad_timestamp_wins_over_a_missing_key),
-        FIXTURE_TEST(records_that_do_not_decode_are_invalid),
-        FIXTURE_TEST(offsets_out_of_order_ask_for_a_rewrite),
-        FIXTURE_TEST(every_single_byte_mutation_is_refused_or_walks),
-        FIXTURE_TEST(a_log_may_hold_compacted_and_control_batches),
-        FIXTURE_TEST(a_log_refuses_offsets_that_overflow),
-        FIXTURE_TEST(a_refused_allocation_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,12 +3,11 @@
 #include "record/walk.h"
 
 #include "tests/record/samples.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static struct batch_header header_of(const uint8_t *bytes, size_t size)
 {
@@ -18,9 +17,8 @@ static struct batch_header header_of(const uint8_t *bytes, size_t size)
 }
 
 /* Null and empty fields, headers and timestamps of the hand-written batch. */
-static void the_golden_batch_gives_its_records(void **state)
+TEST(the_golden_batch_gives_its_records)
 {
-    (void)state;
     struct batch_header header = header_of(golden_batch, sizeof golden_batch);
     struct record_walk walk;
     struct record record;
@@ -71,9 +69,8 @@ static void check_sample_walk(struct record_walk *walk, int count, size_t value_
 }
 
 /* What the builder made comes back the same through every codec and many sizes. */
-static void every_codec_gives_back_what_was_built(void **state)
+TEST(every_codec_gives_back_what_was_built)
 {
-    (void)state;
     struct codec_context context;
     codec_context_init(&context);
     const size_t sizes[] = {0, 1, 10, 1000, 40000};
@@ -94,9 +91,8 @@ static void every_codec_gives_back_what_was_built(void **state)
 }
 
 /* A walk keeps its decompressed bytes although the context goes on to the next batch. */
-static void a_walk_outlives_the_next_use_of_its_context(void **state)
+TEST(a_walk_outlives_the_next_use_of_its_context)
 {
-    (void)state;
     struct codec_context context;
     codec_context_init(&context);
     struct buffer *first = sample_batch(CODEC_ZSTD, 5, 100);
@@ -118,9 +114,8 @@ static void a_walk_outlives_the_next_use_of_its_context(void **state)
 }
 
 /* Under LogAppendTime every record has the batch's timestamp. */
-static void append_time_holds_for_every_record(void **state)
+TEST(append_time_holds_for_every_record)
 {
-    (void)state;
     struct buffer *batch = sample_batch(CODEC_NONE, 4, 10);
     batch_set_max_timestamp(batch->data, batch->size, TIMESTAMP_APPEND, 777);
     struct batch_header header = header_of(batch->data, batch->size);
@@ -135,9 +130,8 @@ static void append_time_holds_for_every_record(void **state)
 }
 
 /* A count above or below what is there ends the walk with an error, not beyond the bytes. */
-static void a_wrong_count_is_corrupt(void **state)
+TEST(a_wrong_count_is_corrupt)
 {
-    (void)state;
     const int32_t counts[] = {-1, 0, 1, 3, INT32_MAX, INT32_MIN};
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
         uint8_t *bytes = sample_copy(golden_batch, sizeof golden_batch);
@@ -155,9 +149,8 @@ static void a_wrong_count_is_corrupt(void **state)
 }
 
 /* A transaction's end marker says which transaction ended how. */
-static void markers_are_built_and_read(void **state)
+TEST(markers_are_built_and_read)
 {
-    (void)state;
     for (int is_commit = 0; is_commit <= 1; is_commit++) {
         struct transaction_marker marker = {
             .producer_id = 4711,
@@ -190,9 +183,8 @@ static void markers_are_built_and_read(void **state)
 }
 
 /* Control records that are too short are damaged; unknown kinds (KIP-595's) are let through. */
-static void short_control_records_are_corrupt(void **state)
+TEST(short_control_records_are_corrupt)
 {
-    (void)state;
     const uint8_t key[] = {0, 0, 0, 1}, value[] = {0, 0, 0, 0, 0, 9},
                   leader_change[] = {0, 0, 0, 2};
     struct control_record control;
@@ -209,18 +201,4 @@ static void short_control_records_are_corrupt(void **state)
     record.key = slice_from(leader_change, sizeof leader_change);
     assert_int_equal(control_record_read(&record, &control), ERROR_NONE);
     assert_false(control.is_transaction_end);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_golden_batch_gives_its_records),
-        cmocka_unit_test(every_codec_gives_back_what_was_built),
-        cmocka_unit_test(a_walk_outlives_the_next_use_of_its_context),
-        cmocka_unit_test(append_time_holds_for_every_record),
-        cmocka_unit_test(a_wrong_count_is_corrupt),
-        cmocka_unit_test(markers_are_built_and_read),
-        cmocka_unit_test(short_control_records_are_corrupt),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,9 +13,9 @@
 #include "registry/checks/scan.h"
 #include "registry/checks_fixture.h"
 #include "registry/registry.h"
+#include "tests/test.h"
 #include "wire/api_store_batch.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define BYTES(text) ((struct slice){(const uint8_t *)(text), sizeof(text) - 1})
@@ -62,7 +62,9 @@ static struct record value(struct slice bytes)
     return (struct record){.value = bytes};
 }
 
-static void ids_of_the_subject_and_null_pass(void **state)
+FIXTURE(setup, teardown);
+
+TEST(ids_of_the_subject_and_null_pass)
 {
     struct broker_fixture *f = *state;
     version_put(f, "other-value", 2, "\\\"int\\\"", false);
@@ -80,7 +82,7 @@ static void ids_of_the_subject_and_null_pass(void **state)
     stored(f, value(SLICE_EMPTY));
 }
 
-static void keys_have_their_own_subject(void **state)
+TEST(keys_have_their_own_subject)
 {
     struct broker_fixture *f = *state;
     configure(f, "orders", "confluent.key.schema.validation", "TRUE");
@@ -91,7 +93,7 @@ static void keys_have_their_own_subject(void **state)
     refused(f, (struct record){.key = ORDER_2, .value = ORDER_2}, "the subject orders-value");
 }
 
-static void wrong_records_are_named_in_every_codec(void **state)
+TEST(wrong_records_are_named_in_every_codec)
 {
     struct broker_fixture *f = *state;
     const struct record records[] = {value(ORDER_1), value(BROKEN_ORDER_1), value(ORDER_1),
@@ -110,7 +112,7 @@ static void wrong_records_are_named_in_every_codec(void **state)
     }
 }
 
-static void a_header_wins_over_the_prefix(void **state)
+TEST(a_header_wins_over_the_prefix)
 {
     struct broker_fixture *f = *state;
     uint8_t guid[1 + UUID_BYTES] = {1}, header[64];
@@ -135,7 +137,7 @@ static void a_header_wins_over_the_prefix(void **state)
                  "1 value: the schema with GUID abababab-abab-abab-abab-abababababab is not");
 }
 
-static void strategies_choose_the_subject(void **state)
+TEST(strategies_choose_the_subject)
 {
     struct broker_fixture *f = *state;
     stored(f, value(ORDER_1));
@@ -152,7 +154,7 @@ static void strategies_choose_the_subject(void **state)
     stored(f, value(ORDER_1));
 }
 
-static void a_schema_that_cannot_be_parsed_lets_no_payload_pass(void **state)
+TEST(a_schema_that_cannot_be_parsed_lets_no_payload_pass)
 {
     struct broker_fixture *f = *state;
     version_put(f, "orders-value", 2, "\\\"no such type\\\"", false);
@@ -162,7 +164,7 @@ static void a_schema_that_cannot_be_parsed_lets_no_payload_pass(void **state)
 }
 
 /* The inspector runs on the network's threads, whose stacks are too small for JSON Schema. */
-static void only_the_pool_checks_json_payloads(void **state)
+TEST(only_the_pool_checks_json_payloads)
 {
     struct broker_fixture *f = *state;
     struct write_checks *seam = f->broker.write_checks;
@@ -197,7 +199,7 @@ static struct outcome produce_copies(struct broker_fixture *f, struct slice byte
     return produce(f, batch);
 }
 
-static void the_work_for_a_batch_is_bounded_by_its_bytes(void **state)
+TEST(the_work_for_a_batch_is_bounded_by_its_bytes)
 {
     struct broker_fixture *f = *state;
     /* An array of 65,536 nulls, and a value whose innermost array is visited 4,096 times. */
@@ -223,7 +225,7 @@ static void the_work_for_a_batch_is_bounded_by_its_bytes(void **state)
     }
 }
 
-static void a_deleted_version_stops_counting(void **state)
+TEST(a_deleted_version_stops_counting)
 {
     struct broker_fixture *f = *state;
     stored(f, value(ORDER_1));
@@ -239,7 +241,7 @@ static void a_deleted_version_stops_counting(void **state)
     refused(f, value(ORDER_1), "id 1 is not registered");
 }
 
-static void a_wait_for_a_schema_keeps_the_order(void **state)
+TEST(a_wait_for_a_schema_keeps_the_order)
 {
     struct broker_fixture *f = *state;
     struct exchange exchanges[4];
@@ -263,7 +265,7 @@ static int64_t now_ms(const struct broker_fixture *f)
 }
 
 /* Each waits for a refresh of its own, or all share one. */
-static void unknown_ids_force_few_refreshes(void **state)
+TEST(unknown_ids_force_few_refreshes)
 {
     struct broker_fixture *f = *state;
     struct exchange exchanges[20];
@@ -279,7 +281,7 @@ static void unknown_ids_force_few_refreshes(void **state)
     assert_true(now_ms(f) - began_ms < 3 * CHECKS_REFRESH_APART_MS);
 }
 
-static void a_batch_names_a_limited_number_of_schemas(void **state)
+TEST(a_batch_names_a_limited_number_of_schemas)
 {
     static uint8_t prefixes[CHECK_SCHEMAS_MAX + 1][SCHEMA_PREFIX_BYTES];
     static struct record records[CHECK_SCHEMAS_MAX + 1];
@@ -309,7 +311,7 @@ static void registry_cut_off(struct broker_fixture *f)
                      ERROR_NONE);
 }
 
-static void without_the_registry_only_known_ids_pass(void **state)
+TEST(without_the_registry_only_known_ids_pass)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
@@ -330,14 +332,14 @@ static void without_the_registry_only_known_ids_pass(void **state)
     assert_true(now_ms(f) - began_ms < CHECKS_REFRESH_APART_MS);
 }
 
-static void the_registry_s_topic_is_never_checked(void **state)
+TEST(the_registry_s_topic_is_never_checked)
 {
     configure(*state, "_schemas", payloads, "key,value");
     version_put(*state, "orders-value", 2, "\\\"int\\\"", false);
     stored(*state, value(ORDER_2));
 }
 
-static void checks_need_every_node_to_be_new(void **state)
+TEST_WITH(checks_need_every_node_to_be_new, broker_fixture_setup, broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
     struct catalog_pair pairs[] = {{slice_of(value_ids), slice_of("false")},
@@ -357,7 +359,7 @@ static void checks_need_every_node_to_be_new(void **state)
 
 /* ---- the mount's ways ---- */
 
-static void copied_batches_are_checked(void **state)
+TEST(copied_batches_are_checked)
 {
     struct broker_fixture *f = *state;
     for (int i = 0; i < 2; i++) {
@@ -426,7 +428,7 @@ static void append_all(struct broker_fixture *f, const struct slice values[4], i
     client_producer_free(producer);
 }
 
-static void direct_appends_keep_their_order_and_leave_no_gap(void **state)
+TEST(direct_appends_keep_their_order_and_leave_no_gap)
 {
     struct broker_fixture *f = *state;
     append_all(f, (struct slice[]){ORDER_1, SLICE_NULL, ORDER_2, ORDER_1}, -1);
@@ -488,36 +490,8 @@ static void sweep(struct slice last, enum error expected)
     }
 }
 
-static void each_allocation_may_fail(void **state)
+TEST_WITH(each_allocation_may_fail, NULL, NULL)
 {
-    (void)state;
     sweep(ORDER_1, ERROR_NONE);
     sweep(BROKEN_ORDER_1, ERROR_INVALID_RECORD);
-}
-
-#define WITH_CHECKS(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CHECKS(ids_of_the_subject_and_null_pass),
-        WITH_CHECKS(keys_have_their_own_subject),
-        WITH_CHECKS(wrong_records_are_named_in_every_codec),
-        WITH_CHECKS(a_header_wins_over_the_prefix),
-        WITH_CHECKS(strategies_choose_the_subject),
-        WITH_CHECKS(a_schema_that_cannot_be_parsed_lets_no_payload_pass),
-        WITH_CHECKS(only_the_pool_checks_json_payloads),
-        WITH_CHECKS(the_work_for_a_batch_is_bounded_by_its_bytes),
-        WITH_CHECKS(a_deleted_version_stops_counting),
-        WITH_CHECKS(a_wait_for_a_schema_keeps_the_order),
-        WITH_CHECKS(unknown_ids_force_few_refreshes),
-        WITH_CHECKS(a_batch_names_a_limited_number_of_schemas),
-        WITH_CHECKS(without_the_registry_only_known_ids_pass),
-        WITH_CHECKS(the_registry_s_topic_is_never_checked),
-        WITH_BROKER(checks_need_every_node_to_be_new),
-        WITH_CHECKS(copied_batches_are_checked),
-        WITH_CHECKS(direct_appends_keep_their_order_and_leave_no_gap),
-        cmocka_unit_test(each_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Metadata, rules, compatibility groups and contexts. JSON is written with ' in place of ". */
 #include "registry/registry_fixture.h"
 #include "registry/rest/body.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define INT "'schema':'\\'int\\''"
@@ -66,7 +66,9 @@ static const struct registry_schema *of_guid(struct broker_fixture *f, const cha
     return registry_schema_find(f->broker.registry, &tag);
 }
 
-static void a_contract_is_part_of_the_identity_and_is_inherited(void **state)
+FIXTURE(registry_setup, registry_teardown);
+
+TEST(a_contract_is_part_of_the_identity_and_is_inherited)
 {
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "a", INT);
@@ -89,7 +91,7 @@ static void a_contract_is_part_of_the_identity_and_is_inherited(void **state)
     GIVES(-42201, REGISTER, "c", MAJOR(1));
 }
 
-static void a_named_version_is_a_property(void **state)
+TEST(a_named_version_is_a_property)
 {
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "a", INT);
@@ -102,7 +104,7 @@ static void a_named_version_is_a_property(void **state)
     assert_contract(f, "a", "'metadata':" PROPERTIES("'confluent:version':'3'"));
 }
 
-static void defaults_and_overrides_are_merged(void **state)
+TEST(defaults_and_overrides_are_merged)
 {
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "old", INT);
@@ -123,7 +125,7 @@ static void defaults_and_overrides_are_merged(void **state)
     assert_contract(f, "b", "'metadata':" PROPERTIES("'c':'2'"));
 }
 
-static void only_versions_of_one_group_are_compared(void **state)
+TEST(only_versions_of_one_group_are_compared)
 {
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "a", INT "," MAJOR(1));
@@ -135,7 +137,7 @@ static void only_versions_of_one_group_are_compared(void **state)
     GIVES(3, REGISTER, "a", LONG "," MAJOR(1));
 }
 
-static void a_taken_over_version_keeps_its_guid_and_members(void **state)
+TEST(a_taken_over_version_keeps_its_guid_and_members)
 {
     struct broker_fixture *f = *state;
     char rule[RULE_LABEL_BYTES];
@@ -164,7 +166,7 @@ static void a_taken_over_version_keeps_its_guid_and_members(void **state)
     assert_string_equal(rule, "e (E)");
 }
 
-static void two_versions_of_one_identity_keep_their_ids(void **state)
+TEST(two_versions_of_one_identity_keep_their_ids)
 {
     struct broker_fixture *f = *state;
     foreign_put(f, "a", 1, 1, "\"int\"", "");
@@ -179,7 +181,7 @@ static const struct registry_schema *first_id_for(struct broker_fixture *f, cons
                                slice_of(subject));
 }
 
-static void a_context_has_its_own_ids_references_and_settings(void **state)
+TEST(a_context_has_its_own_ids_references_and_settings)
 {
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "a", INT);
@@ -212,7 +214,7 @@ static void a_context_has_its_own_ids_references_and_settings(void **state)
                                      "magic':0}|{'tenant':'default','context':'.c'}")));
 }
 
-static void a_gap_in_the_ids_covers_every_context(void **state)
+TEST(a_gap_in_the_ids_covers_every_context)
 {
     struct broker_fixture *f = *state;
     foreign_put(f, ":.c:a", 1, 500000, "\"int\"", "");
@@ -223,7 +225,7 @@ static void a_gap_in_the_ids_covers_every_context(void **state)
     assert_true(add(f, "a", "\"long\"") > 600000);
 }
 
-static void settings_outlast_a_soft_deletion_and_an_import_keeps_it(void **state)
+TEST(settings_outlast_a_soft_deletion_and_an_import_keeps_it)
 {
     struct broker_fixture *f = *state;
     GIVES(0, SET_CONFIG, "a", "'compatibility':'FULL','normalize':true");
@@ -253,7 +255,7 @@ static bool is_idle(void *registry)
     return registry_idle(registry);
 }
 
-static void an_idle_node_learns_that_an_id_has_another_schema(void **state)
+TEST(an_idle_node_learns_that_an_id_has_another_schema)
 {
     struct broker_fixture *f = *state;
     struct registry_load load = {.tag.id = 1, .done = loaded};
@@ -268,7 +270,7 @@ static void an_idle_node_learns_that_an_id_has_another_schema(void **state)
     schema_release(load.schema);
 }
 
-static void a_normalized_schema_is_found_again(void **state)
+TEST(a_normalized_schema_is_found_again)
 {
     struct broker_fixture *f = *state;
     GIVES(0, SET_CONFIG, NULL, "'normalize':true");
@@ -281,31 +283,11 @@ static void a_normalized_schema_is_found_again(void **state)
     }
 }
 
-static void older_nodes_hold_the_features_back(void **state)
+TEST_WITH(older_nodes_hold_the_features_back, registry_setup_mixed, registry_teardown)
 {
     struct broker_fixture *f = *state;
     GIVES(-42205, REGISTER, ":.c:a", INT);
     GIVES(-42205, REGISTER, "a", INT "," MAJOR(1));
     GIVES(-42205, SET_CONFIG, "a", "'compatibilityGroup':'major'");
     GIVES(1, REGISTER, "a", INT ",'metadata':{},'version':1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_REGISTRY(a_contract_is_part_of_the_identity_and_is_inherited),
-        WITH_REGISTRY(a_named_version_is_a_property),
-        WITH_REGISTRY(defaults_and_overrides_are_merged),
-        WITH_REGISTRY(only_versions_of_one_group_are_compared),
-        WITH_REGISTRY(a_taken_over_version_keeps_its_guid_and_members),
-        WITH_REGISTRY(two_versions_of_one_identity_keep_their_ids),
-        WITH_REGISTRY(a_context_has_its_own_ids_references_and_settings),
-        WITH_REGISTRY(a_gap_in_the_ids_covers_every_context),
-        WITH_REGISTRY(settings_outlast_a_soft_deletion_and_an_import_keeps_it),
-        WITH_REGISTRY(an_idle_node_learns_that_an_id_has_another_schema),
-        WITH_REGISTRY(a_normalized_schema_is_found_again),
-        cmocka_unit_test_setup_teardown(older_nodes_hold_the_features_back, registry_setup_mixed,
-                                        registry_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

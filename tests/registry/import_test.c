@@ -5,8 +5,7 @@
 #include "registry/import.h"
 #include "registry/schema_record.h"
 #include "registry_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static bool is_answered;
 
@@ -57,7 +56,9 @@ static enum error import(struct broker_fixture *f, int32_t id, long countdown)
     return import.request.error;
 }
 
-static void the_switch_ends_imports_and_leaves_a_gap(void **state)
+FIXTURE(registry_setup, registry_teardown);
+
+TEST(the_switch_ends_imports_and_leaves_a_gap)
 {
     struct broker_fixture *f = *state;
     f->broker.mirrors = &mirrors;
@@ -74,7 +75,7 @@ static void the_switch_ends_imports_and_leaves_a_gap(void **state)
     assert_int_equal(add(f, "u", "\"string\""), id + 1);
 }
 
-static void an_import_without_memory_fails_or_is_stored(void **state)
+TEST(an_import_without_memory_fails_or_is_stored)
 {
     struct broker_fixture *f = *state;
     f->broker.mirrors = &mirrors;
@@ -85,13 +86,4 @@ static void an_import_without_memory_fails_or_is_stored(void **state)
         memory_fault_arm(-1);
         assert_true(error == ERROR_NONE ? add(f, "s", "\"int\"") == id : has_fired);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_REGISTRY(the_switch_ends_imports_and_leaves_a_gap),
-        WITH_REGISTRY(an_import_without_memory_fails_or_is_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,7 @@
 /* A proposal gives way to a producer's schema only after a search of the whole topic.
  * tests/mount/inferred_again.sh has the case of a record that uses the proposal. */
 #include "registry/registry_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { PARTITIONS = 40 };
 
@@ -24,7 +23,9 @@ static void assert_stays_in_force(struct broker_fixture *f, const char *why)
     assert_non_null(strstr(call.message, "delete version 1"));
 }
 
-static void a_search_that_runs_out_of_time_leaves_the_proposal_in_force(void **state)
+FIXTURE(registry_setup, registry_teardown);
+
+TEST(a_search_that_runs_out_of_time_leaves_the_proposal_in_force)
 {
     struct broker_fixture *f = *state;
     fixture_topic(f, "t", PARTITIONS);
@@ -37,7 +38,7 @@ static void a_search_that_runs_out_of_time_leaves_the_proposal_in_force(void **s
     assert_int_equal(ASK_JSON(REGISTER, own).request.code, 0);
 }
 
-static void a_partition_without_a_leader_leaves_the_proposal_in_force(void **state)
+TEST(a_partition_without_a_leader_leaves_the_proposal_in_force)
 {
     struct broker_fixture *f = *state;
     struct catalog_assignment elsewhere = {.replicas = {2}, .replica_count = 1};
@@ -53,13 +54,4 @@ static void a_partition_without_a_leader_leaves_the_proposal_in_force(void **sta
     assert_stays_in_force(f, "with its id 1 failed (");
     assert_int_equal(CODE(DELETE_VERSION, "t-value", .version = 1), 0);
     assert_int_equal(ASK_JSON(REGISTER, own).request.code, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_REGISTRY(a_search_that_runs_out_of_time_leaves_the_proposal_in_force),
-        WITH_REGISTRY(a_partition_without_a_leader_leaves_the_proposal_in_force),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

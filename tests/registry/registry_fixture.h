@@ -10,7 +10,6 @@ int registry_setup(void **state);
 /* Leaves the metadata level as it is while nodes of an older release are in the cluster. */
 int registry_setup_mixed(void **state);
 int registry_teardown(void **state);
-#define WITH_REGISTRY(name) cmocka_unit_test_setup_teardown(name, registry_setup, registry_teardown)
 
 void registry_close(struct broker_fixture *f, struct registry *registry);
 /* A new registry, as after a start. It has read the topic. */

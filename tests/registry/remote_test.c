@@ -4,8 +4,7 @@
 #include "base/clock.h"
 #include "registry/import.h"
 #include "registry/remote_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define STRING "\"schema\":\"\\\"string\\\"\""
 #define ABSENT 404, "{\"error_code\":40403,\"message\":\"Schema not found\"}"
@@ -40,7 +39,9 @@
             fail_msg("the reason is: %s", f->reason);                                              \
     } while (0)
 
-static void a_schema_is_fetched_once_and_the_latest_each_time(void **state)
+FIXTURE(remote_setup, remote_teardown);
+
+TEST(a_schema_is_fetched_once_and_the_latest_each_time)
 {
     struct fixture *f = *state;
     struct registry_load all[] = {{.tag.id = 7}, {.tag.id = 7}, {.tag.id = 7}}, latest = {S};
@@ -55,7 +56,7 @@ static void a_schema_is_fetched_once_and_the_latest_each_time(void **state)
     assert_int_equal(requests(f), 5);
 }
 
-static void a_missing_or_circular_reference_is_a_flaw(void **state)
+TEST(a_missing_or_circular_reference_is_a_flaw)
 {
     struct fixture *f = *state;
     ROUTES(ROUTE(REFERENCE("C"), ABSENT), CHAIN);
@@ -69,7 +70,7 @@ static void a_missing_or_circular_reference_is_a_flaw(void **state)
     assert_says("cycle");
 }
 
-static void nonsense_says_nothing_about_a_schema(void **state)
+TEST(nonsense_says_nothing_about_a_schema)
 {
     struct fixture *f = *state;
     const struct route answers[] = {
@@ -106,7 +107,7 @@ static bool has(struct fixture *f, const struct schema_tag *tag)
     return found;
 }
 
-static void unknown_answers_no_later_load(void **state)
+TEST(unknown_answers_no_later_load)
 {
     struct fixture *f = *state;
     const struct schema_tag tag = {.id = 9};
@@ -124,7 +125,7 @@ static void unknown_answers_no_later_load(void **state)
     assert_true(has(f, &tag));
 }
 
-static void a_guid_is_unknown_only_to_a_registry(void **state)
+TEST(a_guid_is_unknown_only_to_a_registry)
 {
     struct fixture *f = *state;
     struct registry_load load = {.tag.guid.bytes = {0xab}};
@@ -138,7 +139,7 @@ static void a_guid_is_unknown_only_to_a_registry(void **state)
     assert_int_equal(load.id, 4);
 }
 
-static void listings_are_paged_sorted_and_checked(void **state)
+TEST(listings_are_paged_sorted_and_checked)
 {
     struct fixture *f = *state;
     struct text page = {0};
@@ -169,7 +170,7 @@ static void listings_are_paged_sorted_and_checked(void **state)
     text_done(&page);
 }
 
-static void a_short_page_may_be_cut_off_too(void **state)
+TEST(a_short_page_may_be_cut_off_too)
 {
     struct fixture *f = *state;
     ROUTES(ROUTE("GET /subjects", 200, "[\"a\"]"), ROUTE("GET /subjects?offset=1", 200, "[\"b\"]"),
@@ -196,7 +197,7 @@ static void export_ended(struct registry_export *export)
     ROUTE("GET /subjects/s/versions/" #n "?deleted=true", 200,                                     \
           "{\"id\":" #n ",\"version\":" #n "," STRING "}")
 
-static void a_paced_export_has_all_pages_and_the_mode(void **state)
+TEST(a_paced_export_has_all_pages_and_the_mode)
 {
     struct fixture *f = *state;
     atomic_bool is_cancelled = false;
@@ -225,7 +226,7 @@ static void a_paced_export_has_all_pages_and_the_mode(void **state)
     registry_export_done(&export);
 }
 
-static void status_429_holds_back_later_calls_too(void **state)
+TEST(status_429_holds_back_later_calls_too)
 {
     struct fixture *f = *state;
     remote_open(f, "http://127.0.0.1:PORT", "", 1500);
@@ -236,7 +237,7 @@ static void status_429_holds_back_later_calls_too(void **state)
     assert_int_equal(requests(f), 1);
 }
 
-static void the_holders_of_an_id_are_found_also_without_their_listing(void **state)
+TEST(the_holders_of_an_id_are_found_also_without_their_listing)
 {
     struct fixture *f = *state;
     const char *listing = "GET /schemas/ids/7/subjects?deleted=true&subject=t-value";
@@ -255,7 +256,7 @@ static void the_holders_of_an_id_are_found_also_without_their_listing(void **sta
     assert_int_equal(f->items_size, 0);
 }
 
-static void a_subject_without_settings_has_those_of_the_registry(void **state)
+TEST(a_subject_without_settings_has_those_of_the_registry)
 {
     struct fixture *f = *state;
     ROUTES(ROUTE("GET /config", 200, "{\"compatibilityLevel\":\"FULL\"}"),
@@ -265,7 +266,7 @@ static void a_subject_without_settings_has_those_of_the_registry(void **state)
     assert_int_equal(ASK(MODE, S), ERROR_UNKNOWN_SERVER);
 }
 
-static void changes_are_repeated_and_refusals_quoted(void **state)
+TEST(changes_are_repeated_and_refusals_quoted)
 {
     struct fixture *f = *state;
     ROUTES(ONCE("DELETE /subjects/s", HANG_UP), ROUTE("DELETE /subjects/s", ABSENT),
@@ -293,7 +294,7 @@ static void changes_are_repeated_and_refusals_quoted(void **state)
     assert_int_equal(requests(f), 5);
 }
 
-static void the_next_url_is_tried_and_then_preferred(void **state)
+TEST(the_next_url_is_tried_and_then_preferred)
 {
     struct fixture *f = *state;
     remote_open(f, "http://127.0.0.1:PORT/a/, http://127.0.0.1:PORT/b,http://127.0.0.1:PORT/c", "",
@@ -306,7 +307,7 @@ static void the_next_url_is_tried_and_then_preferred(void **state)
     assert_int_equal(requests(f), 7);
 }
 
-static void silence_ends_at_the_deadline_or_the_stop(void **state)
+TEST(silence_ends_at_the_deadline_or_the_stop)
 {
     struct fixture *f = *state;
     ROUTES(ROUTE("GET /schemas/ids/1", NO_ANSWER, ""));
@@ -318,7 +319,7 @@ static void silence_ends_at_the_deadline_or_the_stop(void **state)
     routes_set(f, NULL); /* The server may only now take the request. */
 }
 
-static void logins_are_sent_and_never_shown(void **state)
+TEST(logins_are_sent_and_never_shown)
 {
     struct fixture *f = *state;
     static const char *const cases[][3] = {
@@ -348,7 +349,7 @@ static void logins_are_sent_and_never_shown(void **state)
     }
 }
 
-static void wrong_settings_stop_only_a_mount_that_names_the_registry(void **state)
+TEST(wrong_settings_stop_only_a_mount_that_names_the_registry)
 {
     struct fixture *f = *state;
     static const char *const cases[][3] = {
@@ -390,7 +391,7 @@ static enum error step_run(struct fixture *f, int step)
     return error;
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct fixture *f = *state;
     ROUTES(CHAIN, ROUTE("GET /subjects/s/versions", 200, "[3]"),
@@ -410,30 +411,4 @@ static void every_allocation_may_fail(void **state)
             assert_true(has_fired || granted > 1);
         }
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, remote_setup, remote_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_schema_is_fetched_once_and_the_latest_each_time),
-        TEST(a_missing_or_circular_reference_is_a_flaw),
-        TEST(nonsense_says_nothing_about_a_schema),
-        TEST(unknown_answers_no_later_load),
-        TEST(a_guid_is_unknown_only_to_a_registry),
-        TEST(listings_are_paged_sorted_and_checked),
-        TEST(a_short_page_may_be_cut_off_too),
-        TEST(a_paced_export_has_all_pages_and_the_mode),
-        TEST(status_429_holds_back_later_calls_too),
-        TEST(the_holders_of_an_id_are_found_also_without_their_listing),
-        TEST(a_subject_without_settings_has_those_of_the_registry),
-        TEST(changes_are_repeated_and_refusals_quoted),
-        TEST(the_next_url_is_tried_and_then_preferred),
-        TEST(silence_ends_at_the_deadline_or_the_stop),
-        TEST(logins_are_sent_and_never_shown),
-        TEST(wrong_settings_stop_only_a_mount_that_names_the_registry),
-        TEST(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* The rules of the registry's requests: ids, references, levels, deletions and modes. */
 #include "handle/security/audit.h"
 #include "registry/registry_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <malloc.h>
 #include <stdio.h>
 
@@ -26,7 +26,9 @@ static struct registry_call add_referring(struct broker_fixture *f, const char *
                .reference_count = 1);
 }
 
-static void a_schema_has_one_id_under_all_subjects(void **state)
+FIXTURE(registry_setup, registry_teardown);
+
+TEST(a_schema_has_one_id_under_all_subjects)
 {
     struct broker_fixture *f = *state;
     assert_int_equal(add(f, "a", "{\"type\":\"strin\"}"), -42201);
@@ -54,7 +56,7 @@ static void a_schema_has_one_id_under_all_subjects(void **state)
     assert_int_equal(add(f, "n", loose), 3);
 }
 
-static void bad_requests_are_refused(void **state)
+TEST(bad_requests_are_refused)
 {
     static char large[SCHEMA_BYTES_MAX + 2];
     struct broker_fixture *f = *state;
@@ -76,7 +78,7 @@ static void bad_requests_are_refused(void **state)
     assert_int_equal(add(f, "a", "\"int\""), -42205);
 }
 
-static void each_level_asks_for_its_own(void **state)
+TEST(each_level_asks_for_its_own)
 {
     /* The versions are {x} and {x with a default}. */
     static const char *const texts[] = {RECORD(""), RECORD(OPTIONAL("x") "," FIELD("y")),
@@ -113,7 +115,7 @@ static void each_level_asks_for_its_own(void **state)
 }
 
 /* More versions than one job of the pool takes. */
-static void a_long_history_is_searched_and_compared_whole(void **state)
+TEST(a_long_history_is_searched_and_compared_whole)
 {
     struct broker_fixture *f = *state;
     char text[200];
@@ -134,7 +136,7 @@ static void count_referrer(void *count, const struct registry_version *referrer)
     ++*(int *)count;
 }
 
-static void a_referenced_version_stays(void **state)
+TEST(a_referenced_version_stays)
 {
     struct broker_fixture *f = *state;
     int count = 0;
@@ -164,7 +166,7 @@ static void a_referenced_version_stays(void **state)
     assert_int_equal(CODE(DELETE_VERSION, "address", .version = 1, .is_permanent = true), 42206);
 }
 
-static void references_have_limits(void **state)
+TEST(references_have_limits)
 {
     struct broker_fixture *f = *state;
     char name[20], text[100], more[200];
@@ -183,7 +185,7 @@ static void references_have_limits(void **state)
     assert_non_null(strstr(add_referring(f, "c", ORDER, "s7", 1).message, "is part of a cycle"));
 }
 
-static void references_wait_until_every_node_is_upgraded(void **state)
+TEST_WITH(references_wait_until_every_node_is_upgraded, registry_setup_mixed, registry_teardown)
 {
     struct broker_fixture *f = *state;
     assert_int_equal(add(f, "address", ADDRESS), 1);
@@ -233,7 +235,7 @@ static void crowd_begin(struct broker_fixture *f, struct crowd *crowd)
                                        .reference_count = 1});
 }
 
-static void requests_that_refer_to_a_large_schema_take_turns(void **state)
+TEST(requests_that_refer_to_a_large_schema_take_turns)
 {
     static char large[(1 << 20) + 100];
     static struct crowd crowd;
@@ -256,7 +258,7 @@ static void requests_that_refer_to_a_large_schema_take_turns(void **state)
     assert_true(is_crowd_answered(&crowd));
 }
 
-static void deleting_takes_two_steps(void **state)
+TEST(deleting_takes_two_steps)
 {
     struct broker_fixture *f = *state;
     level_set(f, "a", "NONE");
@@ -289,7 +291,7 @@ static void deleting_takes_two_steps(void **state)
     assert_int_equal(ASK(LOOK_UP, "a", .text = slice_of("\"long\"")).request.version, 1);
 }
 
-static void modes_decide_what_changes(void **state)
+TEST(modes_decide_what_changes)
 {
     struct broker_fixture *f = *state;
     const struct slice spaced = slice_of(" \"long\"");
@@ -333,7 +335,7 @@ static void audit_add(struct audit *audit, const struct audit_event *event)
                    SLICE_PRINT(event->change));
 }
 
-static void only_changes_are_audited(void **state)
+TEST(only_changes_are_audited)
 {
     struct broker_fixture *f = *state;
     struct audit audit = {audit_add};
@@ -346,23 +348,4 @@ static void only_changes_are_audited(void **state)
     f->broker.audit = NULL;
     assert_string_equal(audited, "User:ann RegisterSchema a version=1 id=2;"
                                  "User:ann SetSchemaMode schemas mode=READONLY;");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_REGISTRY(a_schema_has_one_id_under_all_subjects),
-        WITH_REGISTRY(bad_requests_are_refused),
-        WITH_REGISTRY(each_level_asks_for_its_own),
-        WITH_REGISTRY(a_long_history_is_searched_and_compared_whole),
-        WITH_REGISTRY(a_referenced_version_stays),
-        WITH_REGISTRY(references_have_limits),
-        cmocka_unit_test_setup_teardown(references_wait_until_every_node_is_upgraded,
-                                        registry_setup_mixed, registry_teardown),
-        WITH_REGISTRY(requests_that_refer_to_a_large_schema_take_turns),
-        WITH_REGISTRY(deleting_takes_two_steps),
-        WITH_REGISTRY(modes_decide_what_changes),
-        WITH_REGISTRY(only_changes_are_audited),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

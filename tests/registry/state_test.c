@@ -383,6 +383,8 @@ static void refused_memory_fails_a_fenced_write_or_none(void **state)
     }
 }
 
+#define WITH_REGISTRY(name) cmocka_unit_test_setup_teardown(name, registry_setup, registry_teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {

@@ -9,8 +9,8 @@
 #include "record/build.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -213,8 +213,10 @@ static void expect_difference(int64_t offset, const char *having, bool is_open_t
         assert_int_equal(rig.noted.having.nodes[i], having[i] - '0');
 }
 
+FIXTURE(replicas_setup, replicas_teardown);
+
 /* A later value of the key does not hide it, because the topic is not compacted. */
-static void another_value_is_named_until_it_expires(void **state)
+TEST(another_value_is_named_until_it_expires)
 {
     begin(state, false);
     fill(300, 5);
@@ -229,7 +231,7 @@ static void another_value_is_named_until_it_expires(void **state)
     assert_false(rig.differs);
 }
 
-static void compaction_retention_and_a_new_policy_are_no_difference(void **state)
+TEST(compaction_retention_and_a_new_policy_are_no_difference)
 {
     begin(state, true);
     fill(50, 9);
@@ -251,7 +253,7 @@ static void compaction_retention_and_a_new_policy_are_no_difference(void **state
 }
 
 /* Without a cleaner's buffer, a node has room for 48 keys. */
-static void a_deleted_key_is_found_among_more_keys_than_fit(void **state)
+TEST(a_deleted_key_is_found_among_more_keys_than_fit)
 {
     begin(state, true);
     fill(400, 400);
@@ -264,7 +266,7 @@ static void a_deleted_key_is_found_among_more_keys_than_fit(void **state)
     expect_equal();
 }
 
-static void an_aborted_record_that_looks_committed_is_found(void **state)
+TEST(an_aborted_record_that_looks_committed_is_found)
 {
     begin(state, true);
     fill(20, 5);
@@ -274,7 +276,7 @@ static void an_aborted_record_that_looks_committed_is_found(void **state)
     expect_difference(20, "2", false);
 }
 
-static void a_transaction_that_stays_open_on_one_replica_is_found(void **state)
+TEST(a_transaction_that_stays_open_on_one_replica_is_found)
 {
     begin(state, true);
     put("012", 7, "ann", "aborted");
@@ -286,7 +288,7 @@ static void a_transaction_that_stays_open_on_one_replica_is_found(void **state)
     expect_difference(0, "0", true);
 }
 
-static void a_busy_log_is_compared_and_compacted(void **state)
+TEST(a_busy_log_is_compared_and_compacted)
 {
     begin(state, true);
     fill(20, 4);
@@ -303,7 +305,7 @@ static void a_busy_log_is_compared_and_compacted(void **state)
     assert_true(partition_cleaned_offset(replicas_at(rig.c, 2, 0)) > 200);
 }
 
-static void damage_is_no_difference(void **state)
+TEST(damage_is_no_difference)
 {
     begin(state, false);
     fill(30, 5);
@@ -313,7 +315,7 @@ static void damage_is_no_difference(void **state)
     assert_string_equal(rig.c->nodes[1].reported, "log_damaged orders-0;");
 }
 
-static void a_comparison_stays_owed_until_all_can_answer(void **state)
+TEST(a_comparison_stays_owed_until_all_can_answer)
 {
     begin(state, false);
     fill(30, 5);
@@ -338,7 +340,7 @@ static void a_comparison_stays_owed_until_all_can_answer(void **state)
     assert_int_equal(rig.results, 1);
 }
 
-static void one_replica_compares_in_each_pass(void **state)
+TEST(one_replica_compares_in_each_pass)
 {
     begin(state, false);
     fill(30, 5);
@@ -349,7 +351,7 @@ static void one_replica_compares_in_each_pass(void **state)
     assert_int_equal(rig.results, 3);
 }
 
-static void a_silent_asker_does_not_hold_compaction_back(void **state)
+TEST(a_silent_asker_does_not_hold_compaction_back)
 {
     struct sums_question question = {.step = SUMS_OPEN, .range.key_to = DIGEST_KEY_PLACES};
     struct sums_answer answer;
@@ -367,7 +369,7 @@ static void a_silent_asker_does_not_hold_compaction_back(void **state)
                      ERROR_OFFSET_NOT_AVAILABLE);
 }
 
-static void a_lost_record_is_found_though_its_key_recurs(void **state)
+TEST(a_lost_record_is_found_though_its_key_recurs)
 {
     begin(state, false);
     fill(60, 3);
@@ -401,7 +403,7 @@ static void a_lost_record_is_found_though_its_key_recurs(void **state)
     expect_difference(60, "02", false);
 }
 
-static void a_transaction_below_the_start_gets_time_to_end(void **state)
+TEST(a_transaction_below_the_start_gets_time_to_end)
 {
     begin(state, false);
     put("012", 7, "ann", "aborted");
@@ -416,7 +418,7 @@ static void a_transaction_below_the_start_gets_time_to_end(void **state)
     assert_int_equal(rig.noted.having.nodes[0], 0);
 }
 
-static void compaction_goes_on_between_long_steps(void **state)
+TEST(compaction_goes_on_between_long_steps)
 {
     begin(state, true);
     fill(400, 400);
@@ -431,27 +433,4 @@ static void compaction_goes_on_between_long_steps(void **state)
     }
     assert_int_equal(quiet_ms, 30000);
     assert_int_equal(rig.results, 0);
-}
-
-#define AGREEMENT_TEST(name)                                                                       \
-    cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        AGREEMENT_TEST(another_value_is_named_until_it_expires),
-        AGREEMENT_TEST(compaction_retention_and_a_new_policy_are_no_difference),
-        AGREEMENT_TEST(a_deleted_key_is_found_among_more_keys_than_fit),
-        AGREEMENT_TEST(an_aborted_record_that_looks_committed_is_found),
-        AGREEMENT_TEST(a_transaction_that_stays_open_on_one_replica_is_found),
-        AGREEMENT_TEST(a_busy_log_is_compared_and_compacted),
-        AGREEMENT_TEST(damage_is_no_difference),
-        AGREEMENT_TEST(a_comparison_stays_owed_until_all_can_answer),
-        AGREEMENT_TEST(one_replica_compares_in_each_pass),
-        AGREEMENT_TEST(a_silent_asker_does_not_hold_compaction_back),
-        AGREEMENT_TEST(a_lost_record_is_found_though_its_key_recurs),
-        AGREEMENT_TEST(a_transaction_below_the_start_gets_time_to_end),
-        AGREEMENT_TEST(compaction_goes_on_between_long_steps),
-    };
-    return cmocka_run_group_tests_name("agreement", tests, NULL, NULL);
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How nodes are emptied, and what is under way meanwhile. */
 #include "balance_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(moves_setup, moves_teardown);
 
 /* A draining node's places go to the others, also with spreading off; order is kept. */
-static void a_draining_node_is_emptied(void **state)
+TEST(a_draining_node_is_emptied)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "2,3", "3,1"};
@@ -23,7 +24,7 @@ static void a_draining_node_is_emptied(void **state)
 }
 
 /* No other node can take a replica: said, and the rest is still done. */
-static void a_drain_without_room_is_said(void **state)
+TEST(a_drain_without_room_is_said)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2,3", "2,3"};
@@ -36,7 +37,7 @@ static void a_drain_without_room_is_said(void **state)
 }
 
 /* As many moves as there may be are under way: nothing is looked at, and it is stuck still. */
-static void a_stuck_drain_stays_stuck_while_others_move(void **state)
+TEST(a_stuck_drain_stays_stuck_while_others_move)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"2,3", "1,2,3", "1"};
@@ -57,7 +58,7 @@ static void a_stuck_drain_stays_stuck_while_others_move(void **state)
 }
 
 /* A topic's only replica is on a node that is gone: the others are spread all the same. */
-static void a_lost_partition_is_no_reason_to_stay(void **state)
+TEST(a_lost_partition_is_no_reason_to_stay)
 {
     struct moves_fixture *f = *state;
     static const char *const lost[] = {"2"};
@@ -91,7 +92,7 @@ static void copied(struct moves_fixture *f, int32_t index, int32_t id)
 
 /* What moves to a node that then drains, or is gone, moves on to another; where there is no other,
  * a replica more is not insisted on. */
-static void a_move_to_a_node_that_leaves_is_redirected(void **state)
+TEST(a_move_to_a_node_that_leaves_is_redirected)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "1,2", "1,2,3,5"};
@@ -109,7 +110,7 @@ static void a_move_to_a_node_that_leaves_is_redirected(void **state)
 }
 
 /* Another replica was on its way when the node went: without it that never ends. */
-static void a_move_that_waits_for_a_dead_node_goes_on_without_it(void **state)
+TEST(a_move_that_waits_for_a_dead_node_goes_on_without_it)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2"};
@@ -127,7 +128,7 @@ static void a_move_that_waits_for_a_dead_node_goes_on_without_it(void **state)
 }
 
 /* As many as may be under way at a time: they are redirected all the same. */
-static void moves_to_dead_nodes_take_no_room(void **state)
+TEST(moves_to_dead_nodes_take_no_room)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "1,2", "1,3"};
@@ -148,7 +149,7 @@ static void moves_to_dead_nodes_take_no_room(void **state)
 
 /* Their target is copied, and another of its nodes is down, which ends them only when it is back:
  * what else leaves a draining node does not wait for that. */
-static void moves_that_wait_for_an_absent_node_take_no_room(void **state)
+TEST(moves_that_wait_for_an_absent_node_take_no_room)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "1,3"};
@@ -169,7 +170,7 @@ static void moves_that_wait_for_an_absent_node_take_no_room(void **state)
 }
 
 /* A node that was unregistered is replaced as one that drains. */
-static void an_unregistered_node_is_replaced(void **state)
+TEST(an_unregistered_node_is_replaced)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "2,1"};
@@ -184,7 +185,7 @@ static void an_unregistered_node_is_replaced(void **state)
 }
 
 /* What is under way counts; nothing is planned for a partition twice. */
-static void reassignments_under_way_take_room(void **state)
+TEST(reassignments_under_way_take_room)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1", "1", "1", "1"};
@@ -203,21 +204,4 @@ static void reassignments_under_way_take_room(void **state)
     assert_int_equal(cluster_apply(&f->cluster, &command).error, ERROR_NONE);
     moves_plan(f);
     assert_string_equal(moves_planned(f), "1:2 2:2");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOVES_TEST(a_draining_node_is_emptied),
-        MOVES_TEST(a_drain_without_room_is_said),
-        MOVES_TEST(a_stuck_drain_stays_stuck_while_others_move),
-        MOVES_TEST(a_lost_partition_is_no_reason_to_stay),
-        MOVES_TEST(a_move_to_a_node_that_leaves_is_redirected),
-        MOVES_TEST(a_move_that_waits_for_a_dead_node_goes_on_without_it),
-        MOVES_TEST(moves_to_dead_nodes_take_no_room),
-        MOVES_TEST(moves_that_wait_for_an_absent_node_take_no_room),
-        MOVES_TEST(an_unregistered_node_is_replaced),
-        MOVES_TEST(reassignments_under_way_take_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

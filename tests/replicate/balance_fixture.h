@@ -33,6 +33,4 @@ void moves_reassign(struct moves_fixture *f, int32_t index, const char *replicas
 
 uint32_t moves_replicas_of(struct moves_fixture *f, int32_t id);
 
-#define MOVES_TEST(name) cmocka_unit_test_setup_teardown(name, moves_setup, moves_teardown)
-
 #endif

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which leaders are to be elected again, and a node's share of the partitions. */
 #include "balance_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
+FIXTURE(moves_setup, moves_teardown);
 
 /* Partitions led by another than their first replica, where that could lead. */
-static void unpreferred_leaders_are_found(void **state)
+TEST(unpreferred_leaders_are_found)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "2,1", "1,2"};
@@ -41,7 +42,7 @@ static void unpreferred_leaders_are_found(void **state)
 }
 
 /* A share counts leaderships, replicas and those in sync. */
-static void a_share_is_counted(void **state)
+TEST(a_share_is_counted)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "2,1", "2"};
@@ -54,13 +55,4 @@ static void a_share_is_counted(void **state)
     assert_int_equal(share.in_sync, 3);
     balance_share(f->cluster.nodes[0].catalog, 9, &share);
     assert_int_equal(share.replicas, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOVES_TEST(unpreferred_leaders_are_found),
-        MOVES_TEST(a_share_is_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

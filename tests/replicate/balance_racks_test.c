@@ -4,8 +4,7 @@
 
 #include "catalog/racks.h"
 #include "sim/random.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { PARTITIONS = 24, LAYOUTS = 200, NODES_MAX = 9 };
 
@@ -31,8 +30,10 @@ static void add_topic(struct moves_fixture *f, const char *name, const char *rep
     cluster_topic(&f->cluster, name, each, partitions);
 }
 
+FIXTURE(moves_setup, moves_teardown);
+
 /* The counts are even, so only the racks are a reason. */
-static void one_move_spreads_a_partition(void **state)
+TEST(one_move_spreads_a_partition)
 {
     struct moves_fixture *f = *state;
     add_in_racks(f, "aaabc");
@@ -44,7 +45,7 @@ static void one_move_spreads_a_partition(void **state)
     assert_string_equal(moves_planned(f), "");
 }
 
-static void a_node_without_a_rack_is_no_other_rack(void **state)
+TEST(a_node_without_a_rack_is_no_other_rack)
 {
     struct moves_fixture *f = *state;
     add_in_racks(f, "aaa--");
@@ -53,7 +54,7 @@ static void a_node_without_a_rack_is_no_other_rack(void **state)
     assert_string_equal(moves_planned(f), "");
 }
 
-static void what_an_operator_put_into_one_rack_stays(void **state)
+TEST(what_an_operator_put_into_one_rack_stays)
 {
     struct moves_fixture *f = *state;
     struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
@@ -73,7 +74,7 @@ static void what_an_operator_put_into_one_rack_stays(void **state)
     assert_string_equal(moves_planned(f), "");
 }
 
-static void a_node_that_is_down_holds_up_its_own_partitions_only(void **state)
+TEST(a_node_that_is_down_holds_up_its_own_partitions_only)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "1,3"};
@@ -107,9 +108,8 @@ static void assert_spread(struct moves_fixture *f, const char *topic)
 }
 
 /* Also where racks differ in size, so that even counts and spread racks pull apart. */
-static void moves_end_in_any_layout(void **state)
+TEST_WITH(moves_end_in_any_layout, NULL, NULL)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= LAYOUTS; seed++) {
         struct random random;
         char layout[NODES_MAX + 1] = "";
@@ -135,16 +135,4 @@ static void moves_end_in_any_layout(void **state)
         assert_spread(f, "four");
         assert_int_equal(moves_teardown(&fixture), 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOVES_TEST(one_move_spreads_a_partition),
-        MOVES_TEST(a_node_without_a_rack_is_no_other_rack),
-        MOVES_TEST(what_an_operator_put_into_one_rack_stays),
-        MOVES_TEST(a_node_that_is_down_holds_up_its_own_partitions_only),
-        cmocka_unit_test(moves_end_in_any_layout),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

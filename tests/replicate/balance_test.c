@@ -4,12 +4,14 @@
 
 #include "base/memory.h"
 #include "sim/random.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
+FIXTURE(moves_setup, moves_teardown);
+
 /* What an operator placed on two of three nodes stays; it leaves a node that drains. */
-static void what_an_operator_placed_stays(void **state)
+TEST(what_an_operator_placed_stays)
 {
     struct moves_fixture *f = *state;
     struct catalog_assignment assignments[12];
@@ -35,7 +37,7 @@ static void what_an_operator_placed_stays(void **state)
 }
 
 /* Replicas already even are left where they are. */
-static void an_even_cluster_stays(void **state)
+TEST(an_even_cluster_stays)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2", "2,3", "3,1"};
@@ -47,7 +49,7 @@ static void an_even_cluster_stays(void **state)
 }
 
 /* A new node is given its share, a few at a time, until nothing moves any more. */
-static void a_new_node_gets_its_share(void **state)
+TEST(a_new_node_gets_its_share)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2,3", "2,3,1", "3,1,2", "1,3,2", "2,1,3",
@@ -68,7 +70,7 @@ static void a_new_node_gets_its_share(void **state)
 }
 
 /* Switched off, nothing is spread. */
-static void spreading_can_be_off(void **state)
+TEST(spreading_can_be_off)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1", "1", "1", "1"};
@@ -83,7 +85,7 @@ static void spreading_can_be_off(void **state)
 }
 
 /* While a node is away that may be back soon, nothing is spread. */
-static void an_absence_is_no_reason_to_move(void **state)
+TEST(an_absence_is_no_reason_to_move)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1", "1", "1", "1"};
@@ -95,7 +97,7 @@ static void an_absence_is_no_reason_to_move(void **state)
 }
 
 /* Internal topics get replicas as nodes come, up to their factor. */
-static void internal_topics_grow_with_the_cluster(void **state)
+TEST(internal_topics_grow_with_the_cluster)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1", "1"};
@@ -117,7 +119,7 @@ static void internal_topics_grow_with_the_cluster(void **state)
 }
 
 /* Where there are more nodes than a partition can have replicas. */
-static void internal_topics_grow_no_further_than_they_can(void **state)
+TEST(internal_topics_grow_no_further_than_they_can)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1"};
@@ -134,7 +136,7 @@ static void internal_topics_grow_no_further_than_they_can(void **state)
 }
 
 /* Replicas go to racks that hold none of the partition's others. */
-static void racks_are_kept_apart(void **state)
+TEST(racks_are_kept_apart)
 {
     struct moves_fixture *f = *state;
     static const char *const racks[] = {"a", "a", "b", "b", "c"};
@@ -156,7 +158,7 @@ static void racks_are_kept_apart(void **state)
 }
 
 /* Preferred leaders on one node only: the order changes, no replica moves. */
-static void preferred_leaders_are_spread(void **state)
+TEST(preferred_leaders_are_spread)
 {
     struct moves_fixture *f = *state;
     static const char *const replicas[] = {"1,2,3", "1,2,3", "1,2,3", "1,2,3", "1,2,3", "1,2,3"};
@@ -226,7 +228,7 @@ static uint32_t unevenness(struct moves_fixture *f, const char *topic, uint32_t 
 }
 
 /* However replicas lie: moving ends, and each topic is spread over all nodes. */
-static void every_topic_is_spread(void **state)
+TEST(every_topic_is_spread)
 {
     struct moves_fixture *f = *state;
     static const char *const names[TOPICS_MAX] = {"__consumer_offsets", "b", "c", "d", "e"};
@@ -264,7 +266,7 @@ static void every_topic_is_spread(void **state)
     }
 }
 
-static void no_memory_is_said(void **state)
+TEST(no_memory_is_said)
 {
     struct moves_fixture *f = *state;
     moves_add_nodes(f, 1, 2);
@@ -273,22 +275,4 @@ static void no_memory_is_said(void **state)
                                         &f->count, &f->stuck_node_id),
                      ERROR_OUT_OF_MEMORY);
     memory_fault_arm(-1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOVES_TEST(what_an_operator_placed_stays),
-        MOVES_TEST(an_even_cluster_stays),
-        MOVES_TEST(a_new_node_gets_its_share),
-        MOVES_TEST(spreading_can_be_off),
-        MOVES_TEST(an_absence_is_no_reason_to_move),
-        MOVES_TEST(internal_topics_grow_with_the_cluster),
-        MOVES_TEST(internal_topics_grow_no_further_than_they_can),
-        MOVES_TEST(racks_are_kept_apart),
-        MOVES_TEST(preferred_leaders_are_spread),
-        MOVES_TEST(every_topic_is_spread),
-        MOVES_TEST(no_memory_is_said),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

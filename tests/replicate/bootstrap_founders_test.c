@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When founders may found: names, a voter's id used twice, and founders that lost their disks. */
 #include "bootstrap_fixture.h"
+#include "tests/test.h"
 
 static void found_three(struct world *world, const char *name)
 {
@@ -19,9 +20,8 @@ static void seat_wipe(struct world *world, uint32_t number)
 }
 
 /* It took its old id over and crashed before it had stored that. A founder's log would vote. */
-static void a_wiped_founder_under_its_old_id_is_no_founder(void **state)
+TEST(a_wiped_founder_under_its_old_id_is_no_founder)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 11);
     found_three(&world, "");
@@ -37,9 +37,8 @@ static void a_wiped_founder_under_its_old_id_is_no_founder(void **state)
     world_close(&world);
 }
 
-static void a_joiner_learns_the_name_and_another_name_is_refused(void **state)
+TEST(a_joiner_learns_the_name_and_another_name_is_refused)
 {
-    (void)state;
     struct world world;
     struct founding stored;
     world_open(&world, 5, 12);
@@ -58,9 +57,8 @@ static void a_joiner_learns_the_name_and_another_name_is_refused(void **state)
     world_close(&world);
 }
 
-static void founders_with_different_names_found_nothing(void **state)
+TEST(founders_with_different_names_found_nothing)
 {
-    (void)state;
     struct world world;
     world_open(&world, 2, 13);
     world.seats[0].kafka.cluster_name = (struct cluster_name){"shop"};
@@ -73,9 +71,8 @@ static void founders_with_different_names_found_nothing(void **state)
 }
 
 /* Seat 3 has the node.id of seat 2, and so takes that place of the list for its own. */
-static void a_second_node_with_a_voters_id_founds_nothing(void **state)
+TEST(a_second_node_with_a_voters_id_founds_nothing)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 50; seed++) {
         struct world world;
         world_open(&world, 4, seed);
@@ -91,9 +88,8 @@ static void a_second_node_with_a_voters_id_founds_nothing(void **state)
     }
 }
 
-static void the_only_controller_waits_for_a_broker_and_returns_to_its_cluster(void **state)
+TEST(the_only_controller_waits_for_a_broker_and_returns_to_its_cluster)
 {
-    (void)state;
     struct world world;
     world_open(&world, 2, 14);
     struct seat *controller = &world.seats[0], *broker = &world.seats[1];
@@ -118,16 +114,4 @@ static void the_only_controller_waits_for_a_broker_and_returns_to_its_cluster(vo
     assert_false(controller->founding.founder);
     assert_true(uuid_equals(&controller->founding.cluster_id, &broker->founding.cluster_id));
     world_close(&world);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wiped_founder_under_its_old_id_is_no_founder),
-        cmocka_unit_test(a_joiner_learns_the_name_and_another_name_is_refused),
-        cmocka_unit_test(founders_with_different_names_found_nothing),
-        cmocka_unit_test(a_second_node_with_a_voters_id_founds_nothing),
-        cmocka_unit_test(the_only_controller_waits_for_a_broker_and_returns_to_its_cluster),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

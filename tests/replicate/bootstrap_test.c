@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Nodes getting into a cluster over a network that loses, on virtual time. */
 #include "bootstrap_fixture.h"
+#include "tests/test.h"
 
 /* Three with one list agree on one cluster and number themselves by the list, whatever is lost. */
-static void founders_agree_on_one_cluster(void **state)
+TEST(founders_agree_on_one_cluster)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 200; seed++) {
         struct world world;
         world_open(&world, 3, seed);
@@ -33,9 +33,8 @@ static void founders_agree_on_one_cluster(void **state)
 
 /* Founders have the ids that their node.id says, from 0 on; one without gets the next that is free.
  */
-static void founders_have_the_ids_they_want(void **state)
+TEST(founders_have_the_ids_they_want)
 {
-    (void)state;
     static const int32_t wanted[][3] = {{0, 1, 2}, {2, 0, 1}, {7, -1, 1}, {-1, 1, -1}};
     static const int32_t given[][3] = {{0, 1, 2}, {2, 0, 1}, {7, 2, 1}, {2, 1, 3}};
     for (uint64_t seed = 1; seed <= 40; seed++) {
@@ -60,9 +59,8 @@ static void founders_have_the_ids_they_want(void **state)
 /* Two with one id, and beside an older release one that is not the place on the list, found
  * nothing.
  */
-static void ids_that_cannot_be_are_refused(void **state)
+TEST(ids_that_cannot_be_are_refused)
 {
-    (void)state;
     for (int old = 0; old < 2; old++) {
         struct world world;
         world_open(&world, 3, 1);
@@ -82,9 +80,8 @@ static void ids_that_cannot_be_are_refused(void **state)
 }
 
 /* Two of three never found: the third may be in another cluster, or about to be. */
-static void a_missing_founder_is_waited_for_and_named(void **state)
+TEST(a_missing_founder_is_waited_for_and_named)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 7);
     seat_start(&world, 0, 3, 0, -1);
@@ -101,9 +98,8 @@ static void a_missing_founder_is_waited_for_and_named(void **state)
 }
 
 /* Different lists are different intentions. */
-static void other_lists_do_not_found(void **state)
+TEST(other_lists_do_not_found)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 8);
     seat_start(&world, 0, 3, 0, -1);
@@ -116,9 +112,8 @@ static void other_lists_do_not_found(void **state)
 
 /* A founder that agreed late (the others went on meanwhile) is still the founder it was counted as;
  * its log begins as theirs: without a vote of it there might be no leader. */
-static void a_founder_that_comes_late_is_still_one(void **state)
+TEST(a_founder_that_comes_late_is_still_one)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 9);
     for (uint32_t i = 0; i < 3; i++)
@@ -140,9 +135,8 @@ static void a_founder_that_comes_late_is_still_one(void **state)
 }
 
 /* A wiped founder has another uuid: it is a new node, never a founder again. */
-static void a_wiped_founder_joins_as_a_new_node(void **state)
+TEST(a_wiped_founder_joins_as_a_new_node)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 10);
     for (uint32_t i = 0; i < 3; i++)
@@ -162,9 +156,8 @@ static void a_wiped_founder_joins_as_a_new_node(void **state)
 /* The same, when it has been registered and the answer to its joining was lost: it finds itself
  * among the members, at a founder's address, and a log begun with those would not be the founders'.
  */
-static void a_wiped_founder_that_was_taken_in_unheard_does_not_found(void **state)
+TEST(a_wiped_founder_that_was_taken_in_unheard_does_not_found)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 11);
     for (uint32_t i = 0; i < 3; i++)
@@ -186,9 +179,8 @@ static void a_wiped_founder_that_was_taken_in_unheard_does_not_found(void **stat
     world_close(&world);
 }
 
-static void a_removed_founder_joins_only_its_own_cluster(void **state)
+TEST(a_removed_founder_joins_only_its_own_cluster)
 {
-    (void)state;
     struct world world;
     world_open(&world, 3, 13);
     for (uint32_t i = 0; i < 3; i++)
@@ -212,9 +204,8 @@ static void a_removed_founder_joins_only_its_own_cluster(void **state)
 }
 
 /* Not on the list, or on a list with one member's address only: taken in. */
-static void a_later_node_joins_by_any_address(void **state)
+TEST(a_later_node_joins_by_any_address)
 {
-    (void)state;
     struct world world;
     world_open(&world, 2, 11);
     seat_start(&world, 0, 1, 0, -1);
@@ -230,9 +221,8 @@ static void a_later_node_joins_by_any_address(void **state)
 }
 
 /* The controller's reason is the node's last line. */
-static void a_refused_node_says_why(void **state)
+TEST(a_refused_node_says_why)
 {
-    (void)state;
     struct world world;
     world_open(&world, 2, 12);
     world.refusal = "node.id 1 belongs to another data directory";
@@ -246,9 +236,8 @@ static void a_refused_node_says_why(void **state)
 }
 
 /* A copied data directory is nobody's: two founders with one uuid found nothing. */
-static void two_founders_with_one_uuid_found_nothing(void **state)
+TEST(two_founders_with_one_uuid_found_nothing)
 {
-    (void)state;
     struct world world;
     world_open(&world, 2, 14);
     world.seats[1].founding.node_uuid = world.seats[0].founding.node_uuid;
@@ -259,9 +248,8 @@ static void two_founders_with_one_uuid_found_nothing(void **state)
 }
 
 /* A disk that refuses leaves the node unagreed, with its reason. */
-static void what_cannot_be_written_is_not_agreed(void **state)
+TEST(what_cannot_be_written_is_not_agreed)
 {
-    (void)state;
     struct world world;
     world_open(&world, 1, 15);
     simulated_storage_limit(world.seats[0].disk, 0);
@@ -273,33 +261,11 @@ static void what_cannot_be_written_is_not_agreed(void **state)
 }
 
 /* The order of the list does not matter, its contents do. */
-static void the_hash_is_the_lists(void **state)
+TEST(the_hash_is_the_lists)
 {
-    (void)state;
     struct bootstrap_address first[2] = {{"a", 1}, {"b", 2}};
     struct bootstrap_address second[2] = {{"b", 2}, {"a", 1}};
     struct bootstrap_address third[2] = {{"b", 2}, {"a", 3}};
     assert_true(bootstrap_list_hash(first, 2) == bootstrap_list_hash(second, 2));
     assert_true(bootstrap_list_hash(first, 2) != bootstrap_list_hash(third, 2));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(founders_agree_on_one_cluster),
-        cmocka_unit_test(founders_have_the_ids_they_want),
-        cmocka_unit_test(ids_that_cannot_be_are_refused),
-        cmocka_unit_test(a_missing_founder_is_waited_for_and_named),
-        cmocka_unit_test(other_lists_do_not_found),
-        cmocka_unit_test(a_founder_that_comes_late_is_still_one),
-        cmocka_unit_test(a_wiped_founder_joins_as_a_new_node),
-        cmocka_unit_test(a_wiped_founder_that_was_taken_in_unheard_does_not_found),
-        cmocka_unit_test(a_later_node_joins_by_any_address),
-        cmocka_unit_test(a_removed_founder_joins_only_its_own_cluster),
-        cmocka_unit_test(a_refused_node_says_why),
-        cmocka_unit_test(two_founders_with_one_uuid_found_nothing),
-        cmocka_unit_test(what_cannot_be_written_is_not_agreed),
-        cmocka_unit_test(the_hash_is_the_lists),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

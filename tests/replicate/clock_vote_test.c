@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Each rule by which a node decides its time. The true time has the origin 0. */
 #include "replicate/core/clock_vote.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 enum { DAY_MS = 86400000, SILENT = INT32_MIN };
 
@@ -29,10 +28,9 @@ static void take(struct clock_vote *vote, int64_t now_ms, uint32_t count, const 
     clock_vote_take(vote, &round, now_ms);
 }
 
-static void any_two_clocks_of_five_are_outvoted(void **state)
+TEST(any_two_clocks_of_five_are_outvoted)
 {
     static const int64_t errors[] = {-DAY_MS, -10001, -9000, 0, 9000, 10001, DAY_MS};
-    (void)state;
     for (uint32_t places = 0; places < 5 * 5; places++) {
         for (uint32_t kinds = 0; kinds < 7 * 7; kinds++) {
             int64_t clocks[5] = {0};
@@ -50,9 +48,8 @@ static void any_two_clocks_of_five_are_outvoted(void **state)
     }
 }
 
-static void a_confirmed_time_lasts_until_a_majority_has_another(void **state)
+TEST(a_confirmed_time_lasts_until_a_majority_has_another)
 {
-    (void)state;
     struct clock_vote vote = {0};
     take(&vote, 0, 3, (int64_t[]){0, 0, SILENT});
     take(&vote, 1, 3, (int64_t[]){DAY_MS, SILENT, SILENT});
@@ -65,9 +62,8 @@ static void a_confirmed_time_lasts_until_a_majority_has_another(void **state)
     assert_int_equal(vote.expiry_origin_ms, DAY_MS);
 }
 
-static void a_starting_node_takes_the_confirmed_time_of_another(void **state)
+TEST(a_starting_node_takes_the_confirmed_time_of_another)
 {
-    (void)state;
     struct clock_vote vote = {.origin_ms = DAY_MS};
     struct clock_round round = round_of((int64_t[]){DAY_MS, 0, SILENT}, 3);
     round.readings[1].is_confirmed = true;
@@ -76,10 +72,9 @@ static void a_starting_node_takes_the_confirmed_time_of_another(void **state)
     assert_int_equal(clock_state_ahead_ms(&vote.state, 0), DAY_MS);
 }
 
-static void expiry_waits_once_for_a_majority(void **state)
+TEST(expiry_waits_once_for_a_majority)
 {
     static const int64_t clocks[] = {DAY_MS, 0, SILENT};
-    (void)state;
     struct clock_vote vote = {.origin_ms = DAY_MS};
     for (int64_t now_ms = 0; now_ms < DAY_MS; now_ms += CLOCK_WAIT_MS / 4) {
         take(&vote, now_ms, 3, clocks);
@@ -90,9 +85,8 @@ static void expiry_waits_once_for_a_majority(void **state)
     }
 }
 
-static void without_a_majority_the_latest_clock_stamps(void **state)
+TEST(without_a_majority_the_latest_clock_stamps)
 {
-    (void)state;
     struct clock_vote vote = {.origin_ms = -DAY_MS};
     take(&vote, 0, 3, (int64_t[]){-DAY_MS, 0, SILENT});
     take(&vote, 1, 3, (int64_t[]){-DAY_MS, SILENT, SILENT});
@@ -101,9 +95,8 @@ static void without_a_majority_the_latest_clock_stamps(void **state)
     assert_int_equal(vote.origin_ms + vote.lead_ms, -DAY_MS);
 }
 
-static void further_jumps_do_not_prolong_the_wait(void **state)
+TEST(further_jumps_do_not_prolong_the_wait)
 {
-    (void)state;
     struct clock_vote vote = {0};
     take(&vote, 0, 1, (int64_t[]){-DAY_MS});
     assert_int_equal(vote.origin_ms, 0);
@@ -115,9 +108,8 @@ static void further_jumps_do_not_prolong_the_wait(void **state)
     assert_int_equal(vote.state.doubt, CLOCK_DOUBT_NONE);
 }
 
-static void a_small_jump_is_accepted_soon(void **state)
+TEST(a_small_jump_is_accepted_soon)
 {
-    (void)state;
     struct clock_vote vote = {0};
     take(&vote, 0, 1, (int64_t[]){15000});
     take(&vote, 149999, 1, (int64_t[]){15000});
@@ -127,9 +119,8 @@ static void a_small_jump_is_accepted_soon(void **state)
     assert_int_equal(vote.state.doubt, CLOCK_DOUBT_NONE);
 }
 
-static void delays_move_neither_the_time_nor_the_verdict(void **state)
+TEST(delays_move_neither_the_time_nor_the_verdict)
 {
-    (void)state;
     struct clock_vote vote = {0};
     take(&vote, 0, 3, (int64_t[]){9990, -20, -20});
     take(&vote, 0, 3, (int64_t[]){9990, -1, -1});
@@ -138,19 +129,4 @@ static void delays_move_neither_the_time_nor_the_verdict(void **state)
     take(&vote, 0, 3, (int64_t[]){100, 0, 0});
     assert_int_equal(vote.origin_ms, 100);
     assert_int_equal(vote.state.wrong_count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_two_clocks_of_five_are_outvoted),
-        cmocka_unit_test(a_confirmed_time_lasts_until_a_majority_has_another),
-        cmocka_unit_test(a_starting_node_takes_the_confirmed_time_of_another),
-        cmocka_unit_test(expiry_waits_once_for_a_majority),
-        cmocka_unit_test(without_a_majority_the_latest_clock_stamps),
-        cmocka_unit_test(further_jumps_do_not_prolong_the_wait),
-        cmocka_unit_test(a_small_jump_is_accepted_soon),
-        cmocka_unit_test(delays_move_neither_the_time_nor_the_verdict),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -267,11 +267,8 @@ void cluster_elect(struct cluster_fixture *cluster, int32_t leader_id)
     for (uint32_t i = 0; i < cluster->node_count; i++)
         cluster->nodes[i].knows_leader_id = leader_id;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        list_for_each_safe(link, &cluster->nodes[i].quorum_watchers)
-        {
-            struct quorum_watcher *watcher = container_of(link, struct quorum_watcher, link);
+        list_each_safe(struct quorum_watcher, watcher, &cluster->nodes[i].quorum_watchers, link)
             watcher->changed(watcher);
-        }
     }
 }
 
@@ -480,9 +477,7 @@ void cluster_setup(struct cluster_fixture *cluster, uint32_t count)
 void cluster_teardown(struct cluster_fixture *cluster)
 {
     memory_fault_arm(-1);
-    list_for_each_safe(link, &cluster->in_flight)
-    {
-        struct event *event = container_of(link, struct event, link);
+    list_each_safe(struct event, event, &cluster->in_flight, link) {
         if (event->proposal != NULL)
             memory_free(event->proposal->bytes);
         event_free(event);

@@ -3,8 +3,7 @@
 #include "replicate/engine/state.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { SENT_MAX = 8 };
 
@@ -81,9 +80,8 @@ static void send_entries(struct fixture *fixture, uint64_t id, uint64_t previous
 }
 
 /* Both members were sent entries up to 12; the commit index reaches 11. */
-static void members_that_have_it_are_told_behind_what_they_were_sent(void **state)
+TEST(members_that_have_it_are_told_behind_what_they_were_sent)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 10, 2, 10);
     send_entries(fixture, 3, 10, 2, 10);
@@ -106,9 +104,8 @@ static void members_that_have_it_are_told_behind_what_they_were_sent(void **stat
 }
 
 /* A heartbeat without entries: the term behind it is that of what came before. */
-static void a_heartbeat_is_followed_by_its_own_place(void **state)
+TEST(a_heartbeat_is_followed_by_its_own_place)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 12, 0, 10);
     fixture->engine.raft.commit_index = 12;
@@ -120,9 +117,8 @@ static void a_heartbeat_is_followed_by_its_own_place(void **state)
 }
 
 /* One was told with later entries, one lags behind the commit index, one was sent nothing. */
-static void who_knows_or_lacks_it_is_left_to_libraft(void **state)
+TEST(who_knows_or_lacks_it_is_left_to_libraft)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 10, 2, 12);
     send_entries(fixture, 3, 5, 2, 4);
@@ -134,9 +130,8 @@ static void who_knows_or_lacks_it_is_left_to_libraft(void **state)
 
 /* What was sent in an earlier term is no place to go on from; nor does anybody but a leader tell.
  */
-static void nothing_is_told_of_another_term_or_by_a_follower(void **state)
+TEST(nothing_is_told_of_another_term_or_by_a_follower)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 10, 2, 10);
     fixture->engine.raft.current_term = 5;
@@ -151,9 +146,8 @@ static void nothing_is_told_of_another_term_or_by_a_follower(void **state)
 }
 
 /* Without memory for it, or when the io refuses, the next heartbeat tells it. */
-static void a_refusal_is_passed_over(void **state)
+TEST(a_refusal_is_passed_over)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 10, 2, 10);
     fixture->refusal = RAFT_NOMEM;
@@ -164,9 +158,8 @@ static void a_refusal_is_passed_over(void **state)
 }
 
 /* More members than there is room for: those beyond hear it by heartbeats. */
-static void members_beyond_the_room_are_passed_over(void **state)
+TEST(members_beyond_the_room_are_passed_over)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     for (uint64_t id = 10; id < 10 + GUARD_TOLD_MAX; id++)
         send_entries(fixture, id, 10, 2, 10);
@@ -189,9 +182,8 @@ static bool heeds(struct fixture *fixture, uint64_t last, uint64_t rejected)
 
 /* Or libraft would go back to what it knows to be there, and never send that member an entry again.
  */
-static void nobody_refuses_what_it_has_stored(void **state)
+TEST(nobody_refuses_what_it_has_stored)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     send_entries(fixture, 2, 10, 2, 10);
     assert_true(heeds(fixture, 9, 10)); /* Nothing is known of it yet. */
@@ -206,9 +198,8 @@ static void nobody_refuses_what_it_has_stored(void **state)
     fixture_free(fixture);
 }
 
-static void a_sign_of_life_tells_nothing_new(void **state)
+TEST(a_sign_of_life_tells_nothing_new)
 {
-    (void)state;
     struct fixture *fixture = fixture_new();
     struct engine *engine = &fixture->engine;
     send_entries(fixture, 2, 10, 2, 10);
@@ -229,19 +220,4 @@ static void a_sign_of_life_tells_nothing_new(void **state)
     commit_repeat(engine);
     assert_int_equal(fixture->sent_count, 2);
     fixture_free(fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_that_have_it_are_told_behind_what_they_were_sent),
-        cmocka_unit_test(a_heartbeat_is_followed_by_its_own_place),
-        cmocka_unit_test(who_knows_or_lacks_it_is_left_to_libraft),
-        cmocka_unit_test(nothing_is_told_of_another_term_or_by_a_follower),
-        cmocka_unit_test(a_refusal_is_passed_over),
-        cmocka_unit_test(a_sign_of_life_tells_nothing_new),
-        cmocka_unit_test(members_beyond_the_room_are_passed_over),
-        cmocka_unit_test(nobody_refuses_what_it_has_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

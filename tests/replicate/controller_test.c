@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "replicate/controller_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 struct proposed {
@@ -27,6 +27,8 @@ static int teardown(void **state)
     test_free(*state);
     return 0;
 }
+
+FIXTURE(setup, teardown);
 
 static void proposal_done(struct catalog_proposal *proposal)
 {
@@ -51,7 +53,7 @@ static enum error propose_at(struct control *control, int32_t id)
 }
 
 /* Commands of others go into the own log while this node leads, and nowhere otherwise. */
-static void only_the_leader_takes_proposals(void **state)
+TEST(only_the_leader_takes_proposals)
 {
     struct control *control = *state;
     assert_int_equal(propose_at(control, 0), ERROR_NONE);
@@ -64,7 +66,7 @@ static void only_the_leader_takes_proposals(void **state)
 }
 
 /* Every node says who leads as far as it knows. */
-static void the_leader_is_named(void **state)
+TEST(the_leader_is_named)
 {
     struct control *control = *state;
     struct membership *membership = controller_membership(control->controllers[2]);
@@ -74,7 +76,7 @@ static void the_leader_is_named(void **state)
 }
 
 /* Each change of the controller is an event on every node, once. */
-static void controllers_are_told_of_on_every_node(void **state)
+TEST(controllers_are_told_of_on_every_node)
 {
     struct control *control = *state;
     cluster_elect(&control->cluster, 0);
@@ -88,7 +90,7 @@ static void controllers_are_told_of_on_every_node(void **state)
 }
 
 /* Leading without the barrier is no leading yet; a later notice makes it the controller. */
-static void the_barrier_makes_the_controller(void **state)
+TEST(the_barrier_makes_the_controller)
 {
     struct control *control = *state;
     cluster_elect(&control->cluster, -1);
@@ -102,7 +104,7 @@ static void the_barrier_makes_the_controller(void **state)
 }
 
 /* A controller made on a node that leads already begins at once. */
-static void a_late_controller_begins_at_once(void **state)
+TEST(a_late_controller_begins_at_once)
 {
     struct control *control = *state;
     struct cluster_node *node = &control->cluster.nodes[0];
@@ -134,7 +136,7 @@ static void a_late_controller_begins_at_once(void **state)
 }
 
 /* What goes on in the cluster is reported by the controller, not by each node. */
-static void the_controller_reports(void **state)
+TEST(the_controller_reports)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2"};
@@ -155,16 +157,4 @@ static void the_controller_reports(void **state)
         assert_true(control_reports("event=unclean_election") == 1);
     else
         assert_true(control_reports("event=unclean_election") == 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_the_leader_takes_proposals),       TEST(the_leader_is_named),
-        TEST(controllers_are_told_of_on_every_node), TEST(the_barrier_makes_the_controller),
-        TEST(a_late_controller_begins_at_once),      TEST(the_controller_reports),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
  * simulator has no gate, so the budget stays at its smallest. */
 #include "partition/replica.h"
 #include "replicate/replicas_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { LIVE, COPIED };
 enum { RECORD_BYTES = 64 << 10, RECORDS = 200, ANSWER_BYTES = 512 << 10, ROUNDS_MAX = 1000 };
@@ -42,6 +41,8 @@ static int setup(void **state)
     return status;
 }
 
+FIXTURE(setup, replicas_teardown);
+
 static void copy_until_held(struct replicas *c)
 {
     for (int i = 0; i < 20; i++)
@@ -53,7 +54,7 @@ static void copy_until_held(struct replicas *c)
     }
 }
 
-static void a_copy_keeps_apart_and_waits_for_its_write_backs(void **state)
+TEST(a_copy_keeps_apart_and_waits_for_its_write_backs)
 {
     struct replicas *c = *state;
     copy_until_held(c);
@@ -70,7 +71,7 @@ static void a_copy_keeps_apart_and_waits_for_its_write_backs(void **state)
     replicas_expect_equal(c, COPIED);
 }
 
-static void the_syncs_of_a_copy_limit_nothing(void **state)
+TEST(the_syncs_of_a_copy_limit_nothing)
 {
     struct replicas *c = *state;
     replicas_tell(c, 2, COPIED);
@@ -83,7 +84,7 @@ static void the_syncs_of_a_copy_limit_nothing(void **state)
 }
 
 /* The producer is faster than the write-backs of the smallest budget. */
-static void a_copy_gains_on_a_fast_producer(void **state)
+TEST(a_copy_gains_on_a_fast_producer)
 {
     struct replicas *c = *state;
     bool was_urgent = false;
@@ -101,7 +102,7 @@ static void a_copy_gains_on_a_fast_producer(void **state)
     assert_true(was_urgent);
 }
 
-static void a_copy_that_the_isr_needs_never_waits(void **state)
+TEST(a_copy_that_the_isr_needs_never_waits)
 {
     struct replicas *c = *state;
     copy_until_held(c);
@@ -115,7 +116,7 @@ static void a_copy_that_the_isr_needs_never_waits(void **state)
     }
 }
 
-static void a_held_copy_that_becomes_the_leader_syncs_its_log(void **state)
+TEST(a_held_copy_that_becomes_the_leader_syncs_its_log)
 {
     struct replicas *c = *state;
     copy_until_held(c);
@@ -124,7 +125,7 @@ static void a_held_copy_that_becomes_the_leader_syncs_its_log(void **state)
     assert_int_equal(log_synced_offset(copy_of(c)->log), replicas_end(c, 2, COPIED));
 }
 
-static void a_held_copy_survives_a_stop(void **state)
+TEST(a_held_copy_survives_a_stop)
 {
     struct replicas *c = *state;
     copy_until_held(c);
@@ -141,29 +142,11 @@ static void a_held_copy_survives_a_stop(void **state)
     replicas_expect_equal(c, COPIED);
 }
 
-static void a_held_copy_can_be_deleted(void **state)
+TEST(a_held_copy_can_be_deleted)
 {
     struct replicas *c = *state;
     copy_until_held(c);
     replicas_remake(c, 0);
     replicas_append(c, 0, COPIED, 1, 10, -1, ERROR_NONE);
     assert_int_equal(replicas_end(c, 2, COPIED), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_copy_keeps_apart_and_waits_for_its_write_backs, setup,
-                                        replicas_teardown),
-        cmocka_unit_test_setup_teardown(the_syncs_of_a_copy_limit_nothing, setup,
-                                        replicas_teardown),
-        cmocka_unit_test_setup_teardown(a_copy_gains_on_a_fast_producer, setup, replicas_teardown),
-        cmocka_unit_test_setup_teardown(a_copy_that_the_isr_needs_never_waits, setup,
-                                        replicas_teardown),
-        cmocka_unit_test_setup_teardown(a_held_copy_that_becomes_the_leader_syncs_its_log, setup,
-                                        replicas_teardown),
-        cmocka_unit_test_setup_teardown(a_held_copy_survives_a_stop, setup, replicas_teardown),
-        cmocka_unit_test_setup_teardown(a_held_copy_can_be_deleted, setup, replicas_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "base/memory.h"
 #include "catalog/roles.h"
 #include "replicate/controller_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static int setup_of(void **state, uint32_t count)
 {
@@ -31,13 +30,15 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup_two, teardown);
+
 static const char *cluster_default(struct control *control, const char *key)
 {
     return config_set_get(catalog_node_config(control->cluster.nodes[0].catalog, -1), key);
 }
 
 /* Three nodes that serve: topics are replicated from now on. Not before, and proposed once. */
-static void the_third_node_brings_replication(void **state)
+TEST(the_third_node_brings_replication)
 {
     struct control *control = *state;
     control_live(control, 3000);
@@ -73,7 +74,7 @@ static void assert_replicas(struct control *control, const char *topic, uint32_t
 
 /* Topics that are there by then are replicated, too: a disk that fails must not take them along.
  * A later one keeps what it was given, and so does one that an operator placed. */
-static void the_third_node_brings_replicas_of_old_topics(void **state)
+TEST(the_third_node_brings_replicas_of_old_topics)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0"};
@@ -116,7 +117,7 @@ static void grow_with(struct control *control, const char *key, const char *valu
     live_with(control, 5, 5000);
 }
 
-static void a_chosen_minimum_stays_and_topics_grow(void **state)
+TEST(a_chosen_minimum_stays_and_topics_grow)
 {
     grow_with(*state, "min.insync.replicas", "1");
     assert_replicas(*state, "orders", 3);
@@ -124,7 +125,7 @@ static void a_chosen_minimum_stays_and_topics_grow(void **state)
     assert_null(cluster_default(*state, "min.insync.replicas"));
 }
 
-static void old_topics_get_a_chosen_factor(void **state)
+TEST(old_topics_get_a_chosen_factor)
 {
     grow_with(*state, "default.replication.factor", "2");
     assert_replicas(*state, "orders", 2);
@@ -132,7 +133,7 @@ static void old_topics_get_a_chosen_factor(void **state)
     assert_null(cluster_default(*state, "min.insync.replicas"));
 }
 
-static void a_chosen_factor_of_one_stays(void **state)
+TEST(a_chosen_factor_of_one_stays)
 {
     grow_with(*state, "default.replication.factor", "1");
     assert_replicas(*state, "orders", 1);
@@ -149,20 +150,20 @@ static void broker_join(struct control *control, int16_t roles)
     assert_null(cluster_default(control, "min.insync.replicas"));
 }
 
-static void the_factor_of_a_separate_broker_stays(void **state)
+TEST(the_factor_of_a_separate_broker_stays)
 {
     broker_join(*state, ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS);
     assert_null(cluster_default(*state, "default.replication.factor"));
 }
 
-static void the_minimum_of_a_separate_broker_is_no_factor(void **state)
+TEST(the_minimum_of_a_separate_broker_is_no_factor)
 {
     broker_join(*state, ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM);
     assert_string_equal(cluster_default(*state, "default.replication.factor"), "3");
 }
 
 /* As release 0.4.0 leaves a cluster that has grown. */
-static void an_upgrade_moves_no_data(void **state)
+TEST_WITH(an_upgrade_moves_no_data, setup, teardown)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0"};
@@ -173,7 +174,7 @@ static void an_upgrade_moves_no_data(void **state)
     assert_string_equal(cluster_default(control, "default.replication.factor"), "3");
 }
 
-static void an_altered_default_stays(void **state)
+TEST_WITH(an_altered_default_stays, setup, teardown)
 {
     struct control *control = *state;
     struct catalog_pair pair = {.key = slice_of("default.replication.factor"),
@@ -190,7 +191,7 @@ static void an_altered_default_stays(void **state)
 }
 
 /* While a topic has three replicas, the cluster only waits for a replacement. */
-static void the_defaults_end_when_the_cluster_has_shrunk(void **state)
+TEST_WITH(the_defaults_end_when_the_cluster_has_shrunk, setup, teardown)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0,1,2"};
@@ -208,24 +209,4 @@ static void the_defaults_end_when_the_cluster_has_shrunk(void **state)
     control_live(control, 3000);
     assert_null(cluster_default(control, "default.replication.factor"));
     assert_null(cluster_default(control, "min.insync.replicas"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-#define TEST_OF_TWO(name) cmocka_unit_test_setup_teardown(name, setup_two, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST_OF_TWO(the_third_node_brings_replication),
-        TEST_OF_TWO(the_third_node_brings_replicas_of_old_topics),
-        TEST_OF_TWO(a_chosen_minimum_stays_and_topics_grow),
-        TEST_OF_TWO(old_topics_get_a_chosen_factor),
-        TEST_OF_TWO(a_chosen_factor_of_one_stays),
-        TEST_OF_TWO(the_factor_of_a_separate_broker_stays),
-        TEST_OF_TWO(the_minimum_of_a_separate_broker_is_no_factor),
-        TEST(an_upgrade_moves_no_data),
-        TEST(an_altered_default_stays),
-        TEST(the_defaults_end_when_the_cluster_has_shrunk),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ struct engine_fixture {
     struct failure failure; /* Of the last fixture_open. */
 };
 
-/* For cmocka_unit_test_setup_teardown; *state is the fixture, nothing open yet. */
+/* For FIXTURE; *state is the fixture, nothing open yet. */
 int engine_fixture_setup(void **state);
 int engine_fixture_teardown(void **state);
 

@@ -9,8 +9,8 @@
 #include "replicate/engine/state.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { LONG_MS = 20000 };
@@ -203,6 +203,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static void refuse(struct fixture *fixture, const char *path_part, enum error error)
 {
     const struct simulated_fault fault = {
@@ -229,7 +231,7 @@ static uint64_t term_on_disk(struct fixture *fixture)
 }
 
 /* A candidate's vote for itself is on the disk before anybody is asked for his. */
-static void a_candidate_whose_vote_is_not_stored_asks_nobody(void **state)
+TEST(a_candidate_whose_vote_is_not_stored_asks_nobody)
 {
     struct fixture *fixture = *state;
     start(fixture, false);
@@ -255,7 +257,7 @@ static void ask(struct fixture *fixture, uint64_t term)
 }
 
 /* Who is asked says yes when the disk holds it, and not before. */
-static void a_vote_that_is_not_stored_is_not_given(void **state)
+TEST(a_vote_that_is_not_stored_is_not_given)
 {
     struct fixture *fixture = *state;
     start(fixture, false);
@@ -301,7 +303,7 @@ static enum error make_partitions(struct fixture *fixture)
 }
 
 /* Whoever has little space is not filled up with zeros, and may still do everything else. */
-static void a_disk_without_the_room_is_left_its_space_and_takes_no_partitions(void **state)
+TEST(a_disk_without_the_room_is_left_its_space_and_takes_no_partitions)
 {
     struct fixture *fixture = *state;
     enum { SMALL = 6 << 20, LARGE = 48 << 20 };
@@ -321,7 +323,7 @@ static void a_disk_without_the_room_is_left_its_space_and_takes_no_partitions(vo
 }
 
 /* Whatever the disk refuses, nothing is answered before it is stored, and all is afterwards. */
-static void what_the_disk_refuses_is_answered_when_it_takes_it(void **state)
+TEST(what_the_disk_refuses_is_answered_when_it_takes_it)
 {
     struct fixture *fixture = *state;
     start(fixture, true);
@@ -339,7 +341,7 @@ static void what_the_disk_refuses_is_answered_when_it_takes_it(void **state)
 }
 
 /* A snapshot that cannot be written holds up no command. */
-static void a_snapshot_that_is_refused_holds_nothing_up(void **state)
+TEST(a_snapshot_that_is_refused_holds_nothing_up)
 {
     struct fixture *fixture = *state;
     start(fixture, true);
@@ -403,7 +405,7 @@ static void send_snapshot(struct fixture *fixture)
 }
 
 /* Else the next start would count other voters than the rest, and two nodes could lead one term. */
-static void a_snapshot_keeps_the_members_it_came_with(void **state)
+TEST(a_snapshot_keeps_the_members_it_came_with)
 {
     struct fixture *fixture = *state;
     struct raft_snapshot *snapshot;
@@ -419,7 +421,7 @@ static void a_snapshot_keeps_the_members_it_came_with(void **state)
     raft_snapshot_free(snapshot);
 }
 
-static void an_engine_closes_on_a_broken_disk(void **state)
+TEST(an_engine_closes_on_a_broken_disk)
 {
     struct fixture *fixture = *state;
     start(fixture, true);
@@ -428,19 +430,4 @@ static void an_engine_closes_on_a_broken_disk(void **state)
     propose(fixture);
     run_long(fixture);
     assert_int_equal(fixture->awaited.done, 0);
-}
-
-int main(void)
-{
-#define WITH_IO(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_IO(a_candidate_whose_vote_is_not_stored_asks_nobody),
-        WITH_IO(a_vote_that_is_not_stored_is_not_given),
-        WITH_IO(what_the_disk_refuses_is_answered_when_it_takes_it),
-        WITH_IO(a_snapshot_that_is_refused_holds_nothing_up),
-        WITH_IO(a_snapshot_keeps_the_members_it_came_with),
-        WITH_IO(a_disk_without_the_room_is_left_its_space_and_takes_no_partitions),
-        WITH_IO(an_engine_closes_on_a_broken_disk),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "engine_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <raft.h>
@@ -28,8 +28,10 @@ static void note_ready(void *context, enum error error)
     *(enum error *)context = error;
 }
 
+FIXTURE(engine_fixture_setup, engine_fixture_teardown);
+
 /* A proposal is applied and answered once, with what apply said. */
-static void a_proposal_is_applied_and_answered(void **state)
+TEST(a_proposal_is_applied_and_answered)
 {
     struct engine_fixture *f = *state;
     assert_int_equal(fixture_open(f), ERROR_NONE);
@@ -48,7 +50,7 @@ static void a_proposal_is_applied_and_answered(void **state)
 }
 
 /* Many at once keep their order, each with its own answer. */
-static void proposals_in_flight_keep_their_order(void **state)
+TEST(proposals_in_flight_keep_their_order)
 {
     struct engine_fixture *f = *state;
     assert_int_equal(fixture_open(f), ERROR_NONE);
@@ -68,7 +70,7 @@ static void proposals_in_flight_keep_their_order(void **state)
 }
 
 /* A restart recovers the log; founding again does nothing. */
-static void a_restart_recovers_the_log(void **state)
+TEST(a_restart_recovers_the_log)
 {
     struct engine_fixture *f = *state;
     assert_int_equal(fixture_open(f), ERROR_NONE);
@@ -88,7 +90,7 @@ static void a_restart_recovers_the_log(void **state)
 
 /* Enough commands for a snapshot: the restart takes it and the log behind it, and the log in front
  * of it is gone from the disk. */
-static void a_restart_recovers_snapshot_and_log(void **state)
+TEST(a_restart_recovers_snapshot_and_log)
 {
     struct engine_fixture *f = *state;
     assert_int_equal(fixture_open(f), ERROR_NONE);
@@ -106,7 +108,7 @@ static void a_restart_recovers_snapshot_and_log(void **state)
 }
 
 /* Closing answers what was not answered, and what comes afterwards. */
-static void closing_answers_every_proposal(void **state)
+TEST(closing_answers_every_proposal)
 {
     struct engine_fixture *f = *state;
     assert_int_equal(fixture_open(f), ERROR_NONE);
@@ -135,7 +137,7 @@ static void closing_answers_every_proposal(void **state)
 }
 
 /* Opening and closing at once, before it is ready, leaves nothing behind. */
-static void an_engine_may_be_closed_before_it_is_ready(void **state)
+TEST(an_engine_may_be_closed_before_it_is_ready)
 {
     struct engine_fixture *f = *state;
     for (int i = 0; i < 3; i++) {
@@ -165,7 +167,7 @@ static void an_engine_may_be_closed_before_it_is_ready(void **state)
 }
 
 /* A place where no directory can be made is named. */
-static void a_directory_that_cannot_be_is_named(void **state)
+TEST(a_directory_that_cannot_be_is_named)
 {
     struct engine_fixture *f = *state;
     snprintf(f->directory, sizeof f->directory, "%s/file", f->root);
@@ -186,7 +188,7 @@ static void flip(const char *path, long at)
 }
 
 /* Bit rot: refused, the file named, nothing renamed or dropped. */
-static void damaged_files_are_refused_and_named(void **state)
+TEST(damaged_files_are_refused_and_named)
 {
     struct engine_fixture *f = *state;
     static const char *const names[] = {"entries", "snapshot"};
@@ -210,7 +212,7 @@ static void damaged_files_are_refused_and_named(void **state)
 }
 
 /* A directory whose log is gone is not quietly founded again unless that is asked for. */
-static void a_missing_log_is_refused(void **state)
+TEST(a_missing_log_is_refused)
 {
     struct engine_fixture *f = *state;
     f->no_bootstrap = true;
@@ -242,7 +244,7 @@ static void propose_until_killed(const char *directory, int acknowledged)
 }
 
 /* kill -9 at any moment: every acknowledged command is there afterwards, none twice. */
-static void a_killed_node_loses_nothing_it_acknowledged(void **state)
+TEST(a_killed_node_loses_nothing_it_acknowledged)
 {
     struct engine_fixture *f = *state;
     uint32_t acknowledged_count = 0;
@@ -279,7 +281,7 @@ static void a_killed_node_loses_nothing_it_acknowledged(void **state)
 }
 
 /* No space left: proposals are refused, and taken again once there is. */
-static void a_full_disk_refuses_until_there_is_space(void **state)
+TEST(a_full_disk_refuses_until_there_is_space)
 {
     struct engine_fixture *f = *state;
     char small[80], filler[120];
@@ -330,7 +332,7 @@ static void a_full_disk_refuses_until_there_is_space(void **state)
     assert_int_equal(umount(small), 0);
 }
 
-static void a_barrier_holds_no_bytes_of_the_heap(void **state)
+TEST(a_barrier_holds_no_bytes_of_the_heap)
 {
     enum { HEADER_BYTES = 32, TYPE_AT = 28, TRAILER_BYTES = 8, BARRIER_BYTES = 8, STARTS = 3 };
     static const uint8_t zeros[BARRIER_BYTES];
@@ -355,25 +357,4 @@ static void a_barrier_holds_no_bytes_of_the_heap(void **state)
     }
     assert_int_equal(fclose(file), 0);
     assert_int_equal(barriers, STARTS);
-}
-
-int main(void)
-{
-#define WITH_ENGINE(name)                                                                          \
-    cmocka_unit_test_setup_teardown(name, engine_fixture_setup, engine_fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        WITH_ENGINE(a_proposal_is_applied_and_answered),
-        WITH_ENGINE(proposals_in_flight_keep_their_order),
-        WITH_ENGINE(a_restart_recovers_the_log),
-        WITH_ENGINE(a_restart_recovers_snapshot_and_log),
-        WITH_ENGINE(a_barrier_holds_no_bytes_of_the_heap),
-        WITH_ENGINE(closing_answers_every_proposal),
-        WITH_ENGINE(an_engine_may_be_closed_before_it_is_ready),
-        WITH_ENGINE(a_directory_that_cannot_be_is_named),
-        WITH_ENGINE(damaged_files_are_refused_and_named),
-        WITH_ENGINE(a_missing_log_is_refused),
-        WITH_ENGINE(a_killed_node_loses_nothing_it_acknowledged),
-        WITH_ENGINE(a_full_disk_refuses_until_there_is_space),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/link_waits.h"
 #include "replicate/replicas_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { PARTITIONS = 32, LANES = 4, LARGE = 20000, ROUND_MS_MAX = 100 };
@@ -21,6 +21,8 @@ static int setup(void **state)
     replicas_make(c, PARTITIONS, 0);
     return status;
 }
+
+FIXTURE(setup, replicas_teardown);
 
 /* Only every fourth partition is busy. No append may stall while its partition moves. */
 static void produce(struct replicas *c, int rounds, size_t bytes)
@@ -55,7 +57,7 @@ static void produce_lightly(struct replicas *c)
     }
 }
 
-static void lanes_follow_the_load(void **state)
+TEST(lanes_follow_the_load)
 {
     struct replicas *c = *state;
     produce_lightly(c);
@@ -67,7 +69,7 @@ static void lanes_follow_the_load(void **state)
     expect_spread(c, LARGE / 2, "08000");
 }
 
-static void many_small_appends_are_a_load_too(void **state)
+TEST(many_small_appends_are_a_load_too)
 {
     struct replicas *c = *state;
     struct replicas_append appends[PARTITIONS];
@@ -85,7 +87,7 @@ static void many_small_appends_are_a_load_too(void **state)
     expect_spread(c, LARGE, "08000");
 }
 
-static void a_fixed_number_of_lanes_needs_no_load(void **state)
+TEST(a_fixed_number_of_lanes_needs_no_load)
 {
     struct replicas *c = *state;
     c->fetching.lanes_min = c->fetching.lanes_max = 2;
@@ -95,7 +97,7 @@ static void a_fixed_number_of_lanes_needs_no_load(void **state)
 }
 
 /* Such a follower always has records under way, because it asks ahead. */
-static void a_follower_spreads_while_it_catches_up(void **state)
+TEST(a_follower_spreads_while_it_catches_up)
 {
     struct replicas *c = *state;
     replicas_stop(c, 1, true, false);
@@ -112,7 +114,7 @@ static void a_follower_spreads_while_it_catches_up(void **state)
         assert_in_range(c->nodes[1].lane_bytes[lane] / LARGE, 30, 90);
 }
 
-static void a_leader_of_an_older_release_is_asked_in_lane_0(void **state)
+TEST(a_leader_of_an_older_release_is_asked_in_lane_0)
 {
     struct replicas *c = *state;
     replicas_run_for(c, 1000);
@@ -125,7 +127,7 @@ static void a_leader_of_an_older_release_is_asked_in_lane_0(void **state)
     expect_spread(c, LARGE, "80000");
 }
 
-static void lane_0_serves_while_no_other_can_be_opened(void **state)
+TEST(lane_0_serves_while_no_other_can_be_opened)
 {
     struct replicas *c = *state;
     c->nodes[1].fails_lanes = true;
@@ -146,7 +148,7 @@ static void watch_for(struct replicas *c, int64_t duration_ms, int64_t patience_
     }
 }
 
-static void lane_0_takes_over_from_a_stalled_lane(void **state)
+TEST(lane_0_takes_over_from_a_stalled_lane)
 {
     struct replicas *c = *state;
     struct replicas_append append;
@@ -166,7 +168,7 @@ static void lane_0_takes_over_from_a_stalled_lane(void **state)
 }
 
 /* The padding of a probe stalls lane 0. Only a silent leader makes the follower complain. */
-static void an_idle_lane_does_not_hide_a_stall_of_lane_0(void **state)
+TEST(an_idle_lane_does_not_hide_a_stall_of_lane_0)
 {
     struct replicas *c = *state;
     c->fetching.lanes_min = c->fetching.lanes_max = 2;
@@ -205,7 +207,7 @@ static struct catalog *catalog_with_node_0(struct executor *executor)
     return catalog;
 }
 
-static void a_request_from_before_two_elections_still_counts_as_unanswered(void **state)
+TEST(a_request_from_before_two_elections_still_counts_as_unanswered)
 {
     struct replicas *c = *state;
     struct replica_node *node = &c->nodes[1];
@@ -228,22 +230,4 @@ static void a_request_from_before_two_elections_still_counts_as_unanswered(void 
     replicas_stop(c, 1, true, false);
     cluster_view_free(node->view);
     catalog_free(catalog);
-}
-
-#define LANES_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LANES_TEST(lanes_follow_the_load),
-        LANES_TEST(many_small_appends_are_a_load_too),
-        LANES_TEST(a_fixed_number_of_lanes_needs_no_load),
-        LANES_TEST(a_follower_spreads_while_it_catches_up),
-        LANES_TEST(a_leader_of_an_older_release_is_asked_in_lane_0),
-        LANES_TEST(lane_0_serves_while_no_other_can_be_opened),
-        LANES_TEST(lane_0_takes_over_from_a_stalled_lane),
-        LANES_TEST(an_idle_lane_does_not_hide_a_stall_of_lane_0),
-        LANES_TEST(a_request_from_before_two_elections_still_counts_as_unanswered),
-    };
-    return cmocka_run_group_tests_name("fetcher_lanes", tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* The round trips that a steady flow waits for, and the requests and bytes that it has under way.
  */
 #include "replicate/loopback.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 enum { TRIP_MS = 200, SETTLE_MS = 5 * TRIP_MS, RECORDS = 400, ANSWER_BYTES = 8000 };
@@ -25,6 +25,8 @@ static int setup(void **state)
     c->way_ms = TRIP_MS / 2;
     return status;
 }
+
+FIXTURE(setup, replicas_teardown);
 
 static void run_one_ms(struct replicas *c, struct loopback_asked *most)
 {
@@ -70,14 +72,14 @@ static void flow_run(struct replicas *c, struct flow *flow)
 }
 
 /* The floor is 1.5 if followers pull. With two requests under way it takes about 2.6. */
-static void a_steady_flow_takes_under_two_round_trips(void **state)
+TEST(a_steady_flow_takes_under_two_round_trips)
 {
     struct flow flow = {.partitions = 4, .records_a_trip = 3, .record_bytes = 100};
     flow_run(*state, &flow);
     assert_in_range(flow.median_ms, TRIP_MS, TRIP_MS * 17 / 10);
 }
 
-static void an_append_is_the_vote_if_no_sync_is_awaited(void **state)
+TEST(an_append_is_the_vote_if_no_sync_is_awaited)
 {
     struct replicas *c = *state;
     struct flow flow = {.partitions = 32, .records_a_trip = 20, .record_bytes = 100};
@@ -86,7 +88,7 @@ static void an_append_is_the_vote_if_no_sync_is_awaited(void **state)
     assert_in_range(flow.median_ms, TRIP_MS, 2 * TRIP_MS);
 }
 
-static void a_flow_that_used_all_slots_leaves_one_waiting_request(void **state)
+TEST(a_flow_that_used_all_slots_leaves_one_waiting_request)
 {
     struct replicas *c = *state;
     struct flow flow = {.partitions = 32, .records_a_trip = 20, .record_bytes = 100};
@@ -109,7 +111,7 @@ static void limit_answers(struct replicas *c)
         fetchers_configure(c->nodes[node].fetchers, &c->fetching);
 }
 
-static void all_requests_ask_for_three_answers_at_most(void **state)
+TEST(all_requests_ask_for_three_answers_at_most)
 {
     struct flow flow = {.partitions = 32, .records_a_trip = 10, .record_bytes = ANSWER_BYTES / 10};
     limit_answers(*state);
@@ -119,7 +121,7 @@ static void all_requests_ask_for_three_answers_at_most(void **state)
 }
 
 /* The leader would answer even the smallest request with a whole batch. */
-static void large_batches_get_no_extra_requests(void **state)
+TEST(large_batches_get_no_extra_requests)
 {
     struct flow flow = {.partitions = 4, .records_a_trip = 1, .record_bytes = ANSWER_BYTES};
     limit_answers(*state);
@@ -127,7 +129,7 @@ static void large_batches_get_no_extra_requests(void **state)
     assert_int_equal(flow.most.requests, 2);
 }
 
-static void a_replica_that_catches_up_gets_no_extra_requests(void **state)
+TEST(a_replica_that_catches_up_gets_no_extra_requests)
 {
     enum { PARTITIONS = 8, BATCHES = 10 };
     struct replicas *c = *state;
@@ -148,19 +150,4 @@ static void a_replica_that_catches_up_gets_no_extra_requests(void **state)
     assert_int_equal(most.requests, 2);
     for (uint32_t partition = 0; partition < PARTITIONS; partition++)
         replicas_expect_equal(c, partition);
-}
-
-#define SLOTS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SLOTS_TEST(a_steady_flow_takes_under_two_round_trips),
-        SLOTS_TEST(an_append_is_the_vote_if_no_sync_is_awaited),
-        SLOTS_TEST(a_flow_that_used_all_slots_leaves_one_waiting_request),
-        SLOTS_TEST(all_requests_ask_for_three_answers_at_most),
-        SLOTS_TEST(large_batches_get_no_extra_requests),
-        SLOTS_TEST(a_replica_that_catches_up_gets_no_extra_requests),
-    };
-    return cmocka_run_group_tests_name("fetcher slots", tests, NULL, NULL);
 }

@@ -12,13 +12,9 @@
 static uint32_t followed_count(const struct fetchers *fetchers)
 {
     uint32_t count = 0;
-    list_for_each(leader, &fetchers->list)
-    {
-        list_for_each(link, &container_of(leader, struct fetcher, link)->all)
-        {
-            count += container_of(link, struct fetched, all_link)->state != FETCHED_FAILED;
-        }
-    }
+    list_each(struct fetcher, fetcher, &fetchers->list, link)
+        list_each(struct fetched, fetched, &fetcher->all, all_link)
+            count += fetched->state != FETCHED_FAILED;
     return count;
 }
 

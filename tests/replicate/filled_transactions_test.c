@@ -4,6 +4,7 @@
 #include "filling_fixture.h"
 #include "log/log_state.h"
 #include "partition/repair/loss.h"
+#include "tests/test.h"
 
 #include <string.h>
 
@@ -48,7 +49,9 @@ static uint32_t aborts_at(struct replicas *c, int32_t node)
     return count;
 }
 
-static void an_aborted_record_that_a_patch_brings_back_stays_aborted(void **state)
+FIXTURE(replicas_setup, replicas_teardown);
+
+TEST(an_aborted_record_that_a_patch_brings_back_stays_aborted)
 {
     struct replicas *c = *state;
     begin(c, true, DAY_MS);
@@ -66,7 +69,7 @@ static void an_aborted_record_that_a_patch_brings_back_stays_aborted(void **stat
     assert_int_equal(aborts_at(c, 1), 1);
 }
 
-static void a_transaction_that_is_aborted_behind_its_hole_is_aborted_after_the_patch(void **state)
+TEST(a_transaction_that_is_aborted_behind_its_hole_is_aborted_after_the_patch)
 {
     struct replicas *c = *state;
     struct log *log;
@@ -105,7 +108,7 @@ static void accept_run(struct procedure *self)
                      ERROR_NONE);
 }
 
-static void the_next_leader_keeps_no_record_whose_abort_was_given_up(void **state)
+TEST(the_next_leader_keeps_no_record_whose_abort_was_given_up)
 {
     struct replicas *c = *state;
     struct procedure procedure = {0};
@@ -126,14 +129,4 @@ static void the_next_leader_keeps_no_record_whose_abort_was_given_up(void **stat
     replicas_run_for(c, 4 * REPAIR_MS);
     for (int32_t node = 0; node < REPLICAS_NODES; node++)
         assert_true(has_record(c, node, 4) && !has_record(c, node, 5));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FILLING_TEST(an_aborted_record_that_a_patch_brings_back_stays_aborted),
-        FILLING_TEST(a_transaction_that_is_aborted_behind_its_hole_is_aborted_after_the_patch),
-        FILLING_TEST(the_next_leader_keeps_no_record_whose_abort_was_given_up),
-    };
-    return cmocka_run_group_tests_name("filled_transactions", tests, NULL, NULL);
 }

@@ -107,6 +107,4 @@ static inline void start_without(struct replicas *c, int32_t node, const char *p
     (void)partition_need_log(replicas_at(c, node, 0), NULL);
 }
 
-#define FILLING_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
-
 #endif

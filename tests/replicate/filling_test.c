@@ -8,8 +8,8 @@
 #include "partition/repair/repairing.h"
 #include "record/build.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,7 +47,9 @@ static void key_delete(struct replicas *c, int32_t first, int32_t last)
     assert_false(has_record(c, first, 5));
 }
 
-static void a_value_that_a_patch_brings_back_is_deleted_again(void **state)
+FIXTURE(replicas_setup, replicas_teardown);
+
+TEST(a_value_that_a_patch_brings_back_is_deleted_again)
 {
     struct replicas *c = *state;
     begin(c, true, DAY_MS);
@@ -84,17 +86,17 @@ static void expect_refused(struct replicas *c, int32_t first, int32_t last, int 
     assert_int_equal(has_record(c, 0, 5), has_record(c, 0, 25));
 }
 
-static void a_leader_that_forgot_its_compaction_takes_no_deleted_value(void **state)
+TEST(a_leader_that_forgot_its_compaction_takes_no_deleted_value)
 {
     expect_refused(*state, 0, 0, 0);
 }
 
-static void a_peer_that_forgot_its_compaction_replaces_no_tombstone(void **state)
+TEST(a_peer_that_forgot_its_compaction_replaces_no_tombstone)
 {
     expect_refused(*state, 1, 2, 20);
 }
 
-static void logs_that_are_compacted_alike_fill_each_other(void **state)
+TEST(logs_that_are_compacted_alike_fill_each_other)
 {
     struct replicas *c = *state;
     begin(c, true, 0);
@@ -104,7 +106,7 @@ static void logs_that_are_compacted_alike_fill_each_other(void **state)
     assert_true(has_record(c, 0, 29));
 }
 
-static void old_logs_without_a_missing_record_fill_each_other(void **state)
+TEST(old_logs_without_a_missing_record_fill_each_other)
 {
     struct replicas *c = *state;
     begin(c, true, 0);
@@ -143,12 +145,12 @@ static void expect_prefix(struct replicas *c, int64_t end)
     }
 }
 
-static void followers_that_are_behind_fill_the_beginning_of_a_hole(void **state)
+TEST(followers_that_are_behind_fill_the_beginning_of_a_hole)
 {
     expect_prefix(*state, 35);
 }
 
-static void followers_that_are_behind_fill_the_beginning_of_the_last_segment(void **state)
+TEST(followers_that_are_behind_fill_the_beginning_of_the_last_segment)
 {
     expect_prefix(*state, 18);
 }
@@ -165,7 +167,7 @@ static void expect_lost(struct replicas *c, int64_t offset, int64_t end, int64_t
     }
 }
 
-static void followers_fill_a_hole_around_the_batches_that_they_lack(void **state)
+TEST(followers_fill_a_hole_around_the_batches_that_they_lack)
 {
     struct replicas *c = *state;
     const char *path = "orders-0/00000000000000000010.log";
@@ -184,7 +186,7 @@ static void followers_fill_a_hole_around_the_batches_that_they_lack(void **state
         assert_true(offset == 14 || has_record(c, 0, offset));
 }
 
-static void a_lost_directory_is_filled_behind_a_segment_that_all_lack(void **state)
+TEST(a_lost_directory_is_filled_behind_a_segment_that_all_lack)
 {
     struct replicas *c = *state;
     begin(c, false, 0);
@@ -199,7 +201,7 @@ static void a_lost_directory_is_filled_behind_a_segment_that_all_lack(void **sta
     assert_true(has_record(c, 0, 10) && has_record(c, 0, 34));
 }
 
-static void a_lost_directory_takes_no_record_that_was_never_committed(void **state)
+TEST(a_lost_directory_takes_no_record_that_was_never_committed)
 {
     struct replicas *c = *state;
     begin(c, false, 0);
@@ -237,7 +239,7 @@ static void directory_lose_in_crash(struct replicas *c)
     assert_false(repair_is_exhausted(replicas_at(c, 0, 0)));
 }
 
-static void a_leader_without_a_known_end_asks_for_an_election(void **state)
+TEST(a_leader_without_a_known_end_asks_for_an_election)
 {
     struct replicas *c = *state;
     directory_lose_in_crash(c);
@@ -254,7 +256,7 @@ static void a_leader_without_a_known_end_asks_for_an_election(void **state)
     assert_true(has_record(c, 0, 14));
 }
 
-static void the_loss_of_all_directories_can_be_accepted(void **state)
+TEST(the_loss_of_all_directories_can_be_accepted)
 {
     struct replicas *c = *state;
     directory_lose_in_crash(c);
@@ -279,7 +281,7 @@ static enum error read_hold(struct partition_peers *peers, struct peer_read *rea
     return ERROR_NONE;
 }
 
-static void a_leader_does_not_wait_for_the_repairs_of_followers(void **state)
+TEST(a_leader_does_not_wait_for_the_repairs_of_followers)
 {
     struct replicas *c = *state;
     struct slow_peers slow = {.peers.read = read_hold};
@@ -307,7 +309,7 @@ static void a_leader_does_not_wait_for_the_repairs_of_followers(void **state)
 }
 
 /* The log starts inside its first batch. The power fails at each moment of the repair. */
-static void a_lost_directory_comes_back_in_segments_of_the_usual_size(void **state)
+TEST(a_lost_directory_comes_back_in_segments_of_the_usual_size)
 {
     struct replicas *c = *state;
     struct log *log;
@@ -337,7 +339,7 @@ static void a_lost_directory_comes_back_in_segments_of_the_usual_size(void **sta
     }
 }
 
-static void a_replica_that_is_to_be_copied_anew_first_fills_its_leader(void **state)
+TEST(a_replica_that_is_to_be_copied_anew_first_fills_its_leader)
 {
     struct replicas *c = *state;
     begin(c, false, 0);
@@ -351,7 +353,7 @@ static void a_replica_that_is_to_be_copied_anew_first_fills_its_leader(void **st
     assert_true(has_record(c, 0, 5) && has_record(c, 1, 5));
 }
 
-static void replicas_that_have_followed_a_rewind_fill_each_other(void **state)
+TEST(replicas_that_have_followed_a_rewind_fill_each_other)
 {
     struct replicas *c = *state;
     begin(c, false, 0);
@@ -367,27 +369,4 @@ static void replicas_that_have_followed_a_rewind_fill_each_other(void **state)
         partition_set_mirroring(replicas_at(c, node, 0), mirroring);
     replicas_run_for(c, REPAIR_MS);
     assert_true(has_record(c, 0, 10) && has_record(c, 1, 20));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FILLING_TEST(a_value_that_a_patch_brings_back_is_deleted_again),
-        FILLING_TEST(a_leader_that_forgot_its_compaction_takes_no_deleted_value),
-        FILLING_TEST(a_peer_that_forgot_its_compaction_replaces_no_tombstone),
-        FILLING_TEST(logs_that_are_compacted_alike_fill_each_other),
-        FILLING_TEST(old_logs_without_a_missing_record_fill_each_other),
-        FILLING_TEST(followers_that_are_behind_fill_the_beginning_of_a_hole),
-        FILLING_TEST(followers_that_are_behind_fill_the_beginning_of_the_last_segment),
-        FILLING_TEST(followers_fill_a_hole_around_the_batches_that_they_lack),
-        FILLING_TEST(a_lost_directory_is_filled_behind_a_segment_that_all_lack),
-        FILLING_TEST(a_lost_directory_takes_no_record_that_was_never_committed),
-        FILLING_TEST(a_leader_without_a_known_end_asks_for_an_election),
-        FILLING_TEST(the_loss_of_all_directories_can_be_accepted),
-        FILLING_TEST(a_leader_does_not_wait_for_the_repairs_of_followers),
-        FILLING_TEST(a_lost_directory_comes_back_in_segments_of_the_usual_size),
-        FILLING_TEST(a_replica_that_is_to_be_copied_anew_first_fills_its_leader),
-        FILLING_TEST(replicas_that_have_followed_a_rewind_fill_each_other),
-    };
-    return cmocka_run_group_tests_name("filling", tests, NULL, NULL);
 }

@@ -4,14 +4,13 @@
 #include "replicate/core/founding.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static struct founding sample(void)
 {
@@ -31,9 +30,8 @@ static struct founding sample(void)
 }
 
 /* Whole, with the most members there may be. */
-static void what_was_stored_comes_back(void **state)
+TEST(what_was_stored_comes_back)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct founding stored = sample();
     struct founding loaded;
@@ -47,9 +45,8 @@ static void what_was_stored_comes_back(void **state)
 }
 
 /* Before anything was agreed there is only the uuid. */
-static void a_node_alone_has_its_uuid(void **state)
+TEST(a_node_alone_has_its_uuid)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct founding stored = {.node_id = -1, .node_uuid = {{4}}};
     struct founding loaded;
@@ -62,9 +59,8 @@ static void a_node_alone_has_its_uuid(void **state)
 
 /* Each cut and each changed byte gives a founding that says the same, or MALFORMED; it never
  * crashes. */
-static void damage_is_found_or_harmless(void **state)
+TEST(damage_is_found_or_harmless)
 {
-    (void)state;
     struct simulated_storage *disk = simulated_storage_new(1);
     struct storage *storage = simulated_storage_seam(disk);
     struct founding stored = sample();
@@ -92,14 +88,4 @@ static void damage_is_found_or_harmless(void **state)
     }
     memory_free(text);
     simulated_storage_free(disk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_stored_comes_back),
-        cmocka_unit_test(a_node_alone_has_its_uuid),
-        cmocka_unit_test(damage_is_found_or_harmless),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 
 #include "base/memory.h"
 #include "replicate/cluster_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { MOMENT_MS = 100, POLL_MS = 1200 };
 
@@ -53,6 +52,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup_without_level, teardown);
+
 static void proposed(struct catalog_proposal *proposal)
 {
     container_of(proposal, struct fixture, proposal)->is_done = true;
@@ -82,7 +83,7 @@ static void expect_end(struct fixture *f, enum error error, int32_t leader)
     assert_int_equal(partition.leader, leader);
 }
 
-static void a_move_waits_for_the_leader(void **state)
+TEST(a_move_waits_for_the_leader)
 {
     struct fixture *f = *state;
     level_raise(f);
@@ -95,7 +96,7 @@ static void a_move_waits_for_the_leader(void **state)
     expect_end(f, ERROR_NONE, 2);
 }
 
-static void the_wait_is_bounded(void **state)
+TEST(the_wait_is_bounded)
 {
     struct fixture *f = *state;
     level_raise(f);
@@ -106,7 +107,7 @@ static void the_wait_is_bounded(void **state)
     expect_end(f, ERROR_NONE, 2);
 }
 
-static void the_fence_of_the_leader_ends_the_wait(void **state)
+TEST(the_fence_of_the_leader_ends_the_wait)
 {
     struct fixture *f = *state;
     struct catalog_command fence = {.kind = CATALOG_NODE_FENCE, .node_id = 1, .fenced = true};
@@ -117,14 +118,14 @@ static void the_fence_of_the_leader_ends_the_wait(void **state)
     expect_end(f, ERROR_NONE, 2);
 }
 
-static void nodes_of_an_older_release_are_not_asked(void **state)
+TEST(nodes_of_an_older_release_are_not_asked)
 {
     struct fixture *f = *state;
     drain(f, 1);
     expect_end(f, ERROR_NONE, 2);
 }
 
-static void a_controller_that_is_replaced_or_stops_moves_nothing(void **state)
+TEST(a_controller_that_is_replaced_or_stops_moves_nothing)
 {
     struct fixture *f = *state;
     level_raise(f);
@@ -140,7 +141,7 @@ static void a_controller_that_is_replaced_or_stops_moves_nothing(void **state)
     expect_end(f, ERROR_CLOSING, 1);
 }
 
-static void without_memory_the_command_is_refused(void **state)
+TEST(without_memory_the_command_is_refused)
 {
     struct fixture *f = *state;
     level_raise(f);
@@ -151,19 +152,4 @@ static void without_memory_the_command_is_refused(void **state)
         memory_fault_arm(-1);
         expect_end(f, ERROR_OUT_OF_MEMORY, 1);
     }
-}
-
-#define HANDOVERS_TEST(name) cmocka_unit_test_setup_teardown(name, setup_without_level, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        HANDOVERS_TEST(a_move_waits_for_the_leader),
-        HANDOVERS_TEST(the_wait_is_bounded),
-        HANDOVERS_TEST(the_fence_of_the_leader_ends_the_wait),
-        HANDOVERS_TEST(nodes_of_an_older_release_are_not_asked),
-        HANDOVERS_TEST(a_controller_that_is_replaced_or_stops_moves_nothing),
-        HANDOVERS_TEST(without_memory_the_command_is_refused),
-    };
-    return cmocka_run_group_tests_name("handovers", tests, NULL, NULL);
 }

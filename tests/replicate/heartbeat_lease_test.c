@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When a node that beats holds its lease. */
 #include "replicate/heartbeat_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void stand_still(struct fixture *f, int64_t ms)
 {
     simulated_executor_clock(f->cluster.simulated)->now_ns += ms * 1000000;
 }
 
+FIXTURE(heartbeat_fixture_setup, heartbeat_fixture_teardown);
+
 /* A paused controller may have been replaced and not know yet: its own word gives no lease before a
  * majority has confirmed it. */
-static void a_controller_that_stood_still_waits_for_the_proof(void **state)
+TEST(a_controller_that_stood_still_waits_for_the_proof)
 {
     struct fixture *f = *state;
     struct cluster_node *node = &f->cluster.nodes[0];
@@ -43,7 +44,7 @@ static void a_controller_that_stood_still_waits_for_the_proof(void **state)
 }
 
 /* The word of a controller, this node's own or another, counts from when it certainly was one. */
-static void the_lease_counts_from_the_proof(void **state)
+TEST(the_lease_counts_from_the_proof)
 {
     struct fixture *f = *state;
     for (int32_t leader_id = 0; leader_id < 2; leader_id++) {
@@ -72,7 +73,7 @@ static void the_lease_counts_from_the_proof(void **state)
 
 /* Each beat carries back the clock of the answer before, while this node follows who told it: under
  * another term that proves nothing. */
-static void beats_carry_the_controllers_clock_back(void **state)
+TEST(beats_carry_the_controllers_clock_back)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -100,7 +101,7 @@ static void beats_carry_the_controllers_clock_back(void **state)
 }
 
 /* An old proof is made a new one by a beat that comes soon, not after an interval. */
-static void an_old_proof_is_renewed_soon(void **state)
+TEST(an_old_proof_is_renewed_soon)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -118,7 +119,7 @@ static void an_old_proof_is_renewed_soon(void **state)
 }
 
 /* Answered beats hold the lease without a gap; silence ends it, 0.8 sessions after sending. */
-static void the_lease_ends_with_the_answers(void **state)
+TEST(the_lease_ends_with_the_answers)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -145,7 +146,7 @@ static void the_lease_ends_with_the_answers(void **state)
 }
 
 /* The lease counts from sending: an answer that took long is worth that much less. */
-static void a_lost_answer_gives_no_lease(void **state)
+TEST(a_lost_answer_gives_no_lease)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -160,7 +161,7 @@ static void a_lost_answer_gives_no_lease(void **state)
 /* A node that is heard while its log stands still may have lost what it led: its lease ends a
  * lease's length after the first thing it does not know at the latest, and comes back with the
  * log. */
-static void a_log_that_stands_still_ends_the_lease(void **state)
+TEST(a_log_that_stands_still_ends_the_lease)
 {
     struct fixture *f = *state;
     struct cluster_node *node = &f->cluster.nodes[0];
@@ -193,7 +194,7 @@ static void a_log_that_stands_still_ends_the_lease(void **state)
 }
 
 /* One that is always a little behind, with something decided all the time, keeps its lease. */
-static void a_log_that_lags_keeps_the_lease(void **state)
+TEST(a_log_that_lags_keeps_the_lease)
 {
     struct fixture *f = *state;
     struct cluster_node *node = &f->cluster.nodes[0];
@@ -215,7 +216,7 @@ static void a_log_that_lags_keeps_the_lease(void **state)
 
 /* It is fenced for it, and then its log brings all at once: what the last answers waited for, and
  * the fence. */
-static void a_fence_that_is_applied_ends_the_lease(void **state)
+TEST(a_fence_that_is_applied_ends_the_lease)
 {
     struct fixture *f = *state;
     int64_t epoch = cluster_register(&f->cluster, 0, false);
@@ -234,7 +235,7 @@ static void a_fence_that_is_applied_ends_the_lease(void **state)
 }
 
 /* A fenced node has no lease, and says once when that changes. */
-static void a_fenced_node_has_no_lease(void **state)
+TEST(a_fenced_node_has_no_lease)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -255,24 +256,4 @@ static void a_fenced_node_has_no_lease(void **state)
     cluster_run_for(&f->cluster, INTERVAL_MS + 5);
     assert_int_equal(f->fenced_count, 2);
     assert_false(f->lease);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, heartbeat_fixture_setup, heartbeat_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_controller_that_stood_still_waits_for_the_proof),
-        TEST(the_lease_counts_from_the_proof),
-        TEST(beats_carry_the_controllers_clock_back),
-        TEST(an_old_proof_is_renewed_soon),
-        TEST(the_lease_ends_with_the_answers),
-        TEST(a_lost_answer_gives_no_lease),
-        TEST(a_log_that_stands_still_ends_the_lease),
-        TEST(a_log_that_lags_keeps_the_lease),
-        TEST(a_fence_that_is_applied_ends_the_lease),
-        TEST(a_fenced_node_has_no_lease),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
 #include "replicate/heartbeat_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static void shutdown_done(void *context, enum error error)
@@ -17,8 +17,10 @@ static void shutdown_done(void *context, enum error error)
     f->shutdown_ms = now_ms(f);
 }
 
+FIXTURE(heartbeat_fixture_setup, heartbeat_fixture_teardown);
+
 /* Beats say everything the controller asks for, every interval. */
-static void beats_come_every_interval(void **state)
+TEST(beats_come_every_interval)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -41,7 +43,7 @@ static void beats_come_every_interval(void **state)
 }
 
 /* The controller's own beats need no connection. */
-static void the_controller_beats_itself(void **state)
+TEST(the_controller_beats_itself)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 0);
@@ -54,7 +56,7 @@ static void the_controller_beats_itself(void **state)
 }
 
 /* Another registration of this id is in force: told once, no beats until it starts again. */
-static void a_stale_epoch_stops_the_beats(void **state)
+TEST(a_stale_epoch_stops_the_beats)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -74,7 +76,7 @@ static void a_stale_epoch_stops_the_beats(void **state)
     assert_true(f->lease);
 }
 
-static void an_unregistered_node_is_told(void **state)
+TEST(an_unregistered_node_is_told)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -86,7 +88,7 @@ static void an_unregistered_node_is_told(void **state)
 }
 
 /* An answer about the registration before is no news of this one. */
-static void an_answer_about_an_older_registration_is_passed_over(void **state)
+TEST(an_answer_about_an_older_registration_is_passed_over)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -103,7 +105,7 @@ static void an_answer_about_an_older_registration_is_passed_over(void **state)
 }
 
 /* A new controller is told at once, also while a beat waits for the old one. */
-static void a_new_controller_hears_at_once(void **state)
+TEST(a_new_controller_hears_at_once)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -120,7 +122,7 @@ static void a_new_controller_hears_at_once(void **state)
 }
 
 /* With nobody leading it waits, and with a wrong idea of who does it is put right. */
-static void a_wrong_leader_names_the_right_one(void **state)
+TEST(a_wrong_leader_names_the_right_one)
 {
     struct fixture *f = *state;
     heartbeat_start(f->heartbeat, EPOCH);
@@ -136,7 +138,7 @@ static void a_wrong_leader_names_the_right_one(void **state)
 }
 
 /* What the controller knows of the others comes with every tenth beat. */
-static void the_view_learns_of_the_others(void **state)
+TEST(the_view_learns_of_the_others)
 {
     struct fixture *f = *state;
     struct cluster_view *theirs;
@@ -163,7 +165,7 @@ static void the_view_learns_of_the_others(void **state)
 }
 
 /* Controlled shutdown: it asks until the controller lets it go. */
-static void a_shutdown_ends_when_the_controller_says_so(void **state)
+TEST(a_shutdown_ends_when_the_controller_says_so)
 {
     struct fixture *f = *state;
     struct cluster_node *controller = &f->cluster.nodes[1];
@@ -185,7 +187,7 @@ static void a_shutdown_ends_when_the_controller_says_so(void **state)
 }
 
 /* A controller that is to stop hands the quorum on first and asks the next one. */
-static void a_controller_hands_on_before_it_stops(void **state)
+TEST(a_controller_hands_on_before_it_stops)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 0);
@@ -202,7 +204,7 @@ static void a_controller_hands_on_before_it_stops(void **state)
 }
 
 /* Nobody to hand on to, or nobody who takes it: it asks itself. */
-static void a_controller_that_stays_asks_itself(void **state)
+TEST(a_controller_that_stays_asks_itself)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 0);
@@ -219,7 +221,7 @@ static void a_controller_that_stays_asks_itself(void **state)
 }
 
 /* Nobody answers: the deadline lets it go. */
-static void a_shutdown_has_a_deadline(void **state)
+TEST(a_shutdown_has_a_deadline)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -235,7 +237,7 @@ static void a_shutdown_has_a_deadline(void **state)
 }
 
 /* The last node of a cluster that stops: a session timeout without an answer is long enough. */
-static void a_shutdown_that_nobody_hears_of_ends_early(void **state)
+TEST(a_shutdown_that_nobody_hears_of_ends_early)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -252,7 +254,7 @@ static void a_shutdown_that_nobody_hears_of_ends_early(void **state)
 }
 
 /* Stopping ends a shutdown and a call under way, and nothing is told any more. */
-static void stopping_ends_everything(void **state)
+TEST(stopping_ends_everything)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -275,7 +277,7 @@ static void stopping_ends_everything(void **state)
 }
 
 /* A refused allocation costs a beat, never the lease for good. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -296,29 +298,4 @@ static void every_refused_allocation_is_survived(void **state)
     memory_fault_arm(0);
     assert_int_equal(heartbeat_new(&options, &heartbeat), ERROR_OUT_OF_MEMORY);
     memory_fault_arm(-1);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, heartbeat_fixture_setup, heartbeat_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(beats_come_every_interval),
-        TEST(the_controller_beats_itself),
-        TEST(a_stale_epoch_stops_the_beats),
-        TEST(an_unregistered_node_is_told),
-        TEST(an_answer_about_an_older_registration_is_passed_over),
-        TEST(a_new_controller_hears_at_once),
-        TEST(a_wrong_leader_names_the_right_one),
-        TEST(the_view_learns_of_the_others),
-        TEST(a_shutdown_ends_when_the_controller_says_so),
-        TEST(a_controller_hands_on_before_it_stops),
-        TEST(a_controller_that_stays_asks_itself),
-        TEST(a_shutdown_has_a_deadline),
-        TEST(a_shutdown_that_nobody_hears_of_ends_early),
-        TEST(stopping_ends_everything),
-        TEST(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

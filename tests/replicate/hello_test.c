@@ -2,11 +2,11 @@
 /* The asking side's words against a door: what each answer means, and what damage does. */
 #include "replicate/peer/hello.h"
 
+#include "tests/test.h"
 #include "wire/api_peer_hello.h"
 #include "wire/api_peer_proof.h"
 #include "wire/frame.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,9 +73,8 @@ static enum error hello_outcome(struct hello *hello, const struct peer_hello_res
 }
 
 /* Whoever proves to know the token is the node that was meant. */
-static void a_proof_of_the_token_is_taken(void **state)
+TEST(a_proof_of_the_token_is_taken)
 {
-    (void)state;
     struct hello hello;
     uint8_t nonce[PEER_NONCE_BYTES];
     struct peer_hello_response response = begin(&hello, nonce);
@@ -97,9 +96,8 @@ static void a_proof_of_the_token_is_taken(void **state)
 }
 
 /* Another node, another cluster, nobody yet, another release, no nonce: not asked any further. */
-static void who_is_not_meant_is_not_asked(void **state)
+TEST(who_is_not_meant_is_not_asked)
 {
-    (void)state;
     struct hello hello;
     uint8_t nonce[PEER_NONCE_BYTES];
     struct peer_hello_response response = begin(&hello, nonce);
@@ -128,9 +126,8 @@ static void who_is_not_meant_is_not_asked(void **state)
 }
 
 /* What the other says is passed on, and can not draw on the operator's terminal. */
-static void a_refusal_is_passed_on_escaped(void **state)
+TEST(a_refusal_is_passed_on_escaped)
 {
-    (void)state;
     struct hello hello;
     uint8_t nonce[PEER_NONCE_BYTES];
     struct peer_hello_response response = begin(&hello, nonce);
@@ -145,9 +142,8 @@ static void a_refusal_is_passed_on_escaped(void **state)
 }
 
 /* Our own proof sent back, a proof of something else, none: the other does not know the token. */
-static void a_false_proof_is_not_taken(void **state)
+TEST(a_false_proof_is_not_taken)
 {
-    (void)state;
     struct hello hello;
     uint8_t nonce[PEER_NONCE_BYTES];
     struct peer_hello_response response = begin(&hello, nonce);
@@ -168,9 +164,8 @@ static void a_false_proof_is_not_taken(void **state)
 }
 
 /* Every prefix and every changed byte of an answer ends well. */
-static void damaged_answers_end_well(void **state)
+TEST(damaged_answers_end_well)
 {
-    (void)state;
     struct hello hello;
     uint8_t nonce[PEER_NONCE_BYTES];
     char why[320];
@@ -195,26 +190,12 @@ static void damaged_answers_end_well(void **state)
 }
 
 /* Without a token there is nothing to say. */
-static void without_a_token_nothing_is_sent(void **state)
+TEST(without_a_token_nothing_is_sent)
 {
-    (void)state;
     struct hello hello;
     uint8_t bytes[HELLO_FRAME_BYTES_MAX];
     size_t size = 7;
     hello_init(&hello, NULL, &asking, 2, PEER_ORDERED, "");
     assert_int_equal(hello_ask(&hello, bytes, &size), ERROR_CLUSTER_AUTHORIZATION_FAILED);
     assert_int_equal(size, 7);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_proof_of_the_token_is_taken),
-        cmocka_unit_test(who_is_not_meant_is_not_asked),
-        cmocka_unit_test(a_refusal_is_passed_on_escaped),
-        cmocka_unit_test(a_false_proof_is_not_taken),
-        cmocka_unit_test(damaged_answers_end_well),
-        cmocka_unit_test(without_a_token_nothing_is_sent),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

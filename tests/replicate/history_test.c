@@ -3,12 +3,11 @@
 #include "replicate/engine/history.h"
 
 #include "sim/random.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* Term 2 from index 2 on, then one more term from `first_index` on. */
 static struct history history_of(uint64_t first_index, uint32_t term, uint32_t tag,
@@ -26,9 +25,8 @@ static void expect_conflict(struct history one, struct history other, bool confl
     assert_int_equal(histories_conflict(&other, &one), conflict);
 }
 
-static void only_committed_entries_and_tags_conflict(void **state)
+TEST(only_committed_entries_and_tags_conflict)
 {
-    (void)state;
     expect_conflict(history_of(10, 3, 333, 12, 12), history_of(10, 3, 333, 40, 50), false);
     expect_conflict(history_of(10, 3, 333, 9, 20), history_of(10, 4, 444, 15, 15), false);
     expect_conflict(history_of(10, 3, 333, 10, 20), history_of(10, 4, 444, 15, 15), true);
@@ -37,9 +35,8 @@ static void only_committed_entries_and_tags_conflict(void **state)
     expect_conflict(history_of(10, 3, 333, 20, 20), history_of(10, 3, 0, 20, 20), false);
 }
 
-static void what_is_too_old_to_compare_is_no_conflict(void **state)
+TEST(what_is_too_old_to_compare_is_no_conflict)
 {
-    (void)state;
     struct history longer = history_of(10, 4, 444, 1000, 1000);
     for (uint32_t i = 0; i < HISTORY_RUNS_MAX - 2; i++)
         history_run_add(&longer, (struct history_run){100 + i, 5 + i, 1});
@@ -61,9 +58,8 @@ static struct history full_history(void)
     return history;
 }
 
-static void a_full_history_comes_back_and_no_part_of_it_does(void **state)
+TEST(a_full_history_comes_back_and_no_part_of_it_does)
 {
-    (void)state;
     struct history history = full_history();
     struct history read;
     uint8_t bytes[HISTORY_BYTES_MAX];
@@ -77,9 +73,8 @@ static void a_full_history_comes_back_and_no_part_of_it_does(void **state)
 }
 
 /* Encoding asserts that runs and floors lie within the log. */
-static void changed_bytes_are_refused_or_sound(void **state)
+TEST(changed_bytes_are_refused_or_sound)
 {
-    (void)state;
     struct history history = full_history();
     struct random random;
     random_seed(&random, 1);
@@ -94,15 +89,4 @@ static void changed_bytes_are_refused_or_sound(void **state)
         assert_true(read.committed <= read.last_index);
         assert_true(history_encode(&read, bytes) <= size);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_committed_entries_and_tags_conflict),
-        cmocka_unit_test(what_is_too_old_to_compare_is_no_conflict),
-        cmocka_unit_test(a_full_history_comes_back_and_no_part_of_it_does),
-        cmocka_unit_test(changed_bytes_are_refused_or_sound),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

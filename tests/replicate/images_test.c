@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A node whose metadata differs: when it is taken out, and when the controller doubts itself. */
 #include "replicate/controller_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static int setup(void **state)
@@ -28,9 +28,11 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 /* Two of three agree: the third has no lease, is fenced after a session, and gets a fresh image
  * until it agrees, too. Then it serves again. */
-static void a_node_that_differs_is_fenced_until_it_agrees(void **state)
+TEST(a_node_that_differs_is_fenced_until_it_agrees)
 {
     struct control *control = *state;
     control_live(control, 500);
@@ -53,7 +55,7 @@ static void a_node_that_differs_is_fenced_until_it_agrees(void **state)
 }
 
 /* Both others differ: it is the controller that is wrong, and it hands over. */
-static void a_controller_that_most_differ_from_hands_over(void **state)
+TEST(a_controller_that_most_differ_from_hands_over)
 {
     struct control *control = *state;
     control_live(control, 500);
@@ -70,7 +72,7 @@ static void a_controller_that_most_differ_from_hands_over(void **state)
 }
 
 /* One of two: nobody knows which is right. */
-static void of_two_voters_none_is_taken_out(void **state)
+TEST_WITH(of_two_voters_none_is_taken_out, setup_two, teardown)
 {
     struct control *control = *state;
     struct catalog_command command = {.kind = CATALOG_NODE_DRAIN, .node_id = 1};
@@ -81,15 +83,4 @@ static void of_two_voters_none_is_taken_out(void **state)
     assert_null(strstr(control->cluster.changes, "refresh"));
     assert_null(strstr(control->cluster.changes, "transfer"));
     assert_int_equal(control_events(control, 0, "node 1: its metadata differs"), 1);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_node_that_differs_is_fenced_until_it_agrees),
-        TEST(a_controller_that_most_differ_from_hands_over),
-        cmocka_unit_test_setup_teardown(of_two_voters_none_is_taken_out, setup_two, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

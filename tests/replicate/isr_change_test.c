@@ -7,8 +7,8 @@
 #include "replicate/cluster_fixture.h"
 #include "replicate/core/isr.h"
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { WAIT_MS = 5000 };
@@ -107,6 +107,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static void fence(struct fixture *f, int32_t id, bool fenced)
 {
     struct catalog_command command = {.kind = CATALOG_NODE_FENCE, .node_id = id, .fenced = fenced};
@@ -122,7 +124,7 @@ static void written(struct state_log_write *write, enum error error)
 
 /* A follower has caught up, and the disks of the quorum are full just then. It goes down before it
  * is asked for again: the others write on without it. */
-static void a_follower_that_goes_before_it_is_taken_in_holds_nothing_up(void **state)
+TEST(a_follower_that_goes_before_it_is_taken_in_holds_nothing_up)
 {
     struct fixture *f = *state;
     static const char *const replicas[] = {"0,1,2"};
@@ -155,7 +157,7 @@ static void a_follower_that_goes_before_it_is_taken_in_holds_nothing_up(void **s
 }
 
 /* The disks stay full, and the node stops: it does not wait for that. */
-static void a_node_that_stops_asks_no_more(void **state)
+TEST(a_node_that_stops_asks_no_more)
 {
     struct fixture *f = *state;
     static const char *const replicas[] = {"0,1"};
@@ -218,9 +220,7 @@ static int in_sync_count(struct fixture *f, int32_t id)
 
 static int unanswered_count(const struct fixture *f)
 {
-    int count = 0;
-    list_for_each(link, &f->cluster.in_flight) count++;
-    return count;
+    return (int)list_length(&f->cluster.in_flight);
 }
 
 static void return_takes(struct fixture *f, int16_t level, uint32_t window, uint32_t commands)
@@ -237,17 +237,17 @@ static void return_takes(struct fixture *f, int16_t level, uint32_t window, uint
     assert_int_equal(f->cluster.proposals_taken, commands);
 }
 
-static void a_returning_node_costs_few_commands(void **state)
+TEST(a_returning_node_costs_few_commands)
 {
     return_takes(*state, CATALOG_LEVEL_SET_ASIDE, ISR_BATCHES_MAX, MANY / CATALOG_ISR_CHANGES_MAX);
 }
 
-static void older_nodes_get_a_window_of_single_changes(void **state)
+TEST(older_nodes_get_a_window_of_single_changes)
 {
     return_takes(*state, CATALOG_LEVEL_MIRRORS, ISR_SINGLES_MAX, MANY);
 }
 
-static void refused_batches_and_lag_are_handled_in_turns(void **state)
+TEST(refused_batches_and_lag_are_handled_in_turns)
 {
     struct fixture *f = *state;
     many_make(f, CATALOG_LEVEL_SET_ASIDE, 2);
@@ -265,7 +265,7 @@ static void refused_batches_and_lag_are_handled_in_turns(void **state)
     assert_int_equal(in_sync_count(f, 1), 0);
 }
 
-static void a_change_that_moves_the_leader_has_its_own_command(void **state)
+TEST(a_change_that_moves_the_leader_has_its_own_command)
 {
     struct fixture *f = *state;
     many_make(f, CATALOG_LEVEL_SET_ASIDE, 2);
@@ -305,7 +305,7 @@ static void return_at(struct fixture *f, int16_t level)
     many_make(f, level, 0);
 }
 
-static void replicas_return_to_older_leaders_in_a_window(void **state)
+TEST(replicas_return_to_older_leaders_in_a_window)
 {
     struct fixture *f = *state;
     return_at(f, CATALOG_LEVEL_MIRRORS);
@@ -327,30 +327,9 @@ static void replicas_return_to_older_leaders_in_a_window(void **state)
     assert_int_equal(f->fed, REJOIN_WINDOW + 1 + REJOIN_EXPIRY_COUNT);
 }
 
-static void replicas_return_to_batching_leaders_at_once(void **state)
+TEST(replicas_return_to_batching_leaders_at_once)
 {
     struct fixture *f = *state;
     return_at(f, CATALOG_LEVEL_SET_ASIDE);
     assert_int_equal(f->fed, MANY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_follower_that_goes_before_it_is_taken_in_holds_nothing_up,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_node_that_stops_asks_no_more, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_returning_node_costs_few_commands, setup, teardown),
-        cmocka_unit_test_setup_teardown(older_nodes_get_a_window_of_single_changes, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(refused_batches_and_lag_are_handled_in_turns, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_change_that_moves_the_leader_has_its_own_command, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(replicas_return_to_older_leaders_in_a_window, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(replicas_return_to_batching_leaders_at_once, setup,
-                                        teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
 /* Nodes that want in: which id they get, who is refused, and who is given up for them. */
 #include "base/memory.h"
 #include "replicate/controller_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,6 +26,8 @@ static int teardown(void **state)
     test_free(*state);
     return 0;
 }
+
+FIXTURE(setup, teardown);
 
 static void join_done(struct membership_join *join)
 {
@@ -59,7 +61,7 @@ static enum error join(struct control *control, struct joining *joining, uint8_t
 }
 
 /* The next id, and registered at its address, fenced, with its uuid: so that everybody finds it. */
-static void a_newcomer_gets_the_next_id(void **state)
+TEST(a_newcomer_gets_the_next_id)
 {
     struct control *control = *state;
     struct joining joining;
@@ -75,7 +77,7 @@ static void a_newcomer_gets_the_next_id(void **state)
 }
 
 /* Founders are in the quorum before they register: their ids are nobody else's. */
-static void the_id_of_a_founder_is_not_given(void **state)
+TEST(the_id_of_a_founder_is_not_given)
 {
     struct control *control = *state;
     struct joining joining;
@@ -89,7 +91,7 @@ static void the_id_of_a_founder_is_not_given(void **state)
 }
 
 /* Asked again (the answer was lost, or it starts again), the id is the same. */
-static void a_known_node_keeps_its_id(void **state)
+TEST(a_known_node_keeps_its_id)
 {
     struct control *control = *state;
     struct joining joining;
@@ -107,7 +109,7 @@ static void a_known_node_keeps_its_id(void **state)
 }
 
 /* A wanted id that is free is given; one that a live node has is not. */
-static void a_wanted_id_is_given_when_free(void **state)
+TEST(a_wanted_id_is_given_when_free)
 {
     struct control *control = *state;
     struct joining joining;
@@ -123,7 +125,7 @@ static void a_wanted_id_is_given_when_free(void **state)
 }
 
 /* From another address only after a session of silence, though the holder is fenced already. */
-static void an_empty_disk_takes_over_the_id_of_a_silent_node(void **state)
+TEST(an_empty_disk_takes_over_the_id_of_a_silent_node)
 {
     struct control *control = *state;
     struct joining joining;
@@ -142,7 +144,7 @@ static void an_empty_disk_takes_over_the_id_of_a_silent_node(void **state)
 }
 
 /* Many at a time, each with an id of its own. */
-static void joins_at_once_get_different_ids(void **state)
+TEST(joins_at_once_get_different_ids)
 {
     struct control *control = *state;
     struct joining joining[6];
@@ -163,7 +165,7 @@ static void joins_at_once_get_different_ids(void **state)
 
 /* A node that lost its disk comes back at its address before its old self was fenced: it waits for
  * that, and the old one is given up. */
-static void a_wiped_node_replaces_its_old_self(void **state)
+TEST(a_wiped_node_replaces_its_old_self)
 {
     struct control *control = *state;
     struct joining joining;
@@ -184,7 +186,7 @@ static void a_wiped_node_replaces_its_old_self(void **state)
 }
 
 /* Its old self does live: the address is refused. */
-static void the_address_of_a_living_node_is_refused(void **state)
+TEST(the_address_of_a_living_node_is_refused)
 {
     struct control *control = *state;
     struct joining joining;
@@ -203,7 +205,7 @@ static void the_address_of_a_living_node_is_refused(void **state)
 }
 
 /* Only the controller takes nodes in, and only while it is. */
-static void others_refuse(void **state)
+TEST(others_refuse)
 {
     struct control *control = *state;
     struct joining joining;
@@ -228,7 +230,7 @@ static void others_refuse(void **state)
 }
 
 /* Stopping answers those who wait with CLOSING; those whose command is on its way with its end. */
-static void stopping_answers_everybody(void **state)
+TEST(stopping_answers_everybody)
 {
     struct control *control = *state;
     struct joining joining[3];
@@ -249,7 +251,7 @@ static void stopping_answers_everybody(void **state)
 }
 
 /* The log refuses: so is the join, with the reason. */
-static void a_refused_command_refuses_the_join(void **state)
+TEST(a_refused_command_refuses_the_join)
 {
     struct control *control = *state;
     struct joining joining;
@@ -260,7 +262,7 @@ static void a_refused_command_refuses_the_join(void **state)
 }
 
 /* A refused allocation refuses a join or is survived; it is answered once in any case. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct control *control = *state;
     bool fired = true;
@@ -276,25 +278,4 @@ static void every_refused_allocation_is_survived(void **state)
             assert_int_equal(joining.join.error, ERROR_OUT_OF_MEMORY);
     }
     assert_false(fired);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_newcomer_gets_the_next_id),
-        TEST(the_id_of_a_founder_is_not_given),
-        TEST(a_known_node_keeps_its_id),
-        TEST(a_wanted_id_is_given_when_free),
-        TEST(an_empty_disk_takes_over_the_id_of_a_silent_node),
-        TEST(joins_at_once_get_different_ids),
-        TEST(a_wiped_node_replaces_its_old_self),
-        TEST(the_address_of_a_living_node_is_refused),
-        TEST(others_refuse),
-        TEST(stopping_answers_everybody),
-        TEST(a_refused_command_refuses_the_join),
-        TEST(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

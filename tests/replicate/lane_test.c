@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The owner of a lane, and when it may free it. */
 #include "replicate/engine/lane.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sched.h>
 
 struct owner {
@@ -30,9 +30,8 @@ static void wake(void *context)
 }
 
 /* The owner frees the lane as soon as its job ended: nothing may touch it from then on. */
-static void a_job_has_ended_when_its_wake_is_over(void **state)
+TEST(a_job_has_ended_when_its_wake_is_over)
 {
-    (void)state;
     struct monitor *monitor;
     assert_int_equal(monitor_new(1, NULL, NULL, &monitor), ERROR_NONE);
     struct owner owner = {.lane = {.monitor = monitor,
@@ -53,12 +52,4 @@ static void a_job_has_ended_when_its_wake_is_over(void **state)
         assert_false(lane_ended(&owner.lane));
     }
     monitor_free(monitor);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_job_has_ended_when_its_wake_is_over),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,9 @@
 #include "replicate/peer/lane_threads.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 #include "tests/transport/peer_fixture.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { LANES = 4, CALLS = 40, BYTES = 200000 };
@@ -55,6 +55,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 /* Holds a lane's thread, as a long stream of records does. */
 static void arrived(struct call *call)
 {
@@ -80,7 +82,7 @@ static void read_start(struct world *world, struct reading *reading, uint32_t la
     asked_begin(&world->asker, &reading->asked);
 }
 
-static void lanes_run_side_by_side_and_hold_no_heartbeat_up(void **state)
+TEST(lanes_run_side_by_side_and_hold_no_heartbeat_up)
 {
     struct world *world = *state;
     struct reading bulk[CALLS], heartbeat;
@@ -101,7 +103,7 @@ static void lanes_run_side_by_side_and_hold_no_heartbeat_up(void **state)
     assert_int_equal(world->threads.open_count, 1 + LANES);
 }
 
-static void a_call_is_cancelled_in_its_lane(void **state)
+TEST(a_call_is_cancelled_in_its_lane)
 {
     struct world *world = *state;
     struct reading first, second;
@@ -114,7 +116,7 @@ static void a_call_is_cancelled_in_its_lane(void **state)
     assert_int_equal(asked_wait(&first.asked), ERROR_NONE);
 }
 
-static void closing_ends_every_call_and_starts_no_thread(void **state)
+TEST(closing_ends_every_call_and_starts_no_thread)
 {
     struct world *world = *state;
     struct reading bulk[CALLS];
@@ -131,7 +133,7 @@ static void closing_ends_every_call_and_starts_no_thread(void **state)
     assert_null(world->threads.peers[LANES]);
 }
 
-static void a_refused_thread_is_tried_again(void **state)
+TEST(a_refused_thread_is_tried_again)
 {
     struct world *world = *state;
     struct reading reading;
@@ -142,17 +144,4 @@ static void a_refused_thread_is_tried_again(void **state)
     assert_int_equal(asked_wait(&reading.asked), ERROR_OUT_OF_MEMORY);
     read_start(world, &reading, 1);
     assert_int_equal(asked_wait(&reading.asked), ERROR_NONE);
-}
-
-#define THREADS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        THREADS_TEST(lanes_run_side_by_side_and_hold_no_heartbeat_up),
-        THREADS_TEST(a_call_is_cancelled_in_its_lane),
-        THREADS_TEST(closing_ends_every_call_and_starts_no_thread),
-        THREADS_TEST(a_refused_thread_is_tried_again),
-    };
-    return cmocka_run_group_tests_name("lane_threads", tests, NULL, NULL);
 }

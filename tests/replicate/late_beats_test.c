@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Heartbeats that a disk has held up are not the fault of their sender. */
 #include "replicate/controller_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void a_controller_that_waits_for_its_disk_fences_nobody(void **state)
+TEST(a_controller_that_waits_for_its_disk_fences_nobody)
 {
-    (void)state;
     struct control *control = test_calloc(1, sizeof *control);
     control_setup(control, 3);
     control->silent[1] = true;
@@ -31,9 +29,8 @@ static void take_half_a_session(struct catalog_watcher *watcher)
         INT64_C(1000000) * SESSION_MS / 2;
 }
 
-static void nodes_get_time_for_a_command_that_is_slow_to_apply(void **state)
+TEST(nodes_get_time_for_a_command_that_is_slow_to_apply)
 {
-    (void)state;
     struct control *control = test_calloc(1, sizeof *control);
     control_setup(control, 3);
     struct slow_watcher slow = {.watcher.nodes_changed = take_half_a_session,
@@ -51,9 +48,8 @@ static void nodes_get_time_for_a_command_that_is_slow_to_apply(void **state)
 }
 
 /* Clocks more than 10 s apart are said once, until they have met again. */
-static void skewed_clocks_are_said_once(void **state)
+TEST(skewed_clocks_are_said_once)
 {
-    (void)state;
     struct control *control = test_calloc(1, sizeof *control);
     control_setup(control, 3);
     uint32_t before = control_reports("event=clock_skew");
@@ -70,14 +66,4 @@ static void skewed_clocks_are_said_once(void **state)
     assert_int_equal(control_reports("event=clock_skew"), before + 1);
     control_teardown(control);
     test_free(control);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_controller_that_waits_for_its_disk_fences_nobody),
-        cmocka_unit_test(nodes_get_time_for_a_command_that_is_slow_to_apply),
-        cmocka_unit_test(skewed_clocks_are_said_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

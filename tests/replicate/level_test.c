@@ -2,8 +2,7 @@
 /* The metadata level rises when all nodes support it, and a node that is too old does not serve. */
 #include "base/memory.h"
 #include "replicate/controller_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static int setup(void **state)
 {
@@ -20,6 +19,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static int16_t level(struct control *control)
 {
     return catalog_level(control->cluster.nodes[0].catalog);
@@ -35,7 +36,7 @@ static void beat(struct control *control, int32_t id, int16_t supported)
 }
 
 /* Half-way through an upgrade nothing changes; then the whole cluster changes over. */
-static void it_waits_for_the_last_node(void **state)
+TEST(it_waits_for_the_last_node)
 {
     struct control *control = *state;
     beat(control, 0, CATALOG_LEVEL_NEWEST);
@@ -47,7 +48,7 @@ static void it_waits_for_the_last_node(void **state)
 }
 
 /* A member of the quorum that has not registered may be an old one. */
-static void it_waits_for_members_that_come(void **state)
+TEST(it_waits_for_members_that_come)
 {
     struct control *control = *state;
     control->cluster.members[3] = (struct quorum_member){.node_id = 3, .role = QUORUM_VOTER};
@@ -62,7 +63,7 @@ static void it_waits_for_members_that_come(void **state)
 
 /* An old program that is started on a node of an upgraded cluster stays fenced, and the operator is
  * told once. A new one serves once it has told its listeners. */
-static void a_node_that_is_too_old_does_not_serve(void **state)
+TEST(a_node_that_is_too_old_does_not_serve)
 {
     struct control *control = *state;
     for (int32_t id = 0; id < 3; id++)
@@ -84,7 +85,7 @@ static void a_node_that_is_too_old_does_not_serve(void **state)
 }
 
 /* Clients of a new cluster must not be told internal addresses, but a founder may never come. */
-static void a_new_cluster_waits_a_while_for_its_founders(void **state)
+TEST(a_new_cluster_waits_a_while_for_its_founders)
 {
     struct control *control = *state;
     struct catalog_command again = {
@@ -104,7 +105,7 @@ static void a_new_cluster_waits_a_while_for_its_founders(void **state)
 }
 
 /* Else a topic with a replica on each founder would be refused. */
-static void a_new_cluster_serves_only_once_its_founders_are_registered(void **state)
+TEST(a_new_cluster_serves_only_once_its_founders_are_registered)
 {
     struct control *control = *state;
     control->founding.members[0] =
@@ -144,7 +145,7 @@ static void one_is_ahead(struct control *control)
 }
 
 /* Else the first topic would have all its leaders on the first node. */
-static void the_nodes_of_a_new_cluster_start_together(void **state)
+TEST(the_nodes_of_a_new_cluster_start_together)
 {
     struct control *control = *state;
     one_is_ahead(control);
@@ -157,7 +158,7 @@ static void the_nodes_of_a_new_cluster_start_together(void **state)
     assert_true(starts(control, 1, false)); /* A node that has started never waits again. */
 }
 
-static void a_node_that_never_catches_up_holds_the_others_only_a_while(void **state)
+TEST(a_node_that_never_catches_up_holds_the_others_only_a_while)
 {
     struct control *control = *state;
     int rounds = 0;
@@ -168,28 +169,10 @@ static void a_node_that_never_catches_up_holds_the_others_only_a_while(void **st
 }
 
 /* Its partitions wait for it. */
-static void a_node_of_a_cluster_with_topics_starts_alone(void **state)
+TEST(a_node_of_a_cluster_with_topics_starts_alone)
 {
     struct control *control = *state;
     cluster_topic(&control->cluster, "orders", (const char *const[]){"1"}, 1);
     one_is_ahead(control);
     assert_true(starts(control, 1, false));
-}
-
-#define LEVEL_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_waits_for_the_last_node, setup, teardown),
-        cmocka_unit_test_setup_teardown(it_waits_for_members_that_come, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_new_cluster_waits_a_while_for_its_founders, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_node_that_is_too_old_does_not_serve, setup, teardown),
-        LEVEL_TEST(a_new_cluster_serves_only_once_its_founders_are_registered),
-        LEVEL_TEST(the_nodes_of_a_new_cluster_start_together),
-        LEVEL_TEST(a_node_that_never_catches_up_holds_the_others_only_a_while),
-        LEVEL_TEST(a_node_of_a_cluster_with_topics_starts_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

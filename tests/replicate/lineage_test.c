@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which side of a recovery a node is on, and a lineage's bytes. */
 #include "replicate/core/lineage.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 static const struct uuid kept = {{11}}, lost = {{22}};
 static const struct lineage founded = {.count = 0};
@@ -17,9 +16,8 @@ static const struct lineage apart = {
 static const struct lineage second = {
     .id = {{3}}, .parent = {{1}}, .count = 2, .survivor_count = 1, .survivors = {{{11}}}};
 
-static void only_a_survivor_of_the_same_parent_follows(void **state)
+TEST(only_a_survivor_of_the_same_parent_follows)
 {
-    (void)state;
     assert_int_equal(lineage_judge(&founded, &kept, &founded), LINEAGE_SAME);
     assert_int_equal(lineage_judge(&founded, &kept, &first), LINEAGE_SURVIVOR);
     assert_int_equal(lineage_judge(&founded, &lost, &first), LINEAGE_GIVEN_UP);
@@ -29,9 +27,8 @@ static void only_a_survivor_of_the_same_parent_follows(void **state)
     assert_int_equal(lineage_judge(&apart, &kept, &second), LINEAGE_GIVEN_UP);
 }
 
-static void bytes_of_any_size_are_read_or_refused(void **state)
+TEST(bytes_of_any_size_are_read_or_refused)
 {
-    (void)state;
     static uint8_t bytes[LINEAGE_BYTES_MAX + UUID_BYTES];
     struct lineage read;
     assert_int_equal(lineage_encode(&founded, bytes).size, 0);
@@ -44,13 +41,4 @@ static void bytes_of_any_size_are_read_or_refused(void **state)
     }
     bytes[2 * UUID_BYTES] = 0x80; /* A negative count. */
     assert_false(lineage_decode(slice_from(bytes, LINEAGE_BYTES_MAX), &read));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_survivor_of_the_same_parent_follows),
-        cmocka_unit_test(bytes_of_any_size_are_read_or_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

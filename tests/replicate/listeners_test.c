@@ -5,8 +5,7 @@
 
 #include "base/memory.h"
 #include "replicate/cluster_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct telling {
     struct cluster_fixture cluster;
@@ -43,6 +42,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static uint32_t told(struct telling *t)
 {
     cluster_run_for(&t->cluster, 2000);
@@ -58,7 +59,7 @@ static void raise_level(struct telling *t)
 }
 
 /* Registered in a cluster that is being upgraded: not before the level is raised. */
-static void nothing_is_told_before_all_can_read_it(void **state)
+TEST(nothing_is_told_before_all_can_read_it)
 {
     struct telling *t = *state;
     listeners_registered(&t->listeners, cluster_register(&t->cluster, 0, true));
@@ -70,7 +71,7 @@ static void nothing_is_told_before_all_can_read_it(void **state)
 }
 
 /* A registration forgets them; one that is not this process's is left alone. */
-static void each_registration_tells_them(void **state)
+TEST(each_registration_tells_them)
 {
     struct telling *t = *state;
     raise_level(t);
@@ -83,7 +84,7 @@ static void each_registration_tells_them(void **state)
 }
 
 /* A refused proposal is made again. */
-static void a_failure_is_made_good(void **state)
+TEST(a_failure_is_made_good)
 {
     struct telling *t = *state;
     raise_level(t);
@@ -92,14 +93,4 @@ static void a_failure_is_made_good(void **state)
     assert_int_equal(told(t), 0);
     t->cluster.proposal_error = ERROR_NONE;
     assert_int_equal(told(t), 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(nothing_is_told_before_all_can_read_it, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_registration_tells_them, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_failure_is_made_good, setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

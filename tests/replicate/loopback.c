@@ -234,9 +234,8 @@ void loopback_init(struct replica_node *node)
 struct loopback_asked loopback_asked(const struct replica_node *node)
 {
     struct loopback_asked asked = {0};
-    list_for_each(link, &node->calls)
-    {
-        const struct call *call = container_of(link, struct carried, link)->call;
+    list_each(struct carried, carried, &node->calls, link) {
+        const struct call *call = carried->call;
         if (call == NULL)
             continue;
         asked.requests++;

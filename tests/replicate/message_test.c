@@ -3,8 +3,8 @@
 #include "replicate/engine/carrier.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 /* Decodes what `message` encodes to; gives back what it took. */
@@ -26,9 +26,8 @@ static void pass(const struct raft_message *message, struct raft_message *ret_me
     memory_free(bytes);
 }
 
-static void votes_pass(void **state)
+TEST(votes_pass)
 {
-    (void)state;
     struct raft_message got;
     struct raft_message message = {.type = RAFT_REQUEST_VOTE,
                                    .request_vote = {.version = 2,
@@ -58,9 +57,8 @@ static void votes_pass(void **state)
     assert_memory_equal(&got.timeout_now, &now.timeout_now, sizeof got.timeout_now);
 }
 
-static void entries_pass(void **state)
+TEST(entries_pass)
 {
-    (void)state;
     uint64_t data[] = {1, 2, 3};
     struct raft_entry entries[] = {{.term = 4, .type = RAFT_COMMAND, .buf = {data, 16}},
                                    {.term = 5, .type = RAFT_BARRIER, .buf = {&data[2], 8}}};
@@ -95,9 +93,8 @@ static void entries_pass(void **state)
                         sizeof got.append_entries_result);
 }
 
-static void a_snapshot_passes(void **state)
+TEST(a_snapshot_passes)
 {
-    (void)state;
     char data[] = "the image";
     struct raft_message got;
     struct raft_message message = {.type = RAFT_INSTALL_SNAPSHOT,
@@ -122,9 +119,8 @@ static void a_snapshot_passes(void **state)
 }
 
 /* As libraft 0.22.1 wrote it to a socket. */
-static void the_bytes_are_those_of_libraft(void **state)
+TEST(the_bytes_are_those_of_libraft)
 {
-    (void)state;
     static const uint8_t expected[] = {
         1,   0,   1,   0,   0,   0,   0,   0,
         64,  0,   0,   0,   0,   0,   0,   0, /* type, version, size of the header */
@@ -156,9 +152,8 @@ static void the_bytes_are_those_of_libraft(void **state)
 }
 
 /* Every header cut short, and filled with what is large: nothing is read beyond it. */
-static void hostile_headers_are_refused(void **state)
+TEST(hostile_headers_are_refused)
 {
-    (void)state;
     for (uint8_t type = 0; type < 9; type++) {
         for (int fill = 0; fill < 256; fill += 85) {
             uint8_t preamble[MESSAGE_PREAMBLE_BYTES] = {type, 0, 2};
@@ -179,16 +174,4 @@ static void hostile_headers_are_refused(void **state)
     assert_int_equal(message_header_size(preamble, &size), ERROR_MALFORMED);
     memset(preamble + 8, 255, 8);
     assert_int_equal(message_header_size(preamble, &size), ERROR_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(votes_pass),
-        cmocka_unit_test(entries_pass),
-        cmocka_unit_test(a_snapshot_passes),
-        cmocka_unit_test(the_bytes_are_those_of_libraft),
-        cmocka_unit_test(hostile_headers_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

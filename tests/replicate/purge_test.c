@@ -11,8 +11,8 @@
 #include "record/walk.h"
 #include "replicate/replicas_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { KEEP_MS = 3000, BACKOFF_MS = 500, LASTING = 20, NO_TRANSACTION = -1, ABORTS = 7, COMMITS };
@@ -205,6 +205,8 @@ static int setup(void **state)
     return 0;
 }
 
+FIXTURE(setup, replicas_teardown);
+
 static void assign(struct replicas *c, uint32_t replica_count)
 {
     c->agreed[0].replica_count = replica_count;
@@ -242,7 +244,7 @@ static void copy_resume(struct replicas *c)
 
 /* ---- the limit ---- */
 
-static void an_absent_replica_holds_tombstones_but_no_values(void **state)
+TEST(an_absent_replica_holds_tombstones_but_no_values)
 {
     struct replicas *c = *state;
     days_pass(c);
@@ -258,7 +260,7 @@ static void an_absent_replica_holds_tombstones_but_no_values(void **state)
     assert_int_equal(partition_purge_holder(leader_of(c)), 2);
 }
 
-static void an_idle_partition_purges_after_the_return(void **state)
+TEST(an_idle_partition_purges_after_the_return)
 {
     struct replicas *c = *state;
     days_pass(c);
@@ -280,7 +282,7 @@ static void an_idle_partition_purges_after_the_return(void **state)
     expect_caught_up(c, 0);
 }
 
-static void the_follower_of_an_earlier_release_purges_nothing(void **state)
+TEST(the_follower_of_an_earlier_release_purges_nothing)
 {
     struct replicas *c = *state;
     c->nodes[0].ignores_purges = true;
@@ -291,7 +293,7 @@ static void the_follower_of_an_earlier_release_purges_nothing(void **state)
 
 /* ---- a replica that is behind the purged offset ---- */
 
-static void a_replica_that_is_assigned_again_is_copied_anew(void **state)
+TEST(a_replica_that_is_assigned_again_is_copied_anew)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -301,7 +303,7 @@ static void a_replica_that_is_assigned_again_is_copied_anew(void **state)
     assert_string_equal(c->nodes[2].reported, "");
 }
 
-static void a_lost_list_and_another_policy_hide_no_purge(void **state)
+TEST(a_lost_list_and_another_policy_hide_no_purge)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -314,7 +316,7 @@ static void a_lost_list_and_another_policy_hide_no_purge(void **state)
     expect_caught_up(c, 1);
 }
 
-static void an_older_copy_of_the_list_hides_no_purge(void **state)
+TEST(an_older_copy_of_the_list_hides_no_purge)
 {
     struct replicas *c = *state;
     struct storage *storage = c->nodes[0].broker.storage;
@@ -331,7 +333,7 @@ static void an_older_copy_of_the_list_hides_no_purge(void **state)
     expect_caught_up(c, 1);
 }
 
-static void a_leader_of_an_earlier_release_counts_as_purged(void **state)
+TEST(a_leader_of_an_earlier_release_counts_as_purged)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -353,7 +355,7 @@ static void earlier_release_compacts(struct replicas *c)
     assign(c, 3);
 }
 
-static void a_restart_in_a_rolling_upgrade_costs_no_copy(void **state)
+TEST(a_restart_in_a_rolling_upgrade_costs_no_copy)
 {
     struct replicas *c = *state;
     struct log_producer open;
@@ -376,7 +378,7 @@ static void expect_copied_anew(struct replicas *c)
     assert_int_equal(partition_copies(replicas_at(c, 2, 0)), 1);
 }
 
-static void an_hour_behind_an_earlier_release_costs_a_copy(void **state)
+TEST(an_hour_behind_an_earlier_release_costs_a_copy)
 {
     struct replicas *c = *state;
     earlier_release_compacts(c);
@@ -384,7 +386,7 @@ static void an_hour_behind_an_earlier_release_costs_a_copy(void **state)
     expect_copied_anew(c);
 }
 
-static void timestamps_without_a_bound_prove_no_short_absence(void **state)
+TEST(timestamps_without_a_bound_prove_no_short_absence)
 {
     struct replicas *c = *state;
     earlier_release_compacts(c);
@@ -392,7 +394,7 @@ static void timestamps_without_a_bound_prove_no_short_absence(void **state)
     expect_copied_anew(c);
 }
 
-static void the_leader_empties_a_follower_of_an_earlier_release(void **state)
+TEST(the_leader_empties_a_follower_of_an_earlier_release)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -403,7 +405,7 @@ static void the_leader_empties_a_follower_of_an_earlier_release(void **state)
     assert_string_equal(c->nodes[2].reported, "records_set_aside orders-0;");
 }
 
-static void a_crash_at_any_step_of_the_new_copy_is_harmless(void **state)
+TEST(a_crash_at_any_step_of_the_new_copy_is_harmless)
 {
     bool has_failed = true;
     for (long countdown = 0; has_failed; countdown += 3) {
@@ -432,7 +434,7 @@ static void a_crash_at_any_step_of_the_new_copy_is_harmless(void **state)
 
 /* ---- a slow copy ---- */
 
-static void a_copy_goes_on_after_a_restart_and_with_another_leader(void **state)
+TEST(a_copy_goes_on_after_a_restart_and_with_another_leader)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -451,7 +453,7 @@ static void cleaner_switch(struct replicas *c, int32_t node, bool is_on)
     partition_table_configure_cleaner(c->nodes[node].broker.partitions, &options);
 }
 
-static void a_copy_of_old_values_begins_anew_with_a_leader_that_has_purged(void **state)
+TEST(a_copy_of_old_values_begins_anew_with_a_leader_that_has_purged)
 {
     struct replicas *c = *state;
     cleaner_switch(c, 0, false);
@@ -484,7 +486,7 @@ static int64_t marker_purge_on_node_1(struct replicas *c)
     return begin;
 }
 
-static void a_copy_goes_back_before_a_transaction_whose_marker_is_purged(void **state)
+TEST(a_copy_goes_back_before_a_transaction_whose_marker_is_purged)
 {
     struct replicas *c = *state;
     int64_t begin = marker_purge_on_node_1(c);
@@ -500,7 +502,7 @@ static void a_copy_goes_back_before_a_transaction_whose_marker_is_purged(void **
     expect_caught_up(c, 1);
 }
 
-static void a_cleaning_under_way_spares_a_new_replica(void **state)
+TEST(a_cleaning_under_way_spares_a_new_replica)
 {
     struct replicas *c = *state;
     assign(c, 2);
@@ -531,7 +533,7 @@ static void rot(struct replicas *c, int32_t node, int64_t offset)
     log_slice_release(&slice);
 }
 
-static void a_patch_leaves_no_transaction_without_its_marker(void **state)
+TEST(a_patch_leaves_no_transaction_without_its_marker)
 {
     struct replicas *c = *state;
     int64_t marker = marker_purge_on_node_1(c) + 1 + LASTING / 2;
@@ -544,7 +546,7 @@ static void a_patch_leaves_no_transaction_without_its_marker(void **state)
     expect_contents(c, 0, true);
 }
 
-static void an_outdated_replica_keeps_a_record_that_its_leader_has_lost(void **state)
+TEST(an_outdated_replica_keeps_a_record_that_its_leader_has_lost)
 {
     struct replicas *c = *state;
     purge_without_node_2(c);
@@ -555,31 +557,4 @@ static void an_outdated_replica_keeps_a_record_that_its_leader_has_lost(void **s
     replicas_run_exactly(c, 20000);
 
     assert_in_range(contents_of(c, 2).lasting, LASTING / 2, LASTING);
-}
-
-#define PURGE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        PURGE_TEST(an_absent_replica_holds_tombstones_but_no_values),
-        PURGE_TEST(an_idle_partition_purges_after_the_return),
-        PURGE_TEST(the_follower_of_an_earlier_release_purges_nothing),
-        PURGE_TEST(a_replica_that_is_assigned_again_is_copied_anew),
-        PURGE_TEST(a_lost_list_and_another_policy_hide_no_purge),
-        PURGE_TEST(an_older_copy_of_the_list_hides_no_purge),
-        PURGE_TEST(a_leader_of_an_earlier_release_counts_as_purged),
-        PURGE_TEST(a_restart_in_a_rolling_upgrade_costs_no_copy),
-        PURGE_TEST(an_hour_behind_an_earlier_release_costs_a_copy),
-        PURGE_TEST(timestamps_without_a_bound_prove_no_short_absence),
-        PURGE_TEST(the_leader_empties_a_follower_of_an_earlier_release),
-        PURGE_TEST(a_crash_at_any_step_of_the_new_copy_is_harmless),
-        PURGE_TEST(a_copy_goes_on_after_a_restart_and_with_another_leader),
-        PURGE_TEST(a_copy_of_old_values_begins_anew_with_a_leader_that_has_purged),
-        PURGE_TEST(a_copy_goes_back_before_a_transaction_whose_marker_is_purged),
-        PURGE_TEST(a_cleaning_under_way_spares_a_new_replica),
-        PURGE_TEST(a_patch_leaves_no_transaction_without_its_marker),
-        PURGE_TEST(an_outdated_replica_keeps_a_record_that_its_leader_has_lost),
-    };
-    return cmocka_run_group_tests_name("purge", tests, NULL, NULL);
 }

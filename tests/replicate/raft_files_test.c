@@ -5,8 +5,8 @@
 #include "base/memory.h"
 #include "replicate/engine/raft_snapshot.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { MANY = 3000, ROOM = 2048 };
@@ -100,6 +100,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static enum error reopen(struct fixture *fixture)
 {
     raft_files_close(&fixture->files);
@@ -107,7 +109,7 @@ static enum error reopen(struct fixture *fixture)
     return raft_files_open(&fixture->files, fixture->storage, directory, ROOM, &fixture->failure);
 }
 
-static void what_was_stored_is_there_again(void **state)
+TEST(what_was_stored_is_there_again)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -124,7 +126,7 @@ static void what_was_stored_is_there_again(void **state)
     assert_int_equal(raft_log_term_of(&files->log, MANY + 1), 0);
 }
 
-static void a_lost_format_file_loses_no_entry(void **state)
+TEST(a_lost_format_file_loses_no_entry)
 {
     struct fixture *fixture = *state;
     what_was_stored_is_there_again(state);
@@ -134,7 +136,7 @@ static void a_lost_format_file_loses_no_entry(void **state)
     assert_int_equal(check_loaded(&fixture->files), MANY);
 }
 
-static void a_lost_vote_is_not_given_again(void **state)
+TEST(a_lost_vote_is_not_given_again)
 {
     struct fixture *fixture = *state;
     what_was_stored_is_there_again(state);
@@ -144,7 +146,7 @@ static void a_lost_vote_is_not_given_again(void **state)
     assert_true(fixture->files.votes.voted_for > UINT32_MAX);
 }
 
-static void entries_are_cut_and_trimmed(void **state)
+TEST(entries_are_cut_and_trimmed)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -163,7 +165,7 @@ static void entries_are_cut_and_trimmed(void **state)
 
 /* The leader's snapshot is on the disk, and the crash came before the entries went that it
  * replaces: all of them lie before it, or one of another term stands in its place. */
-static void entries_that_a_snapshot_replaces_are_dropped(void **state)
+TEST(entries_that_a_snapshot_replaces_are_dropped)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -184,7 +186,7 @@ static void entries_that_a_snapshot_replaces_are_dropped(void **state)
 }
 
 /* A write that failed half-way, and was tried again with more behind it. */
-static void what_a_failed_write_left_is_written_over(void **state)
+TEST(what_a_failed_write_left_is_written_over)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -201,7 +203,7 @@ static void what_a_failed_write_left_is_written_over(void **state)
 }
 
 /* A quota shows only when it refuses: what was taken up to there is given back. */
-static void room_is_made_whole_or_not_at_all(void **state)
+TEST(room_is_made_whole_or_not_at_all)
 {
     struct fixture *fixture = *state;
     struct raft_log *log = &fixture->files.log;
@@ -227,7 +229,7 @@ static void room_is_made_whole_or_not_at_all(void **state)
 }
 
 /* Every bit of every file: the damage is named, or another copy stands in for it. */
-static void rot_is_named(void **state)
+TEST(rot_is_named)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -259,7 +261,7 @@ static void rot_is_named(void **state)
 }
 
 /* A log that somebody cut is not one whose last write a crash cut off. */
-static void a_log_that_was_cut_is_refused(void **state)
+TEST(a_log_that_was_cut_is_refused)
 {
     struct fixture *fixture = *state;
     struct raft_files *files = &fixture->files;
@@ -282,7 +284,7 @@ static void a_log_that_was_cut_is_refused(void **state)
     memory_free(copy);
 }
 
-static void an_unknown_format_is_refused(void **state)
+TEST(an_unknown_format_is_refused)
 {
     struct fixture *fixture = *state;
     const uint8_t format[32] = {3};
@@ -345,48 +347,24 @@ static void check_life(struct storage *storage, void *context, enum error got)
     raft_files_close(&files);
 }
 
-static void each_storage_call_is_refused_once(void **state)
+TEST_WITH(each_storage_call_is_refused_once, NULL, NULL)
 {
-    (void)state;
     struct progress progress;
     /* Looking for files of format 1 to remove may fail: they are in nobody's way. */
     struct sweep sweep = {NULL, live, check_life, &progress, .seed = 1, .may_succeed = true};
     assert_true(sweep_faults(&sweep) > 40);
 }
 
-static void each_allocation_is_refused_once(void **state)
+TEST_WITH(each_allocation_is_refused_once, NULL, NULL)
 {
-    (void)state;
     struct progress progress;
     struct sweep sweep = {NULL, live, check_life, &progress, .seed = 1};
     assert_true(sweep_memory(&sweep) > 10);
 }
 
-static void a_power_cut_at_any_moment_loses_nothing_that_was_stored(void **state)
+TEST_WITH(a_power_cut_at_any_moment_loses_nothing_that_was_stored, NULL, NULL)
 {
-    (void)state;
     struct progress progress;
     struct sweep sweep = {NULL, live, check_life, &progress, .seed = 1};
     assert_true(sweep_crashes(&sweep, 20) > 20);
-}
-
-int main(void)
-{
-#define ON_DISK(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        ON_DISK(what_was_stored_is_there_again),
-        ON_DISK(a_lost_format_file_loses_no_entry),
-        ON_DISK(a_lost_vote_is_not_given_again),
-        ON_DISK(entries_are_cut_and_trimmed),
-        ON_DISK(entries_that_a_snapshot_replaces_are_dropped),
-        ON_DISK(what_a_failed_write_left_is_written_over),
-        ON_DISK(room_is_made_whole_or_not_at_all),
-        ON_DISK(rot_is_named),
-        ON_DISK(a_log_that_was_cut_is_refused),
-        ON_DISK(an_unknown_format_is_refused),
-        cmocka_unit_test(each_storage_call_is_refused_once),
-        cmocka_unit_test(each_allocation_is_refused_once),
-        cmocka_unit_test(a_power_cut_at_any_moment_loses_nothing_that_was_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

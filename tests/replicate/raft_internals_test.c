@@ -2,8 +2,7 @@
 /* Each assumption of raft_internals.h, against libraft alone. The test is member 1's io, and plays
  * the other members. */
 #include "replicate/engine/raft_internals.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { TIMEOUT_MS = 1000, TERM = 5, PENDING_MAX = 32 };
 
@@ -205,6 +204,8 @@ static int stop(UNUSED void **state)
     return 0;
 }
 
+FIXTURE(NULL, stop);
+
 static void tick_after(raft_time ms)
 {
     m.now_ms += ms;
@@ -244,7 +245,7 @@ static bool votes_for(raft_id id)
 
 /* ---- terms and votes ---- */
 
-static void the_only_voter_leads_the_term_that_it_finds(UNUSED void **state)
+TEST(the_only_voter_leads_the_term_that_it_finds)
 {
     start(RAFT_VOTER, RAFT_VOTER);
     assert_true(votes_for(2));
@@ -258,7 +259,7 @@ static void the_only_voter_leads_the_term_that_it_finds(UNUSED void **state)
     assert_int_equal(raft_current_term(&m.raft), TERM + 1);
 }
 
-static void a_written_vote_excludes_other_candidates(UNUSED void **state)
+TEST(a_written_vote_excludes_other_candidates)
 {
     start(RAFT_VOTER, RAFT_VOTER);
     internals_vote_for(&m.raft, 2);
@@ -267,7 +268,7 @@ static void a_written_vote_excludes_other_candidates(UNUSED void **state)
     assert_true(votes_for(2));
 }
 
-static void a_follower_votes_only_without_a_leader(UNUSED void **state)
+TEST(a_follower_votes_only_without_a_leader)
 {
     raft_id leader;
     const char *address;
@@ -283,7 +284,7 @@ static void a_follower_votes_only_without_a_leader(UNUSED void **state)
     assert_string_equal(address, "2");
 }
 
-static void a_follower_obeys_the_written_leader(UNUSED void **state)
+TEST(a_follower_obeys_the_written_leader)
 {
     const struct raft_message order = {
         .type = RAFT_TIMEOUT_NOW,
@@ -297,7 +298,7 @@ static void a_follower_obeys_the_written_leader(UNUSED void **state)
     assert_true(m.last_sent.request_vote.disrupt_leader);
 }
 
-static void a_standby_votes_while_it_has_a_voters_role(UNUSED void **state)
+TEST(a_standby_votes_while_it_has_a_voters_role)
 {
     start(RAFT_STANDBY, RAFT_VOTER);
     assert_false(votes_for(2));
@@ -309,7 +310,7 @@ static void a_standby_votes_while_it_has_a_voters_role(UNUSED void **state)
 }
 
 /* It is a follower before the first round, and a candidate before the second. */
-static void an_expired_timer_begins_one_round_of_pre_votes(UNUSED void **state)
+TEST(an_expired_timer_begins_one_round_of_pre_votes)
 {
     start(RAFT_VOTER, RAFT_VOTER);
     leader_sends(NULL);
@@ -361,7 +362,7 @@ static void command_submit(struct raft_apply *request)
     io_complete();
 }
 
-static void completed_requests_wait_and_are_called_once_in_order(UNUSED void **state)
+TEST(completed_requests_wait_and_are_called_once_in_order)
 {
     struct raft_apply apply = {0};
     struct raft_barrier barrier = {0};
@@ -378,7 +379,7 @@ static void completed_requests_wait_and_are_called_once_in_order(UNUSED void **s
     assert_string_equal(m.completed, "abc");
 }
 
-static void failed_requests_and_transfers_wait_there_too(UNUSED void **state)
+TEST(failed_requests_and_transfers_wait_there_too)
 {
     struct raft_apply apply = {0};
     struct raft_transfer transfer = {0};
@@ -400,7 +401,7 @@ static void failed_requests_and_transfers_wait_there_too(UNUSED void **state)
     assert_string_equal(m.completed, "!t");
 }
 
-static void other_members_in_a_snapshot_reach_only_the_io(UNUSED void **state)
+TEST(other_members_in_a_snapshot_reach_only_the_io)
 {
     struct raft_apply apply = {0};
     start(RAFT_VOTER, RAFT_SPARE);
@@ -412,20 +413,4 @@ static void other_members_in_a_snapshot_reach_only_the_io(UNUSED void **state)
     assert_int_equal(m.snapshot_members, 4);
     assert_int_equal(m.raft.trail.snapshot.index, apply.index);
     assert_int_equal(m.raft.configuration_committed.n, 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(the_only_voter_leads_the_term_that_it_finds, stop),
-        cmocka_unit_test_teardown(a_written_vote_excludes_other_candidates, stop),
-        cmocka_unit_test_teardown(a_follower_votes_only_without_a_leader, stop),
-        cmocka_unit_test_teardown(a_follower_obeys_the_written_leader, stop),
-        cmocka_unit_test_teardown(a_standby_votes_while_it_has_a_voters_role, stop),
-        cmocka_unit_test_teardown(an_expired_timer_begins_one_round_of_pre_votes, stop),
-        cmocka_unit_test_teardown(completed_requests_wait_and_are_called_once_in_order, stop),
-        cmocka_unit_test_teardown(failed_requests_and_transfers_wait_there_too, stop),
-        cmocka_unit_test_teardown(other_members_in_a_snapshot_reach_only_the_io, stop),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,13 +7,12 @@
 #include "replicate/recovery/changeover.h"
 #include "sim/simulated_executor.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 enum { NODES = 5, PORT = 9000 };
 
@@ -160,9 +159,8 @@ static void check_completed(struct storage *storage, void *context, enum error g
     assert_int_equal(nodes_in(context, storage, "raft.before.1"), NODES);
 }
 
-static void it_can_be_run_again_after_any_fault(void **state)
+TEST(it_can_be_run_again_after_any_fault)
 {
-    (void)state;
     struct world world = world_new();
     struct sweep sweep = {.prepare = prepare,
                           .scenario = recover,
@@ -207,9 +205,8 @@ static struct world world_with_node_2(void)
     return world;
 }
 
-static void the_plan_names_what_may_be_lost(void **state)
+TEST(the_plan_names_what_may_be_lost)
 {
-    (void)state;
     expect_plan(world_new(), ERROR_NONE, "(they start empty):\n  orders: 1-2,4\n");
     expect_plan(world_with_node_2(), ERROR_NONE, "node 2 (a:9002): follows by itself");
     expect_plan(world_with_node_2(), ERROR_NONE, "node 3 (a:9003): does not answer");
@@ -218,9 +215,8 @@ static void the_plan_names_what_may_be_lost(void **state)
     expect_plan(world, ERROR_NONE, "node 2 (a:9002): HAS NEWER METADATA");
 }
 
-static void a_cluster_that_may_be_alive_is_refused(void **state)
+TEST(a_cluster_that_may_be_alive_is_refused)
 {
-    (void)state;
     static const struct lineage recovered = {
         .id = {{5}}, .count = 1, .survivor_count = 1, .survivors = {{{2}}}};
     uint8_t bytes[LINEAGE_BYTES_MAX];
@@ -239,14 +235,4 @@ static void a_cluster_that_may_be_alive_is_refused(void **state)
     world = world_new();
     world.silence = ERROR_CLUSTER_AUTHORIZATION_FAILED;
     expect_plan(world, ERROR_INVALID_REQUEST, "refuses this node");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_plan_names_what_may_be_lost),
-        cmocka_unit_test(a_cluster_that_may_be_alive_is_refused),
-        cmocka_unit_test(it_can_be_run_again_after_any_fault),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,8 +7,8 @@
 #include "partition/repair/repairing.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -70,8 +70,10 @@ static void expect_all_sound(struct replicas *c)
     assert_true(replicas_end(c, 0, 0) >= RECORDS);
 }
 
+FIXTURE(replicas_setup, replicas_teardown);
+
 /* Nobody reads there: it is found because everything is read again. One line tells of it. */
-static void a_follower_that_rots_fetches_one_segment_at_most(void **state)
+TEST(a_follower_that_rots_fetches_one_segment_at_most)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -86,7 +88,7 @@ static void a_follower_that_rots_fetches_one_segment_at_most(void **state)
 }
 
 /* Another leads, and writes go on. */
-static void a_leader_that_rots_gives_its_place(void **state)
+TEST(a_leader_that_rots_gives_its_place)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -99,7 +101,7 @@ static void a_leader_that_rots_gives_its_place(void **state)
 }
 
 /* Nobody looks by himself here: who copies finds it, and says so. */
-static void a_leader_hears_of_its_damage_from_who_copies(void **state)
+TEST(a_leader_hears_of_its_damage_from_who_copies)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -123,7 +125,7 @@ static void a_leader_hears_of_its_damage_from_who_copies(void **state)
 }
 
 /* The last one in sync keeps what it has, and goes on with it, until somebody else has all. */
-static void the_last_copy_is_kept(void **state)
+TEST(the_last_copy_is_kept)
 {
     struct replicas *c = *state;
     c->config.min_insync_replicas = 1;
@@ -145,7 +147,7 @@ static void the_last_copy_is_kept(void **state)
 }
 
 /* A directory that is gone is damage like any other. */
-static void a_missing_log_is_copied_anew(void **state)
+TEST(a_missing_log_is_copied_anew)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -159,7 +161,7 @@ static void a_missing_log_is_copied_anew(void **state)
 
 /* Power cuts and clean stops from before it is found until after all is well: what was unsound is
  * never taken for sound, whoever leads. */
-static void no_stop_brings_the_damage_back(void **state)
+TEST(no_stop_brings_the_damage_back)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -204,7 +206,7 @@ static void rot_apart(struct replicas *c)
 }
 
 /* One after the other learns of its damage. Only the first has the first batch. */
-static void replicas_that_are_damaged_in_different_places_lose_nothing(void **state)
+TEST(replicas_that_are_damaged_in_different_places_lose_nothing)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -223,7 +225,7 @@ static void replicas_that_are_damaged_in_different_places_lose_nothing(void **st
     assert_int_equal(bytes_at(c, 0), bytes);
 }
 
-static void no_crash_in_a_repair_of_all_replicas_loses_records(void **state)
+TEST(no_crash_in_a_repair_of_all_replicas_loses_records)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -260,7 +262,7 @@ static void last_loses(struct replicas *c, const char *path)
     replicas_start(c, 2);
 }
 
-static void the_last_in_sync_gets_lost_files_back(void **state)
+TEST(the_last_in_sync_gets_lost_files_back)
 {
     static const char *const paths[] = {FIRST_SEGMENT, "orders-0"};
     struct replicas *c = *state;
@@ -284,7 +286,7 @@ static enum error read_at(struct replicas *c, int32_t node, int64_t offset)
     return error;
 }
 
-static void clients_retry_until_no_replica_proves_to_have_the_records(void **state)
+TEST(clients_retry_until_no_replica_proves_to_have_the_records)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -299,7 +301,7 @@ static void clients_retry_until_no_replica_proves_to_have_the_records(void **sta
         assert_int_equal(read_at(c, i, RECORDS - 1), ERROR_NONE);
 }
 
-static void a_deleted_file_is_found_long_before_the_next_scrub(void **state)
+TEST(a_deleted_file_is_found_long_before_the_next_scrub)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -330,7 +332,7 @@ static void expect_replaced(struct replicas *c, int32_t node)
     assert_int_equal(copies_aside(c, node), 0);
 }
 
-static void a_replica_whose_files_keep_failing_is_copied_anew(void **state)
+TEST(a_replica_whose_files_keep_failing_is_copied_anew)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -351,7 +353,7 @@ static void a_replica_whose_files_keep_failing_is_copied_anew(void **state)
     expect_replaced(c, 1);
 }
 
-static void an_offline_leader_returns_when_its_log_opens(void **state)
+TEST(an_offline_leader_returns_when_its_log_opens)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -368,7 +370,7 @@ static void an_offline_leader_returns_when_its_log_opens(void **state)
     assert_string_equal(c->nodes[0].reported, "partition_offline orders-0;");
 }
 
-static void a_follower_that_writes_need_keeps_voting(void **state)
+TEST(a_follower_that_writes_need_keeps_voting)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -440,21 +442,21 @@ static void all_lose(struct replicas *c, int32_t count, const char *path)
     }
 }
 
-static void writes_go_on_without_the_first_segment_of_all(void **state)
+TEST(writes_go_on_without_the_first_segment_of_all)
 {
     make_records(*state);
     all_lose(*state, REPLICAS_NODES, FIRST_SEGMENT);
     expect_life_with_hole(*state, 0);
 }
 
-static void writes_go_on_without_the_last_segment_of_all(void **state)
+TEST(writes_go_on_without_the_last_segment_of_all)
 {
     make_records(*state);
     all_lose(*state, REPLICAS_NODES, "orders-0/00000000000000000051.log");
     expect_life_with_hole(*state, 51);
 }
 
-static void writes_go_on_with_the_same_bad_batch_in_all(void **state)
+TEST(writes_go_on_with_the_same_bad_batch_in_all)
 {
     struct replicas *c = *state;
     c->config.min_insync_replicas = 1;
@@ -465,7 +467,7 @@ static void writes_go_on_with_the_same_bad_batch_in_all(void **state)
     expect_life_with_hole(c, 8);
 }
 
-static void writes_go_on_until_the_only_whole_replica_returns(void **state)
+TEST(writes_go_on_until_the_only_whole_replica_returns)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -499,7 +501,7 @@ static void copy_begin(struct replicas *c)
     assert_int_equal(copies_aside(c, 1), 1);
 }
 
-static void a_former_log_stays_until_the_copy_is_in_sync(void **state)
+TEST(a_former_log_stays_until_the_copy_is_in_sync)
 {
     struct replicas *c = *state;
     copy_begin(c);
@@ -510,7 +512,7 @@ static void a_former_log_stays_until_the_copy_is_in_sync(void **state)
     assert_int_equal(copies_aside(c, 1), 0);
 }
 
-static void a_former_log_is_set_aside_if_the_unfinished_copy_leads(void **state)
+TEST(a_former_log_is_set_aside_if_the_unfinished_copy_leads)
 {
     struct replicas *c = *state;
     copy_begin(c);
@@ -523,7 +525,7 @@ static void a_former_log_is_set_aside_if_the_unfinished_copy_leads(void **state)
     assert_int_equal(copies_aside(c, 1), 1);
 }
 
-static void a_former_log_goes_when_the_disk_is_full(void **state)
+TEST(a_former_log_goes_when_the_disk_is_full)
 {
     struct replicas *c = *state;
     copy_begin(c);
@@ -532,7 +534,7 @@ static void a_former_log_goes_when_the_disk_is_full(void **state)
     assert_int_equal(copies_aside(c, 1), 0);
 }
 
-static void a_distrusted_leader_is_set_aside_and_copied_anew(void **state)
+TEST(a_distrusted_leader_is_set_aside_and_copied_anew)
 {
     struct replicas *c = *state;
     make_records(c);
@@ -541,43 +543,11 @@ static void a_distrusted_leader_is_set_aside_and_copied_anew(void **state)
     assert_string_equal(c->nodes[0].reported, "records_set_aside orders-0;");
 }
 
-static void the_last_distrusted_replica_stays_for_the_others(void **state)
+TEST(the_last_distrusted_replica_stays_for_the_others)
 {
     struct replicas *c = *state;
     make_records(c);
     for (int32_t i = 0; i < REPLICAS_NODES; i++)
         repair_distrust(replicas_at(c, i, 0));
     expect_all_sound(c);
-}
-
-#define RENEWAL_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RENEWAL_TEST(a_follower_that_rots_fetches_one_segment_at_most),
-        RENEWAL_TEST(a_leader_that_rots_gives_its_place),
-        RENEWAL_TEST(a_leader_hears_of_its_damage_from_who_copies),
-        RENEWAL_TEST(the_last_copy_is_kept),
-        RENEWAL_TEST(a_missing_log_is_copied_anew),
-        RENEWAL_TEST(no_stop_brings_the_damage_back),
-        RENEWAL_TEST(replicas_that_are_damaged_in_different_places_lose_nothing),
-        RENEWAL_TEST(no_crash_in_a_repair_of_all_replicas_loses_records),
-        RENEWAL_TEST(the_last_in_sync_gets_lost_files_back),
-        RENEWAL_TEST(clients_retry_until_no_replica_proves_to_have_the_records),
-        RENEWAL_TEST(a_deleted_file_is_found_long_before_the_next_scrub),
-        RENEWAL_TEST(a_replica_whose_files_keep_failing_is_copied_anew),
-        RENEWAL_TEST(an_offline_leader_returns_when_its_log_opens),
-        RENEWAL_TEST(a_follower_that_writes_need_keeps_voting),
-        RENEWAL_TEST(writes_go_on_without_the_first_segment_of_all),
-        RENEWAL_TEST(writes_go_on_without_the_last_segment_of_all),
-        RENEWAL_TEST(writes_go_on_with_the_same_bad_batch_in_all),
-        RENEWAL_TEST(writes_go_on_until_the_only_whole_replica_returns),
-        RENEWAL_TEST(a_former_log_stays_until_the_copy_is_in_sync),
-        RENEWAL_TEST(a_former_log_is_set_aside_if_the_unfinished_copy_leads),
-        RENEWAL_TEST(a_former_log_goes_when_the_disk_is_full),
-        RENEWAL_TEST(a_distrusted_leader_is_set_aside_and_copied_anew),
-        RENEWAL_TEST(the_last_distrusted_replica_stays_for_the_others),
-    };
-    return cmocka_run_group_tests_name("renewal", tests, NULL, NULL);
 }

@@ -64,7 +64,7 @@ struct replicas {
     int64_t scrub_interval_ms; /* Of nodes started from now on; 0: they read nothing again. */
 };
 
-/* For cmocka_unit_test_setup_teardown; *state is the cluster, every node up, no partition. */
+/* For FIXTURE; *state is the cluster, every node up, no partition. */
 int replicas_setup(void **state);
 int replicas_teardown(void **state);
 

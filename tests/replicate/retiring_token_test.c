@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two nodes at every pair of stages in a change of the token, over real sockets and TLS. */
+#include "tests/test.h"
 #include "tests/transport/peer_fixture.h"
-
-#include <cmocka.h>
 
 static enum error call_between(const struct peer_token *asking, const struct peer_token *answering)
 {
@@ -22,9 +21,8 @@ static enum error call_between(const struct peer_token *asking, const struct pee
     return error;
 }
 
-static void nodes_connect_if_they_have_a_token_in_common(void **state)
+TEST(nodes_connect_if_they_have_a_token_in_common)
 {
-    (void)state;
     enum { OLD, BOTH, NEW, STAGES };
     static const struct peer_token stages[STAGES] = {
         [OLD] = {.bytes = "the token that leaked", .size = 21},
@@ -38,12 +36,4 @@ static void nodes_connect_if_they_have_a_token_in_common(void **state)
                              connects ? ERROR_NONE : ERROR_CLUSTER_AUTHORIZATION_FAILED);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nodes_connect_if_they_have_a_token_in_common),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "replicate/cluster_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 struct proposed {
@@ -57,6 +57,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static void proposal_done(struct catalog_proposal *proposal)
 {
     struct proposed *proposed = container_of(proposal, struct proposed, proposal);
@@ -91,7 +93,7 @@ static int64_t took_ms(const struct fixture *f, const struct proposed *proposed)
 }
 
 /* The node that leads asks its own log, nobody else. */
-static void the_leader_proposes_locally(void **state)
+TEST(the_leader_proposes_locally)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -107,7 +109,7 @@ static void the_leader_proposes_locally(void **state)
 }
 
 /* Another node's command is carried to the leader, and its results come back. */
-static void a_follower_proposes_at_the_leader(void **state)
+TEST(a_follower_proposes_at_the_leader)
 {
     struct fixture *f = *state;
     struct proposed first;
@@ -125,7 +127,7 @@ static void a_follower_proposes_at_the_leader(void **state)
 }
 
 /* What apply refuses is the answer, also when it is the code of a node that does not lead. */
-static void an_applied_refusal_is_not_retried(void **state)
+TEST(an_applied_refusal_is_not_retried)
 {
     struct fixture *f = *state;
     struct proposed proposed = {.proposal = {.done = proposal_done},
@@ -141,7 +143,7 @@ static void an_applied_refusal_is_not_retried(void **state)
 }
 
 /* The answer waits until the own catalog shows what was done. */
-static void the_answer_waits_for_the_own_catalog(void **state)
+TEST(the_answer_waits_for_the_own_catalog)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -158,7 +160,7 @@ static void the_answer_waits_for_the_own_catalog(void **state)
 }
 
 /* A catalog that never follows does not keep the proposer waiting for ever. */
-static void a_catalog_that_stays_behind_times_out(void **state)
+TEST(a_catalog_that_stays_behind_times_out)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -172,7 +174,7 @@ static void a_catalog_that_stays_behind_times_out(void **state)
 }
 
 /* With no leader it waits; the news of one wakes it without a delay. */
-static void a_new_leader_is_asked_at_once(void **state)
+TEST(a_new_leader_is_asked_at_once)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -186,7 +188,7 @@ static void a_new_leader_is_asked_at_once(void **state)
 }
 
 /* A leader that has not applied its barrier yet is not asked: it may not know what is committed. */
-static void a_leader_without_its_barrier_waits(void **state)
+TEST(a_leader_without_its_barrier_waits)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -201,7 +203,7 @@ static void a_leader_without_its_barrier_waits(void **state)
 }
 
 /* The leader carried it out and its answer was lost: sent again, nothing happens twice. */
-static void a_lost_answer_does_not_apply_twice(void **state)
+TEST(a_lost_answer_does_not_apply_twice)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -222,7 +224,7 @@ static void a_lost_answer_does_not_apply_twice(void **state)
 }
 
 /* A topic that the command has made is no reason to refuse it, however much came between. */
-static void a_command_is_not_refused_because_of_itself(void **state)
+TEST(a_command_is_not_refused_because_of_itself)
 {
     struct fixture *f = *state;
     struct catalog_assignment assignment = {.replicas = {0}, .replica_count = 1};
@@ -251,7 +253,7 @@ static void a_command_is_not_refused_because_of_itself(void **state)
 }
 
 /* A leader that takes a command and never says what came of it is asked again, too. */
-static void an_unknown_outcome_at_the_leader_is_retried(void **state)
+TEST(an_unknown_outcome_at_the_leader_is_retried)
 {
     struct fixture *f = *state;
     struct proposed here;
@@ -273,7 +275,7 @@ static void an_unknown_outcome_at_the_leader_is_retried(void **state)
 }
 
 /* The leader was replaced while it was asked: the call to the old one is not waited for. */
-static void a_silent_old_leader_is_left_for_the_new(void **state)
+TEST(a_silent_old_leader_is_left_for_the_new)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -288,7 +290,7 @@ static void a_silent_old_leader_is_left_for_the_new(void **state)
 }
 
 /* The leader asked is none any more, and says who is. */
-static void a_node_that_does_not_lead_names_the_leader(void **state)
+TEST(a_node_that_does_not_lead_names_the_leader)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -304,7 +306,7 @@ static void a_node_that_does_not_lead_names_the_leader(void **state)
 }
 
 /* Leadership goes while the own log has the command. */
-static void a_deposed_leader_goes_to_the_next(void **state)
+TEST(a_deposed_leader_goes_to_the_next)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -321,7 +323,7 @@ static void a_deposed_leader_goes_to_the_next(void **state)
 }
 
 /* Nobody leads until the deadline. */
-static void without_a_leader_the_deadline_ends_it(void **state)
+TEST(without_a_leader_the_deadline_ends_it)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -335,7 +337,7 @@ static void without_a_leader_the_deadline_ends_it(void **state)
 }
 
 /* The same with a leader that cannot be reached, in each way; and with a log that hangs. */
-static void every_way_of_no_answer_ends_at_the_deadline(void **state)
+TEST(every_way_of_no_answer_ends_at_the_deadline)
 {
     struct fixture *f = *state;
     static const enum cluster_reach ways[] = {CLUSTER_REFUSED, CLUSTER_SILENT, CLUSTER_ANSWER_LOST};
@@ -361,7 +363,7 @@ static void every_way_of_no_answer_ends_at_the_deadline(void **state)
 }
 
 /* A leader whose disk is full says so; that is no reason to go on asking. */
-static void a_full_disk_of_the_leader_is_the_answer(void **state)
+TEST(a_full_disk_of_the_leader_is_the_answer)
 {
     struct fixture *f = *state;
     struct proposed here;
@@ -376,7 +378,7 @@ static void a_full_disk_of_the_leader_is_the_answer(void **state)
 }
 
 /* Stopping answers everybody, wherever their command is, and those who come later. */
-static void stopping_answers_everybody(void **state)
+TEST(stopping_answers_everybody)
 {
     struct fixture *f = *state;
     struct proposed proposed[4];
@@ -404,7 +406,7 @@ static void stopping_answers_everybody(void **state)
 }
 
 /* The connections of a node that stops end with CLOSING: so do its commands. */
-static void closing_connections_end_it(void **state)
+TEST(closing_connections_end_it)
 {
     struct fixture *f = *state;
     struct proposed proposed;
@@ -417,7 +419,7 @@ static void closing_connections_end_it(void **state)
 }
 
 /* Each refused allocation is retried or answered; never lost, never answered twice. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct fixture *f = *state;
     cluster_elect(&f->cluster, 1);
@@ -439,7 +441,7 @@ static void every_refused_allocation_is_survived(void **state)
 }
 
 /* Commands that carry bytes arrive as they were. */
-static void the_bytes_of_a_command_arrive(void **state)
+TEST(the_bytes_of_a_command_arrive)
 {
     struct fixture *f = *state;
     struct catalog_pair pair = {.key = slice_of("log.retention.ms"), .value = slice_of("77")};
@@ -478,7 +480,7 @@ static void assert_all_ended(struct proposed *many, int count, enum error error)
 }
 
 /* This node applies each window late, so the last command waits for longer than a deadline. */
-static void a_burst_goes_through_the_window_in_order(void **state)
+TEST(a_burst_goes_through_the_window_in_order)
 {
     enum { COUNT = 4 * ROUTE_WINDOW };
     struct fixture *f = *state;
@@ -500,7 +502,7 @@ static void a_burst_goes_through_the_window_in_order(void **state)
     assert_all_ended(many, COUNT, ERROR_NONE);
 }
 
-static void a_queue_that_stands_still_ends_at_the_deadline_or_the_stop(void **state)
+TEST(a_queue_that_stands_still_ends_at_the_deadline_or_the_stop)
 {
     struct fixture *f = *state;
     struct proposed *many = propose_many(f, 3 * ROUTE_WINDOW);
@@ -513,7 +515,7 @@ static void a_queue_that_stands_still_ends_at_the_deadline_or_the_stop(void **st
     assert_true(route_idle(f->routes[0]));
 }
 
-static void a_full_queue_refuses_at_once(void **state)
+TEST(a_full_queue_refuses_at_once)
 {
     enum { FITTING = ROUTE_QUEUE_BYTES_MAX / CATALOG_COMMAND_BYTES_MAX };
     struct fixture *f = *state;
@@ -535,36 +537,4 @@ static void a_full_queue_refuses_at_once(void **state)
     route_stop(f->routes[0]);
     cluster_run_for(&f->cluster, 1);
     assert_all_ended(many, ROUTE_WINDOW, ERROR_CLOSING);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_leader_proposes_locally),
-        TEST(a_follower_proposes_at_the_leader),
-        TEST(an_applied_refusal_is_not_retried),
-        TEST(the_answer_waits_for_the_own_catalog),
-        TEST(a_catalog_that_stays_behind_times_out),
-        TEST(a_new_leader_is_asked_at_once),
-        TEST(a_leader_without_its_barrier_waits),
-        TEST(a_lost_answer_does_not_apply_twice),
-        TEST(a_command_is_not_refused_because_of_itself),
-        TEST(an_unknown_outcome_at_the_leader_is_retried),
-        TEST(a_silent_old_leader_is_left_for_the_new),
-        TEST(a_node_that_does_not_lead_names_the_leader),
-        TEST(a_deposed_leader_goes_to_the_next),
-        TEST(without_a_leader_the_deadline_ends_it),
-        TEST(every_way_of_no_answer_ends_at_the_deadline),
-        TEST(a_full_disk_of_the_leader_is_the_answer),
-        TEST(stopping_answers_everybody),
-        TEST(closing_connections_end_it),
-        TEST(every_refused_allocation_is_survived),
-        TEST(the_bytes_of_a_command_arrive),
-        TEST(a_burst_goes_through_the_window_in_order),
-        TEST(a_queue_that_stands_still_ends_at_the_deadline_or_the_stop),
-        TEST(a_full_queue_refuses_at_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

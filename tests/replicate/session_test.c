@@ -3,8 +3,8 @@
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
 #include "replicate/controller_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -23,8 +23,10 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 /* Nodes that beat serve on, for as long as they do. */
-static void nodes_that_beat_are_not_fenced(void **state)
+TEST(nodes_that_beat_are_not_fenced)
 {
     struct control *control = *state;
     control_live(control, 20000);
@@ -34,7 +36,7 @@ static void nodes_that_beat_are_not_fenced(void **state)
 }
 
 /* A silent one is fenced once a session has passed, not sooner, and its leaders move. */
-static void a_silent_node_is_fenced(void **state)
+TEST(a_silent_node_is_fenced)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2", "2,1", "1"};
@@ -67,7 +69,7 @@ static void drain(struct control *control, bool draining)
 
 /* One that is heard but does not follow the log is fenced a session after the first thing it does
  * not know, with a line that says why; it stays fenced until it knows of that, too. */
-static void a_node_whose_log_stands_still_is_fenced(void **state)
+TEST(a_node_whose_log_stands_still_is_fenced)
 {
     struct control *control = *state;
     struct cluster_node *node = &control->cluster.nodes[1];
@@ -96,7 +98,7 @@ static void a_node_whose_log_stands_still_is_fenced(void **state)
 }
 
 /* One that is behind for many sessions but gets on is not: it has much to apply. */
-static void a_node_that_is_busy_with_applying_is_not_fenced(void **state)
+TEST(a_node_that_is_busy_with_applying_is_not_fenced)
 {
     struct control *control = *state;
     struct node_heartbeat_request beats[100]; /* After each command. */
@@ -116,7 +118,7 @@ static void a_node_that_is_busy_with_applying_is_not_fenced(void **state)
 }
 
 /* A controller that stood still itself lets everybody have that time. */
-static void a_paused_controller_forgives_a_log_that_stood_still(void **state)
+TEST(a_paused_controller_forgives_a_log_that_stood_still)
 {
     struct control *control = *state;
     control_live(control, 1000);
@@ -132,7 +134,7 @@ static void a_paused_controller_forgives_a_log_that_stood_still(void **state)
 }
 
 /* Back, it serves again as soon as it has applied its registration, and not before. */
-static void a_node_serves_once_it_has_caught_up(void **state)
+TEST(a_node_serves_once_it_has_caught_up)
 {
     struct control *control = *state;
     control->epochs[1] = cluster_register(&control->cluster, 1, true);
@@ -153,7 +155,7 @@ static void a_node_serves_once_it_has_caught_up(void **state)
 }
 
 /* Beats that are no sign of life of the registration in force, or not for this node to hear. */
-static void wrong_beats_are_refused(void **state)
+TEST(wrong_beats_are_refused)
 {
     struct control *control = *state;
     struct node_heartbeat_request beat = control_beat(control, 1);
@@ -170,7 +172,7 @@ static void wrong_beats_are_refused(void **state)
 }
 
 /* A refused beat does not keep a node alive. */
-static void a_stale_incarnation_does_not_keep_the_next_alive(void **state)
+TEST(a_stale_incarnation_does_not_keep_the_next_alive)
 {
     struct control *control = *state;
     struct node_heartbeat_request old = control_beat(control, 1);
@@ -184,7 +186,7 @@ static void a_stale_incarnation_does_not_keep_the_next_alive(void **state)
 }
 
 /* It closed a connection, and nobody listens at its port: 300 ms, unless it is heard of. */
-static void a_refused_connection_fences_soon(void **state)
+TEST(a_refused_connection_fences_soon)
 {
     struct control *control = *state;
     control_live(control, 1000);
@@ -213,7 +215,7 @@ static void a_refused_connection_fences_soon(void **state)
 
 /* A new controller has heard of nobody and gives each a whole session; less to the one it took over
  * from: what its lease may still last when it handed the office on. */
-static void a_new_controller_gives_everybody_time(void **state)
+TEST(a_new_controller_gives_everybody_time)
 {
     struct control *control = *state;
     control_live(control, 5000);
@@ -237,7 +239,7 @@ static void a_new_controller_gives_everybody_time(void **state)
 }
 
 /* A controller that was deposed fences nobody. */
-static void a_deposed_controller_fences_nobody(void **state)
+TEST(a_deposed_controller_fences_nobody)
 {
     struct control *control = *state;
     control_live(control, 1000);
@@ -248,7 +250,7 @@ static void a_deposed_controller_fences_nobody(void **state)
 }
 
 /* A controller that was stopped for a while does not take its own deafness for others' silence. */
-static void a_paused_controller_forgives(void **state)
+TEST(a_paused_controller_forgives)
 {
     struct control *control = *state;
     control_live(control, 1000);
@@ -263,7 +265,7 @@ static void a_paused_controller_forgives(void **state)
 }
 
 /* A change of the nodes must not look like a pause because another node's session is long over. */
-static void a_fenced_node_does_not_delay_the_next_fence(void **state)
+TEST(a_fenced_node_does_not_delay_the_next_fence)
 {
     struct control *control = *state;
     control->silent[1] = true;
@@ -277,7 +279,7 @@ static void a_fenced_node_does_not_delay_the_next_fence(void **state)
 }
 
 /* A fence that the log refuses is proposed again. */
-static void a_refused_fence_is_proposed_again(void **state)
+TEST(a_refused_fence_is_proposed_again)
 {
     struct control *control = *state;
     control->silent[1] = true;
@@ -293,7 +295,7 @@ static void a_refused_fence_is_proposed_again(void **state)
 
 /* A node that is to stop hands its leaders on, and goes when all who live know; it is then fenced,
  * and its last beats do not bring it back. */
-static void a_shutdown_waits_until_the_others_know(void **state)
+TEST(a_shutdown_waits_until_the_others_know)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2", "2,1", "1"};
@@ -326,7 +328,7 @@ static void a_shutdown_waits_until_the_others_know(void **state)
 }
 
 /* Neither a fenced node nor a new controller keeps it from going. */
-static void a_shutdown_ends_under_the_next_controller(void **state)
+TEST(a_shutdown_ends_under_the_next_controller)
 {
     struct control *control = *state;
     control->silent[2] = true;
@@ -344,7 +346,7 @@ static void a_shutdown_ends_under_the_next_controller(void **state)
 }
 
 /* The only node of a cluster may go at once. */
-static void a_single_node_may_go(void **state)
+TEST(a_single_node_may_go)
 {
     struct control *control = *state;
     control->silent[1] = true;
@@ -358,7 +360,7 @@ static void a_single_node_may_go(void **state)
 }
 
 /* Images that differ at the same index are an error, said once. */
-static void a_diverged_image_is_said_once(void **state)
+TEST(a_diverged_image_is_said_once)
 {
     struct control *control = *state;
     control_live(control, 500);
@@ -383,7 +385,7 @@ static void a_diverged_image_is_said_once(void **state)
 
 /* A fence that is on its way may be committed after the node was heard again: that is answered as
  * fenced, so that no lease is given that the fence would meet. */
-static void a_node_about_to_be_fenced_gets_no_lease(void **state)
+TEST(a_node_about_to_be_fenced_gets_no_lease)
 {
     struct control *control = *state;
     control_live(control, 500);
@@ -406,7 +408,7 @@ static void a_node_about_to_be_fenced_gets_no_lease(void **state)
 }
 
 /* What a beat says is there to be shown, with nothing in it that could harm a terminal. */
-static void beats_are_shown(void **state)
+TEST(beats_are_shown)
 {
     struct control *control = *state;
     struct cluster_node_view view;
@@ -434,7 +436,7 @@ static int64_t echo(struct control *control, int32_t id, int64_t term, int64_t c
 
 /* A node whose log stands still gets no lease any more that could outlast the fence, should it get
  * on just before that. */
-static void standing_still_brings_no_new_lease(void **state)
+TEST(standing_still_brings_no_new_lease)
 {
     struct control *control = *state;
     struct cluster_fixture *cluster = &control->cluster;
@@ -454,7 +456,7 @@ static void standing_still_brings_no_new_lease(void **state)
 
 /* A majority of the voters, this node among them, has to have carried a clock back: the proof is as
  * old as the oldest of theirs. Others than voters, other terms and clocks to come prove nothing. */
-static void a_controller_is_proved_by_a_majority(void **state)
+TEST(a_controller_is_proved_by_a_majority)
 {
     struct control *control = *state;
     struct cluster_fixture *cluster = &control->cluster;
@@ -518,7 +520,7 @@ static enum error register_through(struct control *control, const struct catalog
 
 /* Two nodes with one id: the second is refused while the first lives; the same node started again
  * is not. */
-static void a_second_node_with_a_living_id_is_refused(void **state)
+TEST(a_second_node_with_a_living_id_is_refused)
 {
     struct control *control = *state;
     control_live(control, 500);
@@ -544,7 +546,7 @@ static void a_second_node_with_a_living_id_is_refused(void **state)
 }
 
 /* With any allocation refused the silent are fenced all the same, and the living serve. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct control *control = *state;
     bool fired = true;
@@ -562,39 +564,4 @@ static void every_refused_allocation_is_survived(void **state)
         assert_false(control_fenced(control, 2));
     }
     assert_false(fired);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(nodes_that_beat_are_not_fenced),
-        TEST(a_silent_node_is_fenced),
-        TEST(a_node_whose_log_stands_still_is_fenced),
-        TEST(a_node_that_is_busy_with_applying_is_not_fenced),
-        TEST(a_paused_controller_forgives_a_log_that_stood_still),
-        TEST(a_node_serves_once_it_has_caught_up),
-        TEST(wrong_beats_are_refused),
-        TEST(a_stale_incarnation_does_not_keep_the_next_alive),
-        TEST(a_refused_connection_fences_soon),
-        TEST(a_new_controller_gives_everybody_time),
-        TEST(a_deposed_controller_fences_nobody),
-        TEST(a_paused_controller_forgives),
-        TEST(a_fenced_node_does_not_delay_the_next_fence),
-
-        TEST(a_refused_fence_is_proposed_again),
-        TEST(a_shutdown_waits_until_the_others_know),
-        TEST(a_shutdown_ends_under_the_next_controller),
-        TEST(a_single_node_may_go),
-        TEST(a_diverged_image_is_said_once),
-
-        TEST(a_node_about_to_be_fenced_gets_no_lease),
-        TEST(beats_are_shown),
-        TEST(standing_still_brings_no_new_lease),
-        TEST(a_controller_is_proved_by_a_majority),
-        TEST(a_second_node_with_a_living_id_is_refused),
-        TEST(every_refused_allocation_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Looking around at the start and without a leader, and what is made of what is seen. */
 #include "replicate/core/sightings.h"
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,8 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 enum { PLACES = 3, PORT = 9000, ANSWER_MS = 5 };
 
@@ -128,11 +127,8 @@ static const struct quorum_ops quorum_ops = {.leader_id = world_leader, .watch =
 static void lead(struct world *world, int32_t leader_id)
 {
     world->leader_id = leader_id;
-    list_for_each(link, &world->watchers)
-    {
-        struct quorum_watcher *watcher = container_of(link, struct quorum_watcher, link);
+    list_each(struct quorum_watcher, watcher, &world->watchers, link)
         watcher->changed(watcher);
-    }
 }
 
 static void looked(void *context, enum error error, const struct failure *failure)
@@ -217,9 +213,8 @@ static bool seen_at(struct world *world, int32_t node_id, const char *host, uint
 }
 
 /* One round tells where everybody is, and then the node goes on. */
-static void the_first_look_finds_the_others(void **state)
+TEST(the_first_look_finds_the_others)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_start(world.sightings);
@@ -234,9 +229,8 @@ static void the_first_look_finds_the_others(void **state)
 }
 
 /* A node whose others do not answer starts all the same, a little later. */
-static void a_node_alone_is_not_held_up_for_long(void **state)
+TEST(a_node_alone_is_not_held_up_for_long)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     world.seats[1].error = ERROR_LEADER_NOT_AVAILABLE;
@@ -251,9 +245,8 @@ static void a_node_alone_is_not_held_up_for_long(void **state)
 }
 
 /* A list of this node alone asks nobody. */
-static void nobody_to_ask_is_answered_at_once(void **state)
+TEST(nobody_to_ask_is_answered_at_once)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_stop(world.sightings);
@@ -274,9 +267,8 @@ static void nobody_to_ask_is_answered_at_once(void **state)
 }
 
 /* Another process has this node's uuid: two of them must not vote, and the one that comes goes. */
-static void a_copy_of_a_running_node_is_refused(void **state)
+TEST(a_copy_of_a_running_node_is_refused)
 {
-    (void)state;
     struct world world;
     world_open(&world, -1);
     sightings_start(world.sightings);
@@ -301,9 +293,8 @@ static void start_beside_a_slow_twin(struct world *world)
     sightings_attend(world->sightings, &world->quorum);
 }
 
-static void a_copy_stops_when_the_original_answers_late(void **state)
+TEST(a_copy_stops_when_the_original_answers_late)
 {
-    (void)state;
     struct world world;
     start_beside_a_slow_twin(&world);
     run_for(&world, 3 * SIGHTINGS_INTERVAL_MS);
@@ -315,9 +306,8 @@ static void a_copy_stops_when_the_original_answers_late(void **state)
     world_close(&world);
 }
 
-static void a_node_that_has_known_a_leader_does_not_stop_for_its_copy(void **state)
+TEST(a_node_that_has_known_a_leader_does_not_stop_for_its_copy)
 {
-    (void)state;
     struct world world;
     start_beside_a_slow_twin(&world);
     world.seats[0].knows_leader = true;
@@ -329,9 +319,8 @@ static void a_node_that_has_known_a_leader_does_not_stop_for_its_copy(void **sta
     world_close(&world);
 }
 
-static void a_slow_node_of_another_cluster_is_asked_once_more(void **state)
+TEST(a_slow_node_of_another_cluster_is_asked_once_more)
 {
-    (void)state;
     for (int answers = 0; answers < 2; answers++) {
         struct world world;
         world_open(&world, -1);
@@ -351,9 +340,8 @@ static void a_slow_node_of_another_cluster_is_asked_once_more(void **state)
 }
 
 /* The list may reach this very process by a name it does not know. */
-static void meeting_oneself_is_no_copy(void **state)
+TEST(meeting_oneself_is_no_copy)
 {
-    (void)state;
     struct world world;
     world_open(&world, -1);
     world.seats[0].incarnation_id = id_of(50);
@@ -364,9 +352,8 @@ static void meeting_oneself_is_no_copy(void **state)
 }
 
 /* Everything on the list is of another cluster, and this node is not on it: a wrong list. */
-static void a_list_of_another_cluster_is_refused(void **state)
+TEST(a_list_of_another_cluster_is_refused)
 {
-    (void)state;
     struct world world;
     world_open(&world, -1);
     world.seats[0].error = ERROR_INCONSISTENT_CLUSTER_ID;
@@ -380,9 +367,8 @@ static void a_list_of_another_cluster_is_refused(void **state)
 }
 
 /* One wrong address among right ones, or one that cannot be asked, stops nobody. */
-static void one_foreign_address_harms_nobody(void **state)
+TEST(one_foreign_address_harms_nobody)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     world.seats[1].error = ERROR_INCONSISTENT_CLUSTER_ID;
@@ -404,9 +390,8 @@ static void one_foreign_address_harms_nobody(void **state)
 }
 
 /* Without a leader the list is asked again and again, with one nobody is. */
-static void it_looks_again_while_there_is_no_leader(void **state)
+TEST(it_looks_again_while_there_is_no_leader)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_attend(world.sightings, &world.quorum);
@@ -439,9 +424,8 @@ static void it_looks_again_while_there_is_no_leader(void **state)
 
 /* A supervisor starts a removed node again: it learns why it cannot, at once or when there is a
  * controller to ask. */
-static void a_removed_node_is_told(void **state)
+TEST(a_removed_node_is_told)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     world.seats[2].has_removed_us = true;
@@ -457,9 +441,8 @@ static void a_removed_node_is_told(void **state)
 }
 
 /* What a node says of itself counts where it may be true; the latest counts. */
-static void what_a_node_says_of_itself_is_noted(void **state)
+TEST(what_a_node_says_of_itself_is_noted)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_note(world.sightings, 2, slice_of("b:1"));
@@ -480,9 +463,8 @@ static void what_a_node_says_of_itself_is_noted(void **state)
 }
 
 /* Nobody knows which of the two is newer: both are tried, until the node has registered there. */
-static void a_sighting_and_the_registration_take_turns(void **state)
+TEST(a_sighting_and_the_registration_take_turns)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_note(world.sightings, 2, slice_of("b:1"));
@@ -501,9 +483,8 @@ static void a_sighting_and_the_registration_take_turns(void **state)
 }
 
 /* Raft dials all missing nodes in one round, and they are seen again between the rounds. */
-static void each_node_has_its_own_turns(void **state)
+TEST(each_node_has_its_own_turns)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     struct bootstrap_address registered = {.host = "a", .port = 1};
@@ -519,9 +500,8 @@ static void each_node_has_its_own_turns(void **state)
 }
 
 /* More nodes than there is room for: the one that was seen longest ago is forgotten. */
-static void the_oldest_sighting_makes_room(void **state)
+TEST(the_oldest_sighting_makes_room)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     for (int32_t id = 2; id < FOUNDING_MEMBERS_MAX + 3; id++)
@@ -533,37 +513,12 @@ static void the_oldest_sighting_makes_room(void **state)
 }
 
 /* The owner goes while calls are under way: nothing is told, nothing leaks (under ASan). */
-static void stopping_ends_what_is_asked(void **state)
+TEST(stopping_ends_what_is_asked)
 {
-    (void)state;
     struct world world;
     world_open(&world, 0);
     sightings_start(world.sightings);
     world_close(&world);
     assert_int_equal(world.told, 0);
     sightings_stop(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_look_finds_the_others),
-        cmocka_unit_test(a_node_alone_is_not_held_up_for_long),
-        cmocka_unit_test(nobody_to_ask_is_answered_at_once),
-        cmocka_unit_test(a_copy_of_a_running_node_is_refused),
-        cmocka_unit_test(a_copy_stops_when_the_original_answers_late),
-        cmocka_unit_test(a_node_that_has_known_a_leader_does_not_stop_for_its_copy),
-        cmocka_unit_test(a_slow_node_of_another_cluster_is_asked_once_more),
-        cmocka_unit_test(meeting_oneself_is_no_copy),
-        cmocka_unit_test(a_list_of_another_cluster_is_refused),
-        cmocka_unit_test(one_foreign_address_harms_nobody),
-        cmocka_unit_test(it_looks_again_while_there_is_no_leader),
-        cmocka_unit_test(a_removed_node_is_told),
-        cmocka_unit_test(what_a_node_says_of_itself_is_noted),
-        cmocka_unit_test(a_sighting_and_the_registration_take_turns),
-        cmocka_unit_test(each_node_has_its_own_turns),
-        cmocka_unit_test(the_oldest_sighting_makes_room),
-        cmocka_unit_test(stopping_ends_what_is_asked),
-    };
-    return cmocka_run_group_tests_name("sightings", tests, NULL, NULL);
 }

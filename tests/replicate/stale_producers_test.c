@@ -6,8 +6,7 @@
 #include "record/build.h"
 #include "replicate/replicas_fixture.h"
 #include "sim/settled.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 enum { IDEMPOTENT = 7, TRANSACTIONAL = 8 };
 
@@ -120,31 +119,33 @@ static void expect_no_stale_producer(struct replicas *c, struct history history)
     assert_false(log_oldest_transaction(log_of(c, 0), &producer));
 }
 
-static void both_logs_are_empty(void **state)
+FIXTURE(replicas_setup, replicas_teardown);
+
+TEST(both_logs_are_empty)
 {
     struct history history = {
         .is_unclean = true, .is_emptied = true, .leader_start = 4, .leader_end = 4};
     expect_no_stale_producer(*state, history);
 }
 
-static void a_restart_has_taken_the_epoch_of_an_empty_log(void **state)
+TEST(a_restart_has_taken_the_epoch_of_an_empty_log)
 {
     struct history history = {
         .is_unclean = true, .is_emptied = true, .restarts = 2, .leader_end = 6};
     expect_no_stale_producer(*state, history);
 }
 
-static void the_leader_starts_at_the_end_of_an_uncommitted_tail(void **state)
+TEST(the_leader_starts_at_the_end_of_an_uncommitted_tail)
 {
     expect_no_stale_producer(*state, (struct history){.leader_start = 4, .leader_end = 6});
 }
 
-static void the_leader_starts_inside_an_uncommitted_tail(void **state)
+TEST(the_leader_starts_inside_an_uncommitted_tail)
 {
     expect_no_stale_producer(*state, (struct history){.leader_start = 3, .leader_end = 6});
 }
 
-static void an_empty_log_keeps_its_producers_over_a_clean_election(void **state)
+TEST(an_empty_log_keeps_its_producers_over_a_clean_election)
 {
     struct replicas *c = *state;
     struct log_producer producer;
@@ -162,7 +163,7 @@ static void an_empty_log_keeps_its_producers_over_a_clean_election(void **state)
 }
 
 /* The leader has counted the follower's end before the follower empties its log. */
-static void a_crash_at_any_step_keeps_the_end(void **state)
+TEST(a_crash_at_any_step_keeps_the_end)
 {
     bool has_failed = true;
     for (long countdown = 0; has_failed; countdown++) {
@@ -233,7 +234,7 @@ static void expect_all_stable(struct replicas *c, int32_t node)
                      log_view_end(log, LOG_VIEW_ALL) - log_view_start(log, LOG_VIEW_ALL));
 }
 
-static void a_seal_ends_a_transaction_without_records(void **state)
+TEST(a_seal_ends_a_transaction_without_records)
 {
     struct replicas *c = *state;
     struct log_producer producer;
@@ -251,7 +252,7 @@ static void a_seal_ends_a_transaction_without_records(void **state)
     expect_all_stable(c, 0);
 }
 
-static void a_replica_that_missed_the_seal_ends_it_when_its_start_moves(void **state)
+TEST(a_replica_that_missed_the_seal_ends_it_when_its_start_moves)
 {
     struct replicas *c = *state;
     begin_behind(c, 3);
@@ -267,7 +268,7 @@ static void a_replica_that_missed_the_seal_ends_it_when_its_start_moves(void **s
 }
 
 /* As after an adoption, whose source never had the transaction. */
-static void a_closed_copy_ends_a_transaction_with_its_last_record(void **state)
+TEST(a_closed_copy_ends_a_transaction_with_its_last_record)
 {
     struct replicas *c = *state;
     begin_behind(c, 2);
@@ -281,7 +282,7 @@ static void a_closed_copy_ends_a_transaction_with_its_last_record(void **state)
 }
 
 /* The leader knows it too, and its marker must hide the record that is left. */
-static void a_seal_keeps_a_transaction_with_a_record(void **state)
+TEST(a_seal_keeps_a_transaction_with_a_record)
 {
     struct replicas *c = *state;
     begin_behind(c, 2);
@@ -298,7 +299,7 @@ static void marked(struct partition_marker *marker)
 }
 
 /* An ordinary partition needs no such rule: a leader also writes a marker that ends nothing. */
-static void a_coordinator_ends_a_transaction_that_the_leader_never_saw(void **state)
+TEST(a_coordinator_ends_a_transaction_that_the_leader_never_saw)
 {
     struct replicas *c = *state;
     struct partition_marker marker = {.producer_id = TRANSACTIONAL, .done = marked};
@@ -310,24 +311,4 @@ static void a_coordinator_ends_a_transaction_that_the_leader_never_saw(void **st
 
     assert_false(is_open(c, 0));
     assert_int_equal(log_stable_offset(log_of(c, 0)), SEALED_OFFSET + 1);
-}
-
-#define STALE_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        STALE_TEST(both_logs_are_empty),
-        STALE_TEST(a_restart_has_taken_the_epoch_of_an_empty_log),
-        STALE_TEST(the_leader_starts_at_the_end_of_an_uncommitted_tail),
-        STALE_TEST(the_leader_starts_inside_an_uncommitted_tail),
-        STALE_TEST(an_empty_log_keeps_its_producers_over_a_clean_election),
-        STALE_TEST(a_crash_at_any_step_keeps_the_end),
-        STALE_TEST(a_seal_ends_a_transaction_without_records),
-        STALE_TEST(a_replica_that_missed_the_seal_ends_it_when_its_start_moves),
-        STALE_TEST(a_closed_copy_ends_a_transaction_with_its_last_record),
-        STALE_TEST(a_seal_keeps_a_transaction_with_a_record),
-        STALE_TEST(a_coordinator_ends_a_transaction_that_the_leader_never_saw),
-    };
-    return cmocka_run_group_tests_name("stale_producers", tests, NULL, NULL);
 }

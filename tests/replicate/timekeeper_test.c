@@ -2,8 +2,7 @@
 /* Which nodes node 0 asks for their clocks. In its catalog, node 2 is fenced. */
 #include "replicate/core/timekeeper.h"
 #include "replicate/heartbeat_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* A cut-off node forgets after this time that another one has named a controller. */
 enum { WITNESS_MS = 5000, LOOKS = 20 };
@@ -47,28 +46,18 @@ static int spans_with_questions(struct fixture *f)
     return spans;
 }
 
-static void a_fenced_node_that_has_not_answered_is_left_alone(void **state)
+FIXTURE(heartbeat_fixture_setup, heartbeat_fixture_teardown);
+
+TEST(a_fenced_node_that_has_not_answered_is_left_alone)
 {
     struct fixture *f = *state;
     f->cluster.nodes[2].reach = CLUSTER_REFUSED;
     assert_int_equal(spans_with_questions(f), 0);
 }
 
-static void a_cut_off_node_keeps_asking_a_fenced_node_that_answers(void **state)
+TEST(a_cut_off_node_keeps_asking_a_fenced_node_that_answers)
 {
     struct fixture *f = *state;
     f->cluster.nodes[1].reach = CLUSTER_SILENT;
     assert_int_equal(spans_with_questions(f), LOOKS);
-}
-
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, heartbeat_fixture_setup, heartbeat_fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_fenced_node_that_has_not_answered_is_left_alone),
-        TEST(a_cut_off_node_keeps_asking_a_fenced_node_that_answers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

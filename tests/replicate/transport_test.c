@@ -7,9 +7,9 @@
 #include "replicate/engine/carrier.h"
 #include "replicate/engine/engine.h"
 #include "replicate/engine/sender.h"
+#include "tests/test.h"
 #include "tests/transport/peer_fixture.h"
 
-#include <cmocka.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -247,9 +247,8 @@ static int64_t commit_some(struct cluster *cluster, int count)
 }
 
 /* Three nodes find each other by name, elect, and apply the same. */
-static void three_nodes_elect_and_replicate(void **state)
+TEST(three_nodes_elect_and_replicate)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     wait_equal(cluster, commit_some(cluster, 50));
     uint64_t hash = catalog_hash(cluster->members[0].catalog);
@@ -259,9 +258,8 @@ static void three_nodes_elect_and_replicate(void **state)
 }
 
 /* The leader goes, the others elect another; it comes back and catches up. */
-static void a_leader_that_went_is_replaced_and_catches_up(void **state)
+TEST(a_leader_that_went_is_replaced_and_catches_up)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     wait_equal(cluster, commit_some(cluster, 3));
     int first = wait_leader(cluster);
@@ -275,9 +273,8 @@ static void a_leader_that_went_is_replaced_and_catches_up(void **state)
 }
 
 /* Reliability 68. A member sends the messages of a leader and of a candidate of a past term. */
-static void messages_of_an_old_term_change_nothing(void **state)
+TEST(messages_of_an_old_term_change_nothing)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     int first = wait_leader(cluster);
     int64_t old_index = commit_some(cluster, 3);
@@ -330,9 +327,8 @@ static void refreshed(struct engine_change *change)
 
 /* Its log is the leader's and its image is not, as after a fault of memory: it takes the leader's,
  * and goes on from there. */
-static void a_member_whose_image_differs_takes_the_leaders(void **state)
+TEST(a_member_whose_image_differs_takes_the_leaders)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     wait_equal(cluster, commit_some(cluster, 20));
     struct member *leader = &cluster->members[wait_leader(cluster)];
@@ -361,9 +357,8 @@ static void a_member_whose_image_differs_takes_the_leaders(void **state)
 }
 
 /* A node with another token is left alone: the two others are a quorum. */
-static void a_node_without_the_token_takes_no_part(void **state)
+TEST(a_node_without_the_token_takes_no_part)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     member_down(cluster, 2);
     cluster->members[2].answerer.token.bytes[0]++;
@@ -377,9 +372,8 @@ static void a_node_without_the_token_takes_no_part(void **state)
 }
 
 /* Closed while connections are being made to what never answers. */
-static void closing_in_the_middle_of_connecting_leaves_nothing(void **state)
+TEST(closing_in_the_middle_of_connecting_leaves_nothing)
 {
-    (void)state;
     struct cluster *cluster = cluster_start();
     commit_one(cluster);
     member_down(cluster, 1);
@@ -439,9 +433,8 @@ static int wait_accepted(uv_loop_t *loop, struct answerer *answerer)
 }
 
 /* A system takes the first write to a connection whose other end has gone, and loses it. */
-static void messages_to_a_node_that_was_restarted_arrive_in_order(void **state)
+TEST(messages_to_a_node_that_was_restarted_arrive_in_order)
 {
-    (void)state;
     struct answerer answerer;
     struct asker asker;
     uv_loop_t loop;
@@ -502,9 +495,8 @@ static void address_free(struct sender *sender)
 }
 
 /* Raft names a member that has moved by its first address and by its present one, in any order. */
-static void only_a_new_address_ends_a_connection(void **state)
+TEST(only_a_new_address_ends_a_connection)
 {
-    (void)state;
     static const struct {
         const char *address;
         bool is_new;
@@ -534,19 +526,4 @@ static void only_a_new_address_ends_a_connection(void **state)
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     close(other_end);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(three_nodes_elect_and_replicate),
-        cmocka_unit_test(a_leader_that_went_is_replaced_and_catches_up),
-        cmocka_unit_test(messages_of_an_old_term_change_nothing),
-        cmocka_unit_test(a_member_whose_image_differs_takes_the_leaders),
-        cmocka_unit_test(a_node_without_the_token_takes_no_part),
-        cmocka_unit_test(closing_in_the_middle_of_connecting_leaves_nothing),
-        cmocka_unit_test(messages_to_a_node_that_was_restarted_arrive_in_order),
-        cmocka_unit_test(only_a_new_address_ends_a_connection),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

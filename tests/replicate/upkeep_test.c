@@ -5,8 +5,8 @@
 #include "catalog/unclean.h"
 #include "replicate/controller_fixture.h"
 #include "replicate/core/balance.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,6 +30,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static uint32_t replicas_of(struct control *control, int32_t id)
 {
     struct balance_share share;
@@ -38,7 +40,7 @@ static uint32_t replicas_of(struct control *control, int32_t id)
 }
 
 /* A registered node becomes a member, follows, and votes when it serves; each step is told. */
-static void members_follow_the_registered_nodes(void **state)
+TEST(members_follow_the_registered_nodes)
 {
     struct control *control = *state;
     (void)cluster_register(&control->cluster, 4, true);
@@ -54,7 +56,7 @@ static void members_follow_the_registered_nodes(void **state)
 }
 
 /* A change that fails is tried again, not in a loop. */
-static void a_failed_change_is_tried_again(void **state)
+TEST(a_failed_change_is_tried_again)
 {
     struct control *control = *state;
     control->cluster.change_error = ERROR_NETWORK;
@@ -67,7 +69,7 @@ static void a_failed_change_is_tried_again(void **state)
 }
 
 /* A voter away for longer than topicfs.voter.replace.ms gives its vote to a standby. */
-static void a_silent_voter_is_replaced_in_time(void **state)
+TEST(a_silent_voter_is_replaced_in_time)
 {
     struct control *control = *state;
     control_set(control, "topicfs.voter.replace.ms", "10000");
@@ -88,7 +90,7 @@ static void a_silent_voter_is_replaced_in_time(void **state)
 }
 
 /* The consumer offsets follow the number of nodes. */
-static void internal_topics_follow_the_nodes(void **state)
+TEST(internal_topics_follow_the_nodes)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0", "0", "0"};
@@ -106,7 +108,7 @@ static void internal_topics_follow_the_nodes(void **state)
 }
 
 /* Switched on while nothing else happens, balancing begins. */
-static void balancing_begins_when_it_is_switched_on(void **state)
+TEST(balancing_begins_when_it_is_switched_on)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0", "0", "0", "0", "0", "0"};
@@ -129,7 +131,7 @@ static void balancing_begins_when_it_is_switched_on(void **state)
 }
 
 /* A draining node is emptied, which is told once. */
-static void a_drained_node_is_told_of(void **state)
+TEST(a_drained_node_is_told_of)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0,1", "1,2", "2,0"};
@@ -144,7 +146,7 @@ static void a_drained_node_is_told_of(void **state)
 }
 
 /* No other node can take the replicas: that is told once, too. */
-static void a_stuck_drain_is_told_of(void **state)
+TEST(a_stuck_drain_is_told_of)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0,1,2"};
@@ -159,7 +161,7 @@ static void a_stuck_drain_is_told_of(void **state)
 
 /* A node that lost its disk joins as another at the same address: the old one's replicas go to it,
  * it takes the vote, and the old one is unregistered. */
-static void a_replaced_node_disappears(void **state)
+TEST(a_replaced_node_disappears)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0,1,2", "1,2,0", "2,0,1"};
@@ -185,7 +187,7 @@ static void a_replaced_node_disappears(void **state)
 }
 
 /* A node that was away leads again what it is preferred for, when it has caught up with all. */
-static void a_node_that_came_back_leads_again(void **state)
+TEST(a_node_that_came_back_leads_again)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2", "2,0", "0,1"};
@@ -209,7 +211,7 @@ static void a_node_that_came_back_leads_again(void **state)
 }
 
 /* Switched off, leaders stay where they went. */
-static void leaders_stay_when_told_so(void **state)
+TEST(leaders_stay_when_told_so)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2"};
@@ -227,7 +229,7 @@ static void leaders_stay_when_told_so(void **state)
 }
 
 /* It agreed to found and has not come since: it keeps its id, its vote and the way back. */
-static void a_founder_that_does_not_come_is_registered(void **state)
+TEST(a_founder_that_does_not_come_is_registered)
 {
     struct control *control = *state;
     control->founding.members[0] =
@@ -251,7 +253,7 @@ static void a_founder_that_does_not_come_is_registered(void **state)
 }
 
 /* An idle cluster proposes nothing. */
-static void an_idle_cluster_is_left_alone(void **state)
+TEST(an_idle_cluster_is_left_alone)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0,1,2", "1,2,0", "2,0,1"};
@@ -264,7 +266,7 @@ static void an_idle_cluster_is_left_alone(void **state)
 }
 
 /* A refused allocation delays what is to be done, and no more. */
-static void every_refused_allocation_is_survived(void **state)
+TEST(every_refused_allocation_is_survived)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"0", "0"};
@@ -314,7 +316,7 @@ static void unclean_set(struct control *control, enum catalog_resource resource,
 }
 
 /* Node 0 has the key in its file, and node 2 as a dynamic setting. Node 1 is down. */
-static void the_nodes_setting_allows_an_unclean_election(void **state)
+TEST(the_nodes_setting_allows_an_unclean_election)
 {
     struct control *control = *state;
     static const char *const replicas[] = {"1,2"};
@@ -355,7 +357,7 @@ static uint32_t moving_count(struct control *control, int32_t partitions)
 }
 
 /* All of this happens between two upkeeps. */
-static void a_move_that_ends_starts_the_next(void **state)
+TEST(a_move_that_ends_starts_the_next)
 {
     enum { COUNT = 100, MOVES_MAX = 16 };
     struct control *control = *state;
@@ -377,28 +379,4 @@ static void a_move_that_ends_starts_the_next(void **state)
     control_live(control, 50);
     assert_int_equal(moving_count(control, COUNT), 0);
     assert_int_equal(replicas_of(control, 2), COUNT - 5 * MOVES_MAX);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(members_follow_the_registered_nodes),
-        TEST(a_failed_change_is_tried_again),
-        TEST(a_silent_voter_is_replaced_in_time),
-        TEST(internal_topics_follow_the_nodes),
-        TEST(balancing_begins_when_it_is_switched_on),
-        TEST(a_drained_node_is_told_of),
-        TEST(a_stuck_drain_is_told_of),
-        TEST(a_replaced_node_disappears),
-        TEST(a_node_that_came_back_leads_again),
-        TEST(leaders_stay_when_told_so),
-        TEST(a_founder_that_does_not_come_is_registered),
-        TEST(the_nodes_setting_allows_an_unclean_election),
-        TEST(an_idle_cluster_is_left_alone),
-        TEST(every_refused_allocation_is_survived),
-        TEST(a_move_that_ends_starts_the_next),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,8 +8,8 @@
 #include "replicate/engine/raft_snapshot.h"
 #include "replicate/engine/state.h"
 #include "sim/sweep.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum {
@@ -154,6 +154,8 @@ static int teardown(void **state)
     return 0;
 }
 
+FIXTURE(setup, teardown);
+
 static enum error take_over(struct fixture *fixture)
 {
     fixture->failure = (struct failure){.code = ERROR_NONE};
@@ -202,7 +204,7 @@ static void expect(struct fixture *fixture, uint64_t first, uint64_t last)
     check_entries(fixture->storage, &fixture->files, first, last);
 }
 
-static void a_killed_node_is_taken_over(void **state)
+TEST(a_killed_node_is_taken_over)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -214,7 +216,7 @@ static void a_killed_node_is_taken_over(void **state)
     expect(fixture, 1, 60);
 }
 
-static void a_snapshot_in_the_middle_of_the_log_is_taken_over(void **state)
+TEST(a_snapshot_in_the_middle_of_the_log_is_taken_over)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -228,7 +230,7 @@ static void a_snapshot_in_the_middle_of_the_log_is_taken_over(void **state)
 }
 
 /* libraft 0.22.1 reads on behind the end of such a file. */
-static void a_segment_with_eight_bytes_left_is_taken_over(void **state)
+TEST(a_segment_with_eight_bytes_left_is_taken_over)
 {
     struct fixture *fixture = *state;
     segment_write(fixture->storage, "open-1", 1, 20, 5, 0, 8);
@@ -236,7 +238,7 @@ static void a_segment_with_eight_bytes_left_is_taken_over(void **state)
 }
 
 /* It could not be closed, and what came after it has passed the snapshot since. */
-static void a_segment_left_over_is_not_read_again(void **state)
+TEST(a_segment_left_over_is_not_read_again)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -246,7 +248,7 @@ static void a_segment_left_over_is_not_read_again(void **state)
     expect(fixture, 51, 60);
 }
 
-static void a_segment_left_over_beside_those_of_a_crash_is_not_read_again(void **state)
+TEST(a_segment_left_over_beside_those_of_a_crash_is_not_read_again)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -258,7 +260,7 @@ static void a_segment_left_over_beside_those_of_a_crash_is_not_read_again(void *
     expect(fixture, 51, 70);
 }
 
-static void a_segment_left_over_fills_its_gap(void **state)
+TEST(a_segment_left_over_fills_its_gap)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -269,7 +271,7 @@ static void a_segment_left_over_fills_its_gap(void **state)
 }
 
 /* The clock went back by a second: the numbers of the files still say that they come last. */
-static void a_clock_that_went_back_loses_nothing(void **state)
+TEST(a_clock_that_went_back_loses_nothing)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -281,7 +283,7 @@ static void a_clock_that_went_back_loses_nothing(void **state)
 }
 
 /* Refused by name, and nothing has changed. */
-static void what_is_damaged_or_missing_is_refused(void **state)
+TEST(what_is_damaged_or_missing_is_refused)
 {
     struct fixture *fixture = *state;
     struct storage *storage = fixture->storage;
@@ -306,7 +308,7 @@ static void what_is_damaged_or_missing_is_refused(void **state)
     assert_non_null(strstr(fixture->failure.where, "entries 1 to 10 are missing"));
 }
 
-static void a_write_that_was_cut_off_is_left_out(void **state)
+TEST(a_write_that_was_cut_off_is_left_out)
 {
     struct fixture *fixture = *state;
     size_t size = segment_write(fixture->storage, "open-1", 1, 60, 5, 0, OPEN_BYTES);
@@ -357,37 +359,16 @@ static void check(struct storage *storage, void *context, enum error got)
     raft_files_close(&files);
 }
 
-static void a_take_over_that_fails_is_done_again(void **state)
+TEST_WITH(a_take_over_that_fails_is_done_again, NULL, NULL)
 {
-    (void)state;
     /* Old files that cannot be removed are in nobody's way. */
     struct sweep sweep = {prepare, open_and_close, check, NULL, .seed = 1, .may_succeed = true};
     assert_true(sweep_faults(&sweep) > 40);
     assert_true(sweep_memory(&sweep) > 20);
 }
 
-static void a_power_cut_during_a_take_over_loses_nothing(void **state)
+TEST_WITH(a_power_cut_during_a_take_over_loses_nothing, NULL, NULL)
 {
-    (void)state;
     struct sweep sweep = {prepare, open_and_close, check, NULL, .seed = 1, .may_succeed = true};
     assert_true(sweep_crashes(&sweep, 20) > 20);
-}
-
-int main(void)
-{
-#define ON_DISK(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        ON_DISK(a_killed_node_is_taken_over),
-        ON_DISK(a_snapshot_in_the_middle_of_the_log_is_taken_over),
-        ON_DISK(a_segment_with_eight_bytes_left_is_taken_over),
-        ON_DISK(a_segment_left_over_is_not_read_again),
-        ON_DISK(a_segment_left_over_beside_those_of_a_crash_is_not_read_again),
-        ON_DISK(a_segment_left_over_fills_its_gap),
-        ON_DISK(a_clock_that_went_back_loses_nothing),
-        ON_DISK(what_is_damaged_or_missing_is_refused),
-        ON_DISK(a_write_that_was_cut_off_is_left_out),
-        cmocka_unit_test(a_take_over_that_fails_is_done_again),
-        cmocka_unit_test(a_power_cut_during_a_take_over_loses_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "catalog/lost_nodes.h"
 #include "catalog/roles.h"
 #include "replicate/cluster_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -38,6 +38,8 @@ static int teardown(void **state)
     test_free(f);
     return 0;
 }
+
+FIXTURE(setup, teardown);
 
 static int64_t away_ms(void *context, int32_t node_id)
 {
@@ -147,7 +149,7 @@ static void make_only_brokers(struct fixture *f, int32_t first, int32_t last)
 }
 
 /* Node 1 is the first controller, nodes 2 to 6 are brokers, and controllers 7 and 8 come later. */
-static void brokers_vote_only_while_controllers_are_too_few(void **state)
+TEST(brokers_vote_only_while_controllers_are_too_few)
 {
     struct fixture *f = *state;
     make_only_brokers(f, 2, 6);
@@ -166,7 +168,7 @@ static void brokers_vote_only_while_controllers_are_too_few(void **state)
 
 /* A cluster of one is content; the second follows and does not vote; the third makes three voters.
  */
-static void voters_grow_with_the_nodes(void **state)
+TEST(voters_grow_with_the_nodes)
 {
     struct fixture *f = *state;
     static const uint32_t votes[] = {0, 1, 1, 3, 3, 5, 5, 5};
@@ -180,7 +182,7 @@ static void voters_grow_with_the_nodes(void **state)
 }
 
 /* A new node is added with its address, follows at once, votes when it serves. */
-static void a_newcomer_goes_step_by_step(void **state)
+TEST(a_newcomer_goes_step_by_step)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 2);
@@ -200,7 +202,7 @@ static void a_newcomer_goes_step_by_step(void **state)
 }
 
 /* Founders vote before they have registered: nobody takes that from them while they come up. */
-static void founders_keep_their_votes(void **state)
+TEST(founders_keep_their_votes)
 {
     struct fixture *f = *state;
     members(f, "1v 2v 3v 4v 5v");
@@ -214,7 +216,7 @@ static void founders_keep_their_votes(void **state)
 }
 
 /* One that never comes up is removed at last; one that was unregistered at once. */
-static void an_unregistered_member_is_removed(void **state)
+TEST(an_unregistered_member_is_removed)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 2);
@@ -228,7 +230,7 @@ static void an_unregistered_member_is_removed(void **state)
 }
 
 /* The leader does not remove itself: the next one does. */
-static void a_leader_that_is_unregistered_hands_on(void **state)
+TEST(a_leader_that_is_unregistered_hands_on)
 {
     struct fixture *f = *state;
     add_nodes(f, 2, 3);
@@ -242,7 +244,7 @@ static void a_leader_that_is_unregistered_hands_on(void **state)
 }
 
 /* A voter away for long gives its vote to a standby, its own first; back, it stays a standby. */
-static void a_silent_voter_is_replaced(void **state)
+TEST(a_silent_voter_is_replaced)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 4);
@@ -258,7 +260,7 @@ static void a_silent_voter_is_replaced(void **state)
 }
 
 /* With nobody to take it over, a silent voter keeps its vote. */
-static void a_silent_voter_without_a_substitute_stays(void **state)
+TEST(a_silent_voter_without_a_substitute_stays)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 4);
@@ -272,7 +274,7 @@ static void a_silent_voter_without_a_substitute_stays(void **state)
 }
 
 /* A draining voter is replaced, the leader after it has handed on. */
-static void a_draining_voter_is_replaced(void **state)
+TEST(a_draining_voter_is_replaced)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 4);
@@ -288,7 +290,7 @@ static void a_draining_voter_is_replaced(void **state)
     assert_int_equal(f->members[0].role, QUORUM_STANDBY);
 }
 
-static void of_two_voters_the_one_that_stays_leads(void **state)
+TEST(of_two_voters_the_one_that_stays_leads)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 2);
@@ -302,7 +304,7 @@ static void of_two_voters_the_one_that_stays_leads(void **state)
 }
 
 /* With another voter away the rest might be no majority, and the change never committed. */
-static void a_draining_voter_stays_while_another_is_away(void **state)
+TEST(a_draining_voter_stays_while_another_is_away)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 4);
@@ -319,7 +321,7 @@ static void a_draining_voter_stays_while_another_is_away(void **state)
 /* The fourth of four votes would count before its node knows of it: with one of three away, the two
  * others were no majority, and a power cut the end. The one away comes back or is replaced first.
  */
-static void nobody_gets_a_vote_while_the_living_would_be_no_majority(void **state)
+TEST(nobody_gets_a_vote_while_the_living_would_be_no_majority)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 5);
@@ -338,7 +340,7 @@ static void nobody_gets_a_vote_while_the_living_would_be_no_majority(void **stat
 
 /* A node whose disk was lost came back as another, at its address: the old one leaves before the
  * new one comes, since no two members may have one address. */
-static void a_superseded_member_leaves_first(void **state)
+TEST(a_superseded_member_leaves_first)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 3);
@@ -362,7 +364,7 @@ static void a_superseded_member_leaves_first(void **state)
 }
 
 /* Nodes that trade addresses are not taken for dead ones. */
-static void a_traded_address_supersedes_nobody(void **state)
+TEST(a_traded_address_supersedes_nobody)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 3);
@@ -373,7 +375,7 @@ static void a_traded_address_supersedes_nobody(void **state)
 }
 
 /* More voters than the nodes left call for: away ones first, never the leader. */
-static void surplus_voters_lose_their_vote(void **state)
+TEST(surplus_voters_lose_their_vote)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 4);
@@ -389,7 +391,7 @@ static void surplus_voters_lose_their_vote(void **state)
 }
 
 /* Two founders both vote: with one voter fewer the wrong loss would be the end. */
-static void two_voters_stay_two(void **state)
+TEST(two_voters_stay_two)
 {
     struct fixture *f = *state;
     add_nodes(f, 1, 2);
@@ -398,7 +400,7 @@ static void two_voters_stay_two(void **state)
 }
 
 /* Votes are spread over racks. */
-static void voters_stand_in_different_racks(void **state)
+TEST(voters_stand_in_different_racks)
 {
     struct fixture *f = *state;
     static const char *const racks[] = {"a", "a", "a", "b", "b"};
@@ -439,7 +441,7 @@ static const char *settled_racks(struct fixture *f)
 }
 
 /* The new vote comes before the old one goes, and the controller keeps its own. */
-static void votes_follow_a_cluster_into_new_racks(void **state)
+TEST(votes_follow_a_cluster_into_new_racks)
 {
     struct fixture *f = *state;
     f->self = 3;
@@ -454,7 +456,7 @@ static void votes_follow_a_cluster_into_new_racks(void **state)
     assert_string_equal(settled_racks(f), "aabbc");
 }
 
-static void three_vote_where_five_would_depend_on_one_rack(void **state)
+TEST(three_vote_where_five_would_depend_on_one_rack)
 {
     struct fixture *f = *state;
     add_in_racks(f, "aaabc");
@@ -465,7 +467,7 @@ static void three_vote_where_five_would_depend_on_one_rack(void **state)
 }
 
 /* Four voters are left, and a rack has two of them. */
-static void a_draining_node_makes_no_room_for_five_votes(void **state)
+TEST(a_draining_node_makes_no_room_for_five_votes)
 {
     struct fixture *f = *state;
     add_in_racks(f, "aaabc");
@@ -474,7 +476,7 @@ static void a_draining_node_makes_no_room_for_five_votes(void **state)
     assert_string_equal(settled_racks(f), "abc");
 }
 
-static void no_vote_moves_for_racks_while_a_voter_is_down(void **state)
+TEST(no_vote_moves_for_racks_while_a_voter_is_down)
 {
     struct fixture *f = *state;
     add_in_racks(f, "aabc");
@@ -482,34 +484,4 @@ static void no_vote_moves_for_racks_while_a_voter_is_down(void **state)
     assert_string_equal(planned(f), "voter 4");
     fence(f, 3, 1000);
     assert_string_equal(planned(f), "");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(voters_grow_with_the_nodes),
-        TEST(a_newcomer_goes_step_by_step),
-        TEST(founders_keep_their_votes),
-        TEST(an_unregistered_member_is_removed),
-        TEST(a_leader_that_is_unregistered_hands_on),
-        TEST(a_silent_voter_is_replaced),
-        TEST(a_silent_voter_without_a_substitute_stays),
-        TEST(a_draining_voter_is_replaced),
-        TEST(of_two_voters_the_one_that_stays_leads),
-        TEST(a_draining_voter_stays_while_another_is_away),
-        TEST(nobody_gets_a_vote_while_the_living_would_be_no_majority),
-        TEST(a_superseded_member_leaves_first),
-        TEST(a_traded_address_supersedes_nobody),
-        TEST(surplus_voters_lose_their_vote),
-        TEST(two_voters_stay_two),
-        TEST(votes_follow_a_cluster_into_new_racks),
-        TEST(three_vote_where_five_would_depend_on_one_rack),
-        TEST(a_draining_node_makes_no_room_for_five_votes),
-        TEST(no_vote_moves_for_racks_while_a_voter_is_down),
-        TEST(voters_stand_in_different_racks),
-        TEST(brokers_vote_only_while_controllers_are_too_few),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

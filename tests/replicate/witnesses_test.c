@@ -2,8 +2,7 @@
 /* The lease of node 0 after one of its connections has ended. */
 #include "replicate/core/witnesses.h"
 #include "replicate/heartbeat_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void serve_under(struct fixture *f, int32_t controller_id)
 {
@@ -46,7 +45,9 @@ static int teardown(void **state)
     return heartbeat_fixture_teardown(state);
 }
 
-static void a_node_that_alone_loses_the_controller_gives_its_lease_up(void **state)
+FIXTURE(heartbeat_fixture_setup, teardown);
+
+TEST(a_node_that_alone_loses_the_controller_gives_its_lease_up)
 {
     struct fixture *f = *state;
     serve_under(f, 1);
@@ -59,7 +60,7 @@ static void a_node_that_alone_loses_the_controller_gives_its_lease_up(void **sta
     assert_false(heartbeat_standing(f->heartbeat).misses_controller);
 }
 
-static void the_lease_stays_while_the_controller_answers(void **state)
+TEST(the_lease_stays_while_the_controller_answers)
 {
     struct fixture *f = *state;
     serve_under(f, 1);
@@ -68,7 +69,7 @@ static void the_lease_stays_while_the_controller_answers(void **state)
     expect_no_lapse(f, SESSION_MS);
 }
 
-static void the_lease_stays_while_most_voters_miss_the_controller(void **state)
+TEST(the_lease_stays_while_most_voters_miss_the_controller)
 {
     struct fixture *f = *state;
     serve_under(f, 1);
@@ -79,7 +80,7 @@ static void the_lease_stays_while_most_voters_miss_the_controller(void **state)
     expect_early_end(f);
 }
 
-static void a_controller_needs_most_voters(void **state)
+TEST(a_controller_needs_most_voters)
 {
     struct fixture *f = *state;
     serve_under(f, 0);
@@ -98,7 +99,7 @@ static void win_election(struct fixture *f)
     f->cluster.barrier = false;
 }
 
-static void a_winner_that_is_cut_off_gives_its_old_lease_up(void **state)
+TEST(a_winner_that_is_cut_off_gives_its_old_lease_up)
 {
     struct fixture *f = *state;
     win_election(f);
@@ -107,7 +108,7 @@ static void a_winner_that_is_cut_off_gives_its_old_lease_up(void **state)
     expect_early_end(f);
 }
 
-static void a_winner_cannot_end_the_doubt_with_its_own_answer(void **state)
+TEST(a_winner_cannot_end_the_doubt_with_its_own_answer)
 {
     struct fixture *f = *state;
     win_election(f);
@@ -117,7 +118,7 @@ static void a_winner_cannot_end_the_doubt_with_its_own_answer(void **state)
     expect_early_end(f);
 }
 
-static void a_winner_that_most_voters_follow_keeps_its_lease(void **state)
+TEST(a_winner_that_most_voters_follow_keeps_its_lease)
 {
     struct fixture *f = *state;
     win_election(f);
@@ -126,29 +127,11 @@ static void a_winner_that_most_voters_follow_keeps_its_lease(void **state)
     expect_no_lapse(f, (int64_t)WITNESS_SESSIONS * SESSION_MS + LEASE_MS);
 }
 
-static void a_voter_that_is_cut_off_in_an_election_gives_its_lease_up(void **state)
+TEST(a_voter_that_is_cut_off_in_an_election_gives_its_lease_up)
 {
     struct fixture *f = *state;
     serve_under(f, 1);
     cluster_elect(&f->cluster, -1);
     lose(f, 2);
     expect_early_end(f);
-}
-
-#define WITNESSES_TEST(name)                                                                       \
-    cmocka_unit_test_setup_teardown(name, heartbeat_fixture_setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITNESSES_TEST(a_node_that_alone_loses_the_controller_gives_its_lease_up),
-        WITNESSES_TEST(the_lease_stays_while_the_controller_answers),
-        WITNESSES_TEST(the_lease_stays_while_most_voters_miss_the_controller),
-        WITNESSES_TEST(a_controller_needs_most_voters),
-        WITNESSES_TEST(a_winner_that_is_cut_off_gives_its_old_lease_up),
-        WITNESSES_TEST(a_winner_cannot_end_the_doubt_with_its_own_answer),
-        WITNESSES_TEST(a_winner_that_most_voters_follow_keeps_its_lease),
-        WITNESSES_TEST(a_voter_that_is_cut_off_in_an_election_gives_its_lease_up),
-    };
-    return cmocka_run_group_tests_name("witnesses", tests, NULL, NULL);
 }

@@ -6,8 +6,7 @@
 #include "s3/listing.h"
 #include "s3/open.h"
 #include "s3/refusal.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -22,9 +21,8 @@ static void assert_has(const char *text, const char *part)
 }
 
 /* The four examples of "Signature Calculations for the Authorization Header" in S3's reference. */
-static void signatures_are_those_of_the_reference(void **state)
+TEST(signatures_are_those_of_the_reference)
 {
-    (void)state;
     const struct header host = {"host", "examplebucket.s3.amazonaws.com"};
     const struct header date = {"x-amz-date", "20130524T000000Z"};
     const struct header empty = {"x-amz-content-sha256", EMPTY_HASH};
@@ -118,9 +116,8 @@ static void assert_settings(const char *words, const char *expected)
     config_set_free(config);
 }
 
-static void addresses_follow_from_keys_and_variables(void **state)
+TEST(addresses_follow_from_keys_and_variables)
 {
-    (void)state;
     assert_settings("region=eu-1", "https bucket.s3.eu-1.amazonaws.com [p/] eu-1 proxy");
     assert_settings("AWS_DEFAULT_REGION=a AWS_REGION=b url=s3://example.b",
                     "s3.b.amazonaws.com/example.b [] b");
@@ -135,9 +132,8 @@ static void addresses_follow_from_keys_and_variables(void **state)
                     "[::1]:9/bucket [] us-east-1 direct");
 }
 
-static void a_role_is_asked_only_where_that_is_configured(void **state)
+TEST(a_role_is_asked_only_where_that_is_configured)
 {
-    (void)state;
 #define KEYS "region=r AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b "
 #define IDENTITY "AWS_WEB_IDENTITY_TOKEN_FILE=/t AWS_ROLE_ARN=r "
     assert_settings("region=r HOME=/h", "file:/h/.aws/credentials");
@@ -154,9 +150,8 @@ static void a_role_is_asked_only_where_that_is_configured(void **state)
         "container:a/b");
 }
 
-static void wrong_settings_are_named_and_not_shown(void **state)
+TEST(wrong_settings_are_named_and_not_shown)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"", "needs topicfs.backup.s3.endpoint or topicfs.backup.s3.region"},
         {"url=backups/hush", "or an absolute path"},
@@ -192,9 +187,8 @@ static void wrong_settings_are_named_and_not_shown(void **state)
     }
 }
 
-static void opening_survives_refused_allocations(void **state)
+TEST(opening_survives_refused_allocations)
 {
-    (void)state;
     struct config_set *config = config_of("endpoint=http://127.0.0.1:9");
     struct monitor *monitor;
     assert_int_equal(monitor_new(1, NULL, NULL, &monitor), ERROR_NONE);
@@ -214,9 +208,8 @@ static void opening_survives_refused_allocations(void **state)
 
 /* ---- files and answers ---- */
 
-static void credentials_files_are_read_as_people_save_them(void **state)
+TEST(credentials_files_are_read_as_people_save_them)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"[work]\naws_access_key_id=a\naws_secret_access_key=b/+=\n", "a b/+= ."},
         {"\xef\xbb\xbf[ work ] ; mine\r\n; note\r\nAWS_Access_Key_Id = a # old\r\n\r\n"
@@ -254,9 +247,8 @@ static void credentials_files_are_read_as_people_save_them(void **state)
     "<Contents><Key>" key "</Key><LastModified>1970-01-01T00:00:01.500Z</LastModified>"            \
     "<Size>7</Size></Contents>"
 
-static void a_doubtful_listing_is_an_error(void **state)
+TEST(a_doubtful_listing_is_an_error)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {PAGE(LAST), ""},
         {PAGE(OBJECT("p%2Ff%2Fz") OBJECT("p/f/A") OBJECT("p/f/") OBJECT("p/f/b%00")
@@ -292,9 +284,8 @@ static void a_doubtful_listing_is_an_error(void **state)
     }
 }
 
-static void the_text_of_a_refusal_is_safe_to_print(void **state)
+TEST(the_text_of_a_refusal_is_safe_to_print)
 {
-    (void)state;
     struct xml_refusal refusal = xml_refusal_of(
         &libraries, slice_of("<Error><Code>A</Code><Message>b\n&quot;\xc3\xa4</Message>"
                              "<Token-0>hush</Token-0><Region>r</Region></Error>"));
@@ -303,7 +294,7 @@ static void the_text_of_a_refusal_is_safe_to_print(void **state)
     assert_string_equal(refusal.region, "r");
 }
 
-static void the_servers_own_reason_is_shown(void **state)
+TEST(the_servers_own_reason_is_shown)
 {
 #define USER "User: arn:aws:sts::111122223333:assumed-role/topicfs/i-0123456789abcdef0"
     static const struct {
@@ -339,7 +330,6 @@ static void the_servers_own_reason_is_shown(void **state)
                                        .settings = &settings,
                                        .http.handle = libraries.easy_init(),
                                        .job = &job};
-    (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct exchange exchange = {.status = cases[i].status, .body = buffer_new(1000)};
         struct failure failure = {0};
@@ -363,18 +353,7 @@ static void the_servers_own_reason_is_shown(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(signatures_are_those_of_the_reference),
-        cmocka_unit_test(addresses_follow_from_keys_and_variables),
-        cmocka_unit_test(a_role_is_asked_only_where_that_is_configured),
-        cmocka_unit_test(wrong_settings_are_named_and_not_shown),
-        cmocka_unit_test(opening_survives_refused_allocations),
-        cmocka_unit_test(credentials_files_are_read_as_people_save_them),
-        cmocka_unit_test(a_doubtful_listing_is_an_error),
-        cmocka_unit_test(the_text_of_a_refusal_is_safe_to_print),
-        cmocka_unit_test(the_servers_own_reason_is_shown),
-    };
     if (libraries_load(&libraries, NULL) != ERROR_NONE)
         return 1;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return tests_run(NULL, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "base/calendar.h"
 #include "schema/envelope.h"
+#include "tests/test.h"
 
 #include <time.h>
 
@@ -16,7 +17,7 @@
     "{'name':'lines','default':[],'type':{'type':'array','items':['null',"                         \
     "{'type':'record','name':'Line','fields':[{'name':'count','type':'int'}]}]}}]}"
 
-static void values_go_both_ways(void **state)
+TEST(values_go_both_ways)
 {
     const struct {
         const char *schema, *value;
@@ -72,7 +73,6 @@ static void values_go_both_ways(void **state)
          NULL},
         {ORDER, "{'id':1}", BYTES("\2\4\1\xf4\0"), "{'id':1,'price':'5.00','lines':[]}"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i].schema));
         assert_codec(schema, json(cases[i].value), cases[i].bytes,
@@ -81,7 +81,7 @@ static void values_go_both_ways(void **state)
     }
 }
 
-static void a_number_in_quotes_keeps_its_meaning(void **state)
+TEST(a_number_in_quotes_keeps_its_meaning)
 {
     static const char *const cases[][3] = {
         {LOGICAL("int", "date"), "'19727'", "'2024-01-05'"},
@@ -92,7 +92,6 @@ static void a_number_in_quotes_keeps_its_meaning(void **state)
         {"[" LOGICAL("int", "date") ",'long']", "'12'", "12"},
         {"[" MONEY ",'string']", "'007'", "{'string':'007'}"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
         assert_codec(schema, json(cases[i][1]), SLICE_NULL, json(cases[i][2]));
@@ -100,7 +99,7 @@ static void a_number_in_quotes_keeps_its_meaning(void **state)
     }
 }
 
-static void a_date_without_separators_is_no_count(void **state)
+TEST(a_date_without_separators_is_no_count)
 {
     static const char *const cases[][2] = {
         {LOGICAL("int", "date"), "'20240105'"},
@@ -113,7 +112,6 @@ static void a_date_without_separators_is_no_count(void **state)
         {LOGICAL("long", "timestamp-millis"), "'20240105'"},
         {LOGICAL("long", "local-timestamp-micros"), "'20240105103000'"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
         assert_not_encoded(schema, json(cases[i][1]), "is ambiguous");
@@ -121,9 +119,8 @@ static void a_date_without_separators_is_no_count(void **state)
     }
 }
 
-static void the_calendar_agrees_with_the_c_library(void **state)
+TEST(the_calendar_agrees_with_the_c_library)
 {
-    (void)state;
     for (time_t second = -30000000000; second < 253402300800; second += 86400 * 11 + 3607) {
         char expected[CALENDAR_TEXT_BYTES];
         char text[CALENDAR_TEXT_BYTES];
@@ -138,10 +135,9 @@ static void the_calendar_agrees_with_the_c_library(void **state)
     assert_false(calendar_parse(slice_of("2026-02-29T00:00:00Z"), &(struct calendar_time){0}));
 }
 
-static void a_refusal_names_the_field(void **state)
+TEST(a_refusal_names_the_field)
 {
     struct schema *schema = parsed(SCHEMA_AVRO, json(ORDER));
-    (void)state;
     assert_not_encoded(schema, "{}", "id: the field is missing");
     assert_not_encoded(schema, json("{'id':1,'idd':2}"), "idd: \"shop.Order\" has no such field");
     assert_not_encoded(schema, json("{'id':1.5}"), "id: expected a long");
@@ -155,11 +151,10 @@ static void a_refusal_names_the_field(void **state)
     schema_release(schema);
 }
 
-static void small_records_cannot_stand_for_huge_ones(void **state)
+TEST(small_records_cannot_stand_for_huge_ones)
 {
     struct schema *nulls = parsed(SCHEMA_AVRO, json("{'type':'array','items':'null'}"));
     struct schema *endless = parsed(SCHEMA_AVRO, json(HOLDING("'R','default':{}")));
-    (void)state;
     assert_not_decoded(nulls, BYTES("\xfe\xff\xff\xff\xff\xff\xff\xff\x7f"), "values a byte");
     assert_not_decoded(endless, SLICE_EMPTY, "nest deeper");
     assert_not_encoded(endless, "{}", "nest deeper");
@@ -169,10 +164,9 @@ static void small_records_cannot_stand_for_huge_ones(void **state)
 }
 
 /* Both branches are tried at each level of the default, so the string is read 1024 times. */
-static void long_strings_count_in_the_check_of_defaults(void **state)
+TEST(long_strings_count_in_the_check_of_defaults)
 {
     struct text text = {0};
-    (void)state;
     text_add(&text, "%s",
              json("{'type':'record','name':'A','fields':[{'name':'v','type':['double','A',"
                   "{'type':'map','values':['double','A',{'type':'record','name':'B','fields':["
@@ -186,7 +180,7 @@ static void long_strings_count_in_the_check_of_defaults(void **state)
     text_done(&text);
 }
 
-static void references_add_types_and_are_not_printed(void **state)
+TEST(references_add_types_and_are_not_printed)
 {
     struct schema_source source = {slice_of("shop.Order"), slice_of(json(ORDER))};
     const char *text = json("{'z':1,'fields':[{'type':['null',{'type':'shop.Line'}],'name':'a'},"
@@ -195,7 +189,6 @@ static void references_add_types_and_are_not_printed(void **state)
     struct schema *schema;
     struct schema_problem problem;
     struct text name = {0};
-    (void)state;
     assert_int_equal(schema_parse(SCHEMA_AVRO, slice_of(text), NULL, 0, &schema, &problem),
                      ERROR_MALFORMED);
     assert_contains(problem.reason, "a: \"shop.Line\" is no type");
@@ -212,13 +205,12 @@ static void references_add_types_and_are_not_printed(void **state)
     schema_release(schema);
 }
 
-static void the_header_wins_over_the_prefix(void **state)
+TEST(the_header_wins_over_the_prefix)
 {
     uint8_t headers[64];
     struct record record = {.key = BYTES("\0\0"), .value = BYTES("\0\0\0\1\2rest")};
     struct schema_tag tag;
     struct schema_datum datum;
-    (void)state;
     assert_false(schema_envelope_read(&record, true, &tag, &datum));
     assert_true(schema_envelope_read(&record, false, &tag, &datum));
     assert_int_equal(tag.id, 258);
@@ -234,25 +226,7 @@ static void the_header_wins_over_the_prefix(void **state)
                 slice_equals_text(datum.header_rest, "!"));
 }
 
-static void memory_may_run_out_anywhere(void **state)
+TEST(memory_may_run_out_anywhere)
 {
-    (void)state;
     sweep_allocations(SCHEMA_AVRO, json(ORDER), json("{'id':1,'price':2.5,'lines':[{'count':1}]}"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_go_both_ways),
-        cmocka_unit_test(a_number_in_quotes_keeps_its_meaning),
-        cmocka_unit_test(a_date_without_separators_is_no_count),
-        cmocka_unit_test(the_calendar_agrees_with_the_c_library),
-        cmocka_unit_test(a_refusal_names_the_field),
-        cmocka_unit_test(small_records_cannot_stand_for_huge_ones),
-        cmocka_unit_test(long_strings_count_in_the_check_of_defaults),
-        cmocka_unit_test(references_add_types_and_are_not_printed),
-        cmocka_unit_test(the_header_wins_over_the_prefix),
-        cmocka_unit_test(memory_may_run_out_anywhere),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

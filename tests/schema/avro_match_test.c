@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which schema reads what another one has written: the rules of Avro's schema resolution. */
 #include "schema/schema_fixture.h"
+#include "tests/test.h"
 
 #define RECORD(name, fields) "{\"type\":\"record\",\"name\":\"" name "\",\"fields\":[" fields "]}"
 #define FIELD(name, type) "{\"name\":\"" name "\",\"type\":" type "}"
@@ -60,18 +61,16 @@ static const struct {
      "long cannot be read as int"},
 };
 
-static void readers_read_what_the_rules_say(void **state)
+TEST(readers_read_what_the_rules_say)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_reads(SCHEMA_AVRO, cases[i].reader, cases[i].writer, cases[i].difference);
 }
 
 /* All records have the short name R, and only the reader's last one reads any of the writer's. */
-static void the_pairs_of_records_are_limited(void **state)
+TEST(the_pairs_of_records_are_limited)
 {
     struct text texts[3] = {0};
-    (void)state;
     for (int i = 0; i < 720; i++) {
         text_add(&texts[0], "%s" RECORD("n%d.R", FIELD("a", "\"int\"")), i == 0 ? "[" : ",", i);
         text_add(&texts[1], "%s" RECORD("n%d.R", ""), i == 0 ? "[" : ",", i);
@@ -85,13 +84,4 @@ static void the_pairs_of_records_are_limited(void **state)
     schema_release(writer);
     for (int i = 0; i < 3; i++)
         text_done(&texts[i]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(readers_read_what_the_rules_say),
-        cmocka_unit_test(the_pairs_of_records_are_limited),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

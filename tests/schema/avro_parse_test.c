@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is an Avro schema, and what is said of what is none. */
 #include "schema/schema_fixture.h"
+#include "tests/test.h"
 
 static void assert_schema(const char *text, const char *canonical)
 {
@@ -10,7 +11,7 @@ static void assert_schema(const char *text, const char *canonical)
     schema_release(schema);
 }
 
-static void schemas_are_taken(void **state)
+TEST(schemas_are_taken)
 {
     static const char *const texts[] = {
         "\"string\"",
@@ -38,14 +39,13 @@ static void schemas_are_taken(void **state)
         "{\"name\":\"inner\",\"type\":{\"type\":\"record\",\"name\":\"Inner\",\"fields\":["
         "{\"name\":\"x\",\"type\":\"int\"}]},\"default\":{\"x\":7}}]}",
     };
-    (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         assert_schema(texts[i], NULL);
     assert_schema("\xef\xbb\xbf/* \" */ \"int\" // end", "\"int\"");
     assert_schema(" { \"type\" :\n \"long\" } ", "{\"type\":\"long\"}");
 }
 
-static void others_are_refused_with_a_reason(void **state)
+TEST(others_are_refused_with_a_reason)
 {
     static const struct {
         const char *text;
@@ -86,7 +86,6 @@ static void others_are_refused_with_a_reason(void **state)
          "\"name\":\"r\",\"fields\":[]}}]}",
          "\"r\" is defined twice", false},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = NULL;
         struct schema_problem problem;
@@ -100,7 +99,7 @@ static void others_are_refused_with_a_reason(void **state)
 }
 
 /* Types within types: refused long before the stack ends. */
-static void nesting_is_bounded(void **state)
+TEST(nesting_is_bounded)
 {
     static const char outer[] = "{\"type\":\"array\",\"items\":";
     enum { DEPTH = 300 };
@@ -108,7 +107,6 @@ static void nesting_is_bounded(void **state)
     size_t size = 0;
     struct schema *schema;
     struct schema_problem problem;
-    (void)state;
     for (int i = 0; i < DEPTH; i++, size += sizeof outer - 1)
         memcpy(text + size, outer, sizeof outer - 1);
     memcpy(text + size, "\"int\"", 5);
@@ -119,14 +117,4 @@ static void nesting_is_bounded(void **state)
         ERROR_MALFORMED);
     assert_contains(problem.reason, "types nest deeper than 200");
     test_free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(schemas_are_taken),
-        cmocka_unit_test(others_are_refused_with_a_reason),
-        cmocka_unit_test(nesting_is_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which Avro texts are one schema to Java's clients, and the forms in which they are kept. */
 #include "schema/schema_fixture.h"
+#include "tests/test.h"
 
 #define FIELDS(fields) "{'type':'record','name':'R','namespace':'n','fields':[" fields "]}"
 #define FIELD(rest) FIELDS("{'name':'f','type':" rest "}")
 #define TWO(first, second) FIELDS("{'name':'f','type':" first "},{'name':'g','type':" second "}")
 #define TAG(rest) "{'type':'fixed','name':'Tag','size':1" rest "}"
 
-static void a_text_and_its_reprint_are_one_schema(void **state)
+TEST(a_text_and_its_reprint_are_one_schema)
 {
     static const char *const cases[][2] = {
         {FIELD("'int','order':'ascending','aliases':[],'doc':null"), FIELD("'int'")},
@@ -22,12 +23,11 @@ static void a_text_and_its_reprint_are_one_schema(void **state)
         {TWO("['null','Tag']", TAG("")), TWO("['null'," TAG("") "]", "'n.Tag'")},
         {TWO(TAG(""), TAG(",'doc':'again'")), TWO(TAG(""), "'Tag'")},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_identity(SCHEMA_AVRO, json(cases[i][0]), json(cases[i][1]), true);
 }
 
-static void what_java_keeps_makes_another_schema(void **state)
+TEST(what_java_keeps_makes_another_schema)
 {
     static const char *const texts[] = {
         FIELD("'double'"),
@@ -44,14 +44,13 @@ static void what_java_keeps_makes_another_schema(void **state)
         TWO(TAG(""), "'Tag'"),
         TWO(TAG(""), "'R'"),
     };
-    (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         for (size_t j = 0; j < i; j++)
             assert_identity(SCHEMA_AVRO, json(texts[i]), json(texts[j]), false);
     }
 }
 
-static void forms_are_spelled_as_expected(void **state)
+TEST(forms_are_spelled_as_expected)
 {
     static const struct {
         enum schema_form form;
@@ -70,7 +69,6 @@ static void forms_are_spelled_as_expected(void **state)
          FIELD("{'type':'map','values':'float'},'default':{'b':1,'a':0.123456789}"),
          FIELD("{'type':'map','values':'float'},'default':{'a':0.12345679,'b':1.0}")},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i].text));
         assert_printed(schema, cases[i].form, json(cases[i].printed));
@@ -79,7 +77,7 @@ static void forms_are_spelled_as_expected(void **state)
 }
 
 /* A generated class has its referenced types inline. Two references may define the same type. */
-static void the_identity_has_the_types_of_references(void **state)
+TEST(the_identity_has_the_types_of_references)
 {
     const char *inline_text = json("[" TAG("") "]");
     struct schema_source sources[] = {
@@ -88,7 +86,6 @@ static void the_identity_has_the_types_of_references(void **state)
     struct schema *whole = parsed(SCHEMA_AVRO, inline_text), *schema;
     struct schema_problem problem;
     struct text identity = {0};
-    (void)state;
     assert_int_equal(
         schema_parse(SCHEMA_AVRO, slice_of(json("['Tag']")), sources, 2, &schema, &problem),
         ERROR_NONE);
@@ -100,12 +97,11 @@ static void the_identity_has_the_types_of_references(void **state)
     schema_release(whole);
 }
 
-static void a_chain_of_later_definitions_is_bounded(void **state)
+TEST(a_chain_of_later_definitions_is_bounded)
 {
     struct text text = {0};
     struct schema *schema;
     struct schema_problem problem;
-    (void)state;
     for (int i = 0; i < 1000; i++)
         text_add(&text,
                  "%c{\"type\":\"record\",\"name\":\"R%d\",\"fields\":[{\"name\":\"f\",\"type\":\"R%"
@@ -118,7 +114,7 @@ static void a_chain_of_later_definitions_is_bounded(void **state)
     text_done(&text);
 }
 
-static void verdicts_are_those_of_java(void **state)
+TEST(verdicts_are_those_of_java)
 {
     static const char *const cases[][2] = {
         {FIELD("'int','order':'up'"), "f: \"order\" must be"},
@@ -127,7 +123,6 @@ static void verdicts_are_those_of_java(void **state)
         {FIELD("'float','default':0.1234567890123"), "sound"},
         {FIELD("{'type':'enum','name':'E','symbols':['A']},'default':''"), "sound"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
         assert_contains(schema->flaw != NULL ? schema->flaw : "sound", cases[i][1]);
@@ -137,25 +132,10 @@ static void verdicts_are_those_of_java(void **state)
                  "two written fields");
 }
 
-static void memory_may_run_out_anywhere(void **state)
+TEST(memory_may_run_out_anywhere)
 {
-    (void)state;
     sweep_allocations(SCHEMA_AVRO,
                       json(TWO("['float','Tag',{'type':'map','values':" TAG("") "}],'default':1.5",
                                TAG("") ",'aliases':['b','a']")),
                       json("{'f':0.5,'g':'AA=='}"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_text_and_its_reprint_are_one_schema),
-        cmocka_unit_test(what_java_keeps_makes_another_schema),
-        cmocka_unit_test(forms_are_spelled_as_expected),
-        cmocka_unit_test(the_identity_has_the_types_of_references),
-        cmocka_unit_test(a_chain_of_later_definitions_is_bounded),
-        cmocka_unit_test(verdicts_are_those_of_java),
-        cmocka_unit_test(memory_may_run_out_anywhere),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

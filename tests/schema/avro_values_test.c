@@ -3,6 +3,7 @@
 #include "schema/schema_fixture.h"
 
 #include "base/varint.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -131,9 +132,8 @@ static void generate(enum kind kind, int depth, struct text *schema, struct text
     }
 }
 
-static void a_copy_of_any_value_has_the_same_bytes(void **state)
+TEST(a_copy_of_any_value_has_the_same_bytes)
 {
-    (void)state;
     for (int round = 0; round < ROUNDS; round++) {
         struct text text = {0}, bytes = {0}, shown = {0};
         struct schema_problem problem;
@@ -149,11 +149,10 @@ static void a_copy_of_any_value_has_the_same_bytes(void **state)
     }
 }
 
-static void written_numbers_keep_every_digit(void **state)
+TEST(written_numbers_keep_every_digit)
 {
     struct schema *decimal = parsed(SCHEMA_AVRO, json(HOLDING(DECIMAL)));
     struct schema *whole = parsed(SCHEMA_AVRO, json("'long'"));
-    (void)state;
     for (int round = 0; round < ROUNDS; round++) {
         char written[80], shown[80];
         long long front = (long long)draw() >> round % 64;
@@ -173,7 +172,7 @@ static void written_numbers_keep_every_digit(void **state)
     schema_release(whole);
 }
 
-static void a_value_goes_where_it_is_kept(void **state)
+TEST(a_value_goes_where_it_is_kept)
 {
     static const char *const cases[][4] = {
         /* A schema, a value, and how it is shown or else why it is refused. */
@@ -195,7 +194,6 @@ static void a_value_goes_where_it_is_kept(void **state)
         {"['long'," LOGICAL("int", "date") "]", "{'int':-719529}", "{'int':-719529}"},
         {HOLDING("['double','long'],'default':1"), "{}", "{'v':1.0}"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
         if (cases[i][2] != NULL)
@@ -206,27 +204,15 @@ static void a_value_goes_where_it_is_kept(void **state)
     }
 }
 
-static void offsets_are_read_as_tools_print_them(void **state)
+TEST(offsets_are_read_as_tools_print_them)
 {
     static const char *const times[] = {"'2026-03-04T12:00:00+0200'", "'2026-03-04 12:00:00+02'",
                                         "'2026-03-04 06:30:00 -0330'",
                                         "'2026-03-04T10:00:00,000000000+00:00'"};
     struct schema *schema = parsed(SCHEMA_AVRO, json(LOGICAL("long", "timestamp-millis")));
-    (void)state;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
         assert_codec(schema, json(times[i]), SLICE_NULL, json("'2026-03-04T10:00:00.000Z'"));
     assert_not_encoded(schema, json("'2026-03-04T12:00:00+020'"), "Z or an offset");
     assert_not_encoded(schema, json("'2026-03-04T12:00:00.0001Z'"), "at most 3 decimals");
     schema_release(schema);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_copy_of_any_value_has_the_same_bytes),
-        cmocka_unit_test(written_numbers_keep_every_digit),
-        cmocka_unit_test(a_value_goes_where_it_is_kept),
-        cmocka_unit_test(offsets_are_read_as_tools_print_them),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "schema/json_print.h"
 
 #include "base/escape.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -12,12 +12,11 @@
 
 enum { ROUNDS = 100000 };
 
-static void strings_are_checked_at_every_place(void **state)
+TEST(strings_are_checked_at_every_place)
 {
     static const uint8_t others[] = {0, 0x1f, ' ', '"', '\\', 0x7f, 0x80, 0xa2, 0xdc, 0xff};
     struct text text = {0}, expected = {0};
     uint8_t bytes[26];
-    (void)state;
     for (size_t size = 1; size <= sizeof bytes; size++) {
         for (size_t i = 0; i < size * sizeof others; i++) {
             memset(bytes, 'a', sizeof bytes);
@@ -47,9 +46,8 @@ static void assert_integer(int64_t value)
     text_done(&text);
 }
 
-static void integers_have_all_their_digits(void **state)
+TEST(integers_have_all_their_digits)
 {
-    (void)state;
     assert_integer(INT64_MIN);
     assert_integer(INT64_MAX);
     for (int64_t power = 1; power <= INT64_MAX / 10; power *= 10) {
@@ -84,10 +82,9 @@ static void assert_real(double value, bool is_float)
     text_done(&text);
 }
 
-static void real_numbers_are_short_and_read_back(void **state)
+TEST(real_numbers_are_short_and_read_back)
 {
     unsigned short seed[3] = {2, 7, 27};
-    (void)state;
     for (int i = 0; i < ROUNDS; i++) {
         double value = ldexp(erand48(seed) + ldexp(erand48(seed), -40) - 0.5, i / 2 % 70 - 15);
         assert_real(value, i % 2 == 0);
@@ -101,14 +98,4 @@ static void real_numbers_are_short_and_read_back(void **state)
             assert_real((double)nextafterf((float)edges[i], 0), true);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(strings_are_checked_at_every_place),
-        cmocka_unit_test(integers_have_all_their_digits),
-        cmocka_unit_test(real_numbers_are_short_and_read_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "schema/schema_fixture.h"
 
 #include "schema/json_print.h"
+#include "tests/test.h"
 
 #define RECENT "'$schema':'/draft/2020-12/schema',"
 #define OPEN(properties) "{'type':'object','properties':{" properties "}}"
@@ -30,7 +31,7 @@ static void assert_cases(const char *const cases[][4], size_t count)
     }
 }
 
-static void each_keyword_takes_and_refuses(void **state)
+TEST(each_keyword_takes_and_refuses)
 {
     static const char *const cases[][4] = {
         {"{'type':['integer','null']}", "2.0", "2.5", "expected null or integer"},
@@ -73,11 +74,10 @@ static void each_keyword_takes_and_refuses(void **state)
          "'type':'string'}",
          "''", "1", "expected string"},
     };
-    (void)state;
     assert_cases(cases, sizeof cases / sizeof cases[0]);
 }
 
-static void readers_take_what_the_rules_say(void **state)
+TEST(readers_take_what_the_rules_say)
 {
     static const char *const cases[][3] = {
         /* The reader, the writer, and a part of the reasons. */
@@ -129,12 +129,11 @@ static void readers_take_what_the_rules_say(void **state)
         {"{'unevaluatedProperties':false}",
          "{'patternProperties':{'a':true},'unevaluatedProperties':false}", "\"a\" is gone"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][1]), cases[i][2]);
 }
 
-static void wrong_schemas_are_refused_with_their_path(void **state)
+TEST(wrong_schemas_are_refused_with_their_path)
 {
     static const char *const cases[][2] = {
         {"{", "no JSON"},
@@ -145,7 +144,6 @@ static void wrong_schemas_are_refused_with_their_path(void **state)
         {"{'$ref':'other.json'}",
          "\"other.json\" is neither in the schema nor among its references"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema;
         struct schema_problem problem;
@@ -156,7 +154,7 @@ static void wrong_schemas_are_refused_with_their_path(void **state)
     }
 }
 
-static void references_and_forms(void **state)
+TEST(references_and_forms)
 {
     struct schema_source source = {slice_of("types.json"), slice_of(json(TREE("integer")))};
     struct slice text =
@@ -164,7 +162,6 @@ static void references_and_forms(void **state)
                       "'items': {'$ref':'types.json#/definitions/n'} }"));
     struct schema *schema;
     struct schema_problem problem;
-    (void)state;
     assert_int_equal(schema_parse(SCHEMA_JSON, text, &source, 1, &schema, &problem), ERROR_NONE);
     assert_printed(schema, SCHEMA_FORM_STORED,
                    json("{'title':'T','$id':'u://h/t','minimum':1.50,'items':{'$ref':'types.json#/"
@@ -181,11 +178,10 @@ static void references_and_forms(void **state)
     schema_release(schema);
 }
 
-static void endless_checks_give_no_verdict(void **state)
+TEST(endless_checks_give_no_verdict)
 {
     struct schema *circle = parsed(SCHEMA_JSON, json("{'not':{'$ref':'#'}}"));
     struct schema *slow = parsed(SCHEMA_JSON, json("{'not':{'pattern':'^(a+)+$'}}"));
-    (void)state;
     assert_not_encoded(circle, "1", "too many steps");
     assert_not_encoded(slow, json("'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'"),
                        "too many steps");
@@ -194,11 +190,10 @@ static void endless_checks_give_no_verdict(void **state)
 }
 
 /* Each start of the search runs to the end of the string. */
-static void a_quadratic_search_gives_no_verdict(void **state)
+TEST(a_quadratic_search_gives_no_verdict)
 {
     struct schema *schema = parsed(SCHEMA_JSON, json("{'pattern':'[0-9]+@'}"));
     struct text value = {0};
-    (void)state;
     text_add(&value, "\"%02000d @\"", 0);
     assert_not_encoded(schema, value.bytes, "too many steps");
     text_done(&value);
@@ -214,12 +209,11 @@ static void add_list(struct text *text, const char *const parts[4], int count)
     text_add(text, "%s", json(parts[3]));
 }
 
-static void short_patterns_cannot_take_much_memory(void **state)
+TEST(short_patterns_cannot_take_much_memory)
 {
     struct text text = {0};
     struct schema *schema;
     struct schema_problem problem;
-    (void)state;
     add_list(&text, (const char *[]){"{'anyOf':[", "{'pattern':'(?:abcdefgh){2500}", "'}", "]}"},
              1500);
     assert_int_equal(schema_parse(SCHEMA_JSON, slice_of(text.bytes), NULL, 0, &schema, &problem),
@@ -228,10 +222,9 @@ static void short_patterns_cannot_take_much_memory(void **state)
     text_done(&text);
 }
 
-static void each_written_property_costs_a_step(void **state)
+TEST(each_written_property_costs_a_step)
 {
     struct text texts[3] = {0};
-    (void)state;
     add_list(&texts[0],
              (const char *[]){"{'anyOf':[", "{'additionalProperties':false,'title':'", "'}", "]}"},
              3300);
@@ -246,9 +239,8 @@ static void each_written_property_costs_a_step(void **state)
         text_done(&texts[i]);
 }
 
-static void memory_may_run_out_anywhere(void **state)
+TEST(memory_may_run_out_anywhere)
 {
-    (void)state;
     sweep_allocations(
         SCHEMA_JSON,
         json("{" RECENT "'$id':'a','propertyNames':{'pattern':'a'},'anyOf':[" OPEN(
@@ -277,7 +269,7 @@ static void assert_lenient(const char *const around[2], const char *reader, cons
         text_done(&texts[i]);
 }
 
-static void lenient_objects_change_their_properties_but_not_their_types(void **state)
+TEST(lenient_objects_change_their_properties_but_not_their_types)
 {
     static const char *const places[][2] = {
         {"", ""},
@@ -289,7 +281,6 @@ static void lenient_objects_change_their_properties_but_not_their_types(void **s
         {"{'oneOf':[{'type':'null'},{'$ref':'#/$defs/a'}],'$defs':{'a':", "}}"},
         {"{" RECENT "'type':'object','$ref':'#/$defs/a','$defs':{'a':", "}}"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
         assert_lenient(places[i], OPEN(WEIGHT("integer")), OPEN(""), true);
         assert_lenient(places[i], CLOSED(""), CLOSED(WEIGHT("integer")), true);
@@ -302,12 +293,11 @@ static void lenient_objects_change_their_properties_but_not_their_types(void **s
                    "{'allOf':[" OPEN("") "," OPEN(WEIGHT("integer")) "]}", false);
 }
 
-static void a_text_and_its_reprint_are_one_schema(void **state)
+TEST(a_text_and_its_reprint_are_one_schema)
 {
     static const char text[] = "{'x':[1e2,1.50,15e-1,1e0,-0.0,0.0000001,1e-6,'\\u00f6\\/\\u001f']}";
     static const char reprint[] = "{'x':[1E+2,1.50,1.5,1,0.0,1E-7,0.000001,'ö/\\u001F']}";
     struct schema *schema = parsed(SCHEMA_JSON, json(text));
-    (void)state;
     assert_printed(schema, SCHEMA_FORM_NORMAL, json(reprint));
     assert_identity(SCHEMA_JSON, json(text), json(reprint), true);
     assert_identity(SCHEMA_JSON, json("{'a':1,'b':2,'a':3}"), json("{'a':3,'b':2}"), true);
@@ -327,7 +317,7 @@ static struct schema *with_pattern(const char *pattern)
     return schema;
 }
 
-static void patterns_of_java_and_ecma_are_run(void **state)
+TEST(patterns_of_java_and_ecma_are_run)
 {
     static const char *const cases[][3] = {
         {"^[\\w-.]+$", "'a-b.c'", "'a,b'"},
@@ -340,7 +330,6 @@ static void patterns_of_java_and_ecma_are_run(void **state)
         {"^[.a.][[:digit:]][^]$", "'.1\\n'", "'b1c'"},
         {"\\Q[\\w-", "'[\\\\w-'", "'a'"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct schema *schema = with_pattern(cases[i][0]);
         assert_codec(schema, json(cases[i][1]), SLICE_NULL, NULL);
@@ -352,11 +341,10 @@ static void patterns_of_java_and_ecma_are_run(void **state)
     schema_release(beyond);
 }
 
-static void a_long_text_gets_a_verdict(void **state)
+TEST(a_long_text_gets_a_verdict)
 {
     struct schema *schema = with_pattern("^(?!x)(\\d|\\n)*$");
     struct text value = {0};
-    (void)state;
     text_add(&value, "\"%0200000d\"", 0);
     assert_codec(schema, value.bytes, SLICE_NULL, NULL);
     value.bytes[value.size - 2] = 'x';
@@ -365,14 +353,13 @@ static void a_long_text_gets_a_verdict(void **state)
     schema_release(schema);
 }
 
-static void records_share_a_budget_of_steps(void **state)
+TEST(records_share_a_budget_of_steps)
 {
     struct schema *schema = with_pattern("^a");
     struct schema_problem problem;
     int64_t steps = 100;
     struct schema_datum datum = {.bytes = slice_of("\"a\""), .steps = &steps};
     int count = 0;
-    (void)state;
     while (count < 100 && schema_validate(schema, datum, &problem) == ERROR_NONE)
         count++;
     assert_in_range(count, 5, 50);
@@ -380,7 +367,7 @@ static void records_share_a_budget_of_steps(void **state)
     schema_release(schema);
 }
 
-static void numbers_and_names_count_to_their_last_character(void **state)
+TEST(numbers_and_names_count_to_their_last_character)
 {
     static const char *const cases[][4] = {
         {"{'maximum':18446744073709551615}", "1", "18446744073709551616",
@@ -392,11 +379,10 @@ static void numbers_and_names_count_to_their_last_character(void **state)
         {"{'multipleOf':0.01}", "1e400", "1000000000000.001", "multiple of"},
         {"{'required':['a\\u0000']}", "{'a\\u0000':1}", "{'a':1}", "required"},
     };
-    (void)state;
     assert_cases(cases, sizeof cases / sizeof cases[0]);
 }
 
-static void schemas_for_java_and_for_the_drafts_are_read(void **state)
+TEST(schemas_for_java_and_for_the_drafts_are_read)
 {
     static const char *const cases[][4] = {
         {"{'type':'string','required':true,'minimum':'a'}", "''", "1", "expected string"},
@@ -410,15 +396,13 @@ static void schemas_for_java_and_for_the_drafts_are_read(void **state)
         {"{'items':{'$id':'u:/b/r','$ref':'t'},'definitions':{'b':{'$id':'u:/b/t','type':'null'}}}",
          "[null]", "[1]", "null"},
     };
-    (void)state;
     assert_cases(cases, sizeof cases / sizeof cases[0]);
 }
 
-static void a_long_array_is_checked_for_equal_elements(void **state)
+TEST(a_long_array_is_checked_for_equal_elements)
 {
     struct schema *schema = parsed(SCHEMA_JSON, json("{'uniqueItems':true}"));
     struct text value = {0};
-    (void)state;
     add_list(&value, (const char *[]){"[", "", "", "]"}, 50000);
     assert_codec(schema, value.bytes, SLICE_NULL, NULL);
     value.size--;
@@ -426,28 +410,4 @@ static void a_long_array_is_checked_for_equal_elements(void **state)
     assert_not_encoded(schema, value.bytes, "two elements are equal");
     text_done(&value);
     schema_release(schema);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_keyword_takes_and_refuses),
-        cmocka_unit_test(readers_take_what_the_rules_say),
-        cmocka_unit_test(wrong_schemas_are_refused_with_their_path),
-        cmocka_unit_test(references_and_forms),
-        cmocka_unit_test(endless_checks_give_no_verdict),
-        cmocka_unit_test(a_quadratic_search_gives_no_verdict),
-        cmocka_unit_test(short_patterns_cannot_take_much_memory),
-        cmocka_unit_test(each_written_property_costs_a_step),
-        cmocka_unit_test(memory_may_run_out_anywhere),
-        cmocka_unit_test(lenient_objects_change_their_properties_but_not_their_types),
-        cmocka_unit_test(a_text_and_its_reprint_are_one_schema),
-        cmocka_unit_test(patterns_of_java_and_ecma_are_run),
-        cmocka_unit_test(a_long_text_gets_a_verdict),
-        cmocka_unit_test(records_share_a_budget_of_steps),
-        cmocka_unit_test(numbers_and_names_count_to_their_last_character),
-        cmocka_unit_test(schemas_for_java_and_for_the_drafts_are_read),
-        cmocka_unit_test(a_long_array_is_checked_for_equal_elements),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "schema/jvalue.h"
 #include "schema/number.h"
+#include "tests/test.h"
 
 #include <stdio.h>
 
@@ -17,10 +18,9 @@ static const struct jvalue *value_of(struct arena *arena, const char *text)
     return value;
 }
 
-static void values_keep_their_text_and_their_order(void **state)
+TEST(values_keep_their_text_and_their_order)
 {
     struct arena arena;
-    (void)state;
     const struct jvalue *root =
         value_of(&arena, json(" {'z':0, 'b':[1.50e+400 ,null,{},false], 'z':1, "
                               "'a\\u0000':'\\ud83d\\ude00\\n', 'z':true}"));
@@ -44,7 +44,7 @@ static void values_keep_their_text_and_their_order(void **state)
     arena_done(&arena);
 }
 
-static void a_refusal_has_its_cause_and_its_place(void **state)
+TEST(a_refusal_has_its_cause_and_its_place)
 {
     static const char *const cases[][2] = {
         {"", "ends too early"},
@@ -58,7 +58,6 @@ static void a_refusal_has_its_cause_and_its_place(void **state)
         {"[[[1]]]", "deeper than 2"},
         {"01", "something follows"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arena arena;
         struct schema_problem problem = {0};
@@ -73,11 +72,10 @@ static void a_refusal_has_its_cause_and_its_place(void **state)
     }
 }
 
-static void a_document_takes_at_most_seven_times_its_text(void **state)
+TEST(a_document_takes_at_most_seven_times_its_text)
 {
     static const char *const elements[] = {
         "1", "''", "[]", "{}", "{'':1}", "{'':1,'':2}", "[[[[[[[[[]]]]]]]]]"};
-    (void)state;
     for (size_t i = 0; i < sizeof elements / sizeof elements[0]; i++) {
         struct arena arena;
         struct text text = {0};
@@ -98,7 +96,7 @@ static struct number number_of(const char *text)
     return number;
 }
 
-static void numbers_are_compared_in_every_digit(void **state)
+TEST(numbers_are_compared_in_every_digit)
 {
     /* Ascending pairs of equal numbers. */
     static const char *const texts[] = {"-1e400",
@@ -120,7 +118,6 @@ static void numbers_are_compared_in_every_digit(void **state)
                                         "18446744073709551616",
                                         "+018446744073709551616"};
     const size_t count = sizeof texts / sizeof texts[0];
-    (void)state;
     for (size_t i = 0; i < count * count; i++) {
         struct number a = number_of(texts[i / count]), b = number_of(texts[i % count]);
         size_t first = i / count / 2, second = i % count / 2;
@@ -143,10 +140,9 @@ static void numbers_are_compared_in_every_digit(void **state)
         assert_false(number_to_integer(slice_of(others[i]), &integer));
 }
 
-static void multiples_agree_with_whole_numbers(void **state)
+TEST(multiples_agree_with_whole_numbers)
 {
     int64_t steps = INT64_MAX;
-    (void)state;
     for (int value = 0; value <= 3000; value += 8) {
         for (int factor = 1; factor < 130; factor++) {
             char texts[2][32];
@@ -161,7 +157,7 @@ static void multiples_agree_with_whole_numbers(void **state)
     assert_false(number_is_multiple(&huge, &odd, &steps));
 }
 
-static void a_real_keeps_the_written_digits_or_says_so(void **state)
+TEST(a_real_keeps_the_written_digits_or_says_so)
 {
     static const struct {
         const char *text;
@@ -182,24 +178,10 @@ static void a_real_keeps_the_written_digits_or_says_so(void **state)
         {"-Infinity", {true, true}},
     };
     double real;
-    (void)state;
     for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
         if (number_to_real(slice_of(cases[i / 2].text), i % 2, &real) !=
             (cases[i / 2].fits[i % 2] ? NUMBER_KEPT : NUMBER_CHANGED))
             fail_msg("%s as a %s", cases[i / 2].text, i % 2 ? "float" : "double");
     }
     assert_int_equal(number_to_real(slice_of("0x10"), false, &real), NUMBER_INVALID);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_keep_their_text_and_their_order),
-        cmocka_unit_test(a_refusal_has_its_cause_and_its_place),
-        cmocka_unit_test(a_document_takes_at_most_seven_times_its_text),
-        cmocka_unit_test(numbers_are_compared_in_every_digit),
-        cmocka_unit_test(multiples_agree_with_whole_numbers),
-        cmocka_unit_test(a_real_keeps_the_written_digits_or_says_so),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "schema/schema_fixture.h"
 
 #include "schema/protobuf/numbering.h"
+#include "tests/test.h"
 
 #define P3 "syntax='proto3';"
 #define P2 "syntax='proto2';"
@@ -50,7 +51,7 @@ static void assert_position(const char *text, const char *message, struct slice 
     schema_release(schema);
 }
 
-static void a_text_and_its_reprint_are_one_schema(void **state)
+TEST(a_text_and_its_reprint_are_one_schema)
 {
     static const char *const rows[][2] = {
         {P3 "message A { oneof o { int32 a = 1; } int32 b = 2; }",
@@ -72,12 +73,11 @@ static void a_text_and_its_reprint_are_one_schema(void **state)
          "deprecated = true]; }",
          "message A {\n  optional bytes a = 1 [default = x y];\n  optional bytes b = 2 [\n    "
          "deprecated = true,\n    default = \n  ];\n}\n"}};
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         assert_one_form(rows[i][0], rows[i][1], SCHEMA_FORM_IDENTITY, true);
 }
 
-static void order_counts_until_it_is_normalized(void **state)
+TEST(order_counts_until_it_is_normalized)
 {
     static const char *const rows[][2] = {
         {P3 "message A { int32 a = 1; int32 b = 2; }",
@@ -86,7 +86,6 @@ static void order_counts_until_it_is_normalized(void **state)
         {"message A { reserved 'b', 'a'; reserved 2, 1; }",
          "message A { reserved 1, 2; reserved 'a', 'b'; }"},
         {P3 "message A {" MAP NESTED "}", P3 "message A {" SPELLED("MEntry") NESTED "}"}};
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_one_form(rows[i][0], rows[i][1], SCHEMA_FORM_IDENTITY, false);
         assert_one_form(rows[i][0], rows[i][1], SCHEMA_FORM_NORMAL, true);
@@ -96,14 +95,13 @@ static void order_counts_until_it_is_normalized(void **state)
     assert_one_form("option (x).a = 1;", "option (x).b = 1;", SCHEMA_FORM_IDENTITY, false);
 }
 
-static void text_is_kept_and_the_normal_form_has_the_layout_of_java(void **state)
+TEST(text_is_kept_and_the_normal_form_has_the_layout_of_java)
 {
     static const char text[] =
         P3 "package p; // Orders.\n"
            "message A { oneof o { bool c = 3; } map<string, B> m = 2; message B {}"
            "B b = 1 [deprecated = true, (confluent.field_meta).tags = 'PII']; }";
     struct schema *schema = parsed(SCHEMA_PROTOBUF, text);
-    (void)state;
     assert_printed(schema, SCHEMA_FORM_STORED, text);
     assert_printed(schema, SCHEMA_FORM_NORMAL,
                    json("syntax = 'proto3';\npackage p;\n\nmessage A {\n  .p.A.B b = 1 [\n"
@@ -114,12 +112,11 @@ static void text_is_kept_and_the_normal_form_has_the_layout_of_java(void **state
     schema_release(schema);
 }
 
-static void only_declared_messages_have_positions(void **state)
+TEST(only_declared_messages_have_positions)
 {
     static const char spelled[] = P3 "message A {" SPELLED("MEntry") NESTED "}";
     static const char *const texts[] = {spelled, P3 "message A {" MAP NESTED "}",
                                         P2 "message A { optional group G = 1 {}" NESTED "}"};
-    (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         struct slice indexes = i == 0 ? BYTES("\4\0\2") : BYTES("\4\0\0");
         struct text descriptor = form_of(texts[i], SCHEMA_FORM_SERIALIZED);
@@ -138,14 +135,13 @@ static void only_declared_messages_have_positions(void **state)
                     BYTES("\2\2"));
 }
 
-static void the_former_numbering_counted_maps(void **state)
+TEST(the_former_numbering_counted_maps)
 {
     static const enum protobuf_numbering expected[] = {PROTOBUF_SAME_MESSAGE, PROTOBUF_ONLY_CURRENT,
                                                        PROTOBUF_TWO_MESSAGES, PROTOBUF_ONLY_FORMER,
                                                        PROTOBUF_SAME_MESSAGE};
     static const char *const names[] = {"", "", "A.B", "A.C", ""};
     struct schema *schema = parsed(SCHEMA_PROTOBUF, P3 "message A { message Z {}" MAP NESTED "}");
-    (void)state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         const uint8_t indexes[] = {4, 0, (uint8_t)(2 * i)};
         struct schema_datum datum = {.bytes = SLICE_EMPTY, .header_rest = slice_from(indexes, 3)};
@@ -156,7 +152,7 @@ static void the_former_numbering_counted_maps(void **state)
     schema_release(schema);
 }
 
-static void what_connect_and_newer_compilers_write_survives_a_descriptor(void **state)
+TEST(what_connect_and_newer_compilers_write_survives_a_descriptor)
 {
     static const char *const texts[] = {
         P3 "package org.confluent.x; message A { int32 a = 1 [(confluent.field_meta) = { params: "
@@ -166,7 +162,6 @@ static void what_connect_and_newer_compilers_write_survives_a_descriptor(void **
         P3 "message A { bool gone = 1; optional bool __gone = 2; map<bool, A> go_ne = 3; }",
         P3 "enum E { NONE = 0; none = 1; } enum F { NONE = 0; }",
         P3 "import 'google/type/date.proto'; import 'google/type/date.proto';"};
-    (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         struct text descriptor = form_of(texts[i], SCHEMA_FORM_SERIALIZED);
         assert_one_form(texts[i], descriptor.bytes, SCHEMA_FORM_IDENTITY, true);
@@ -180,28 +175,13 @@ static void what_connect_and_newer_compilers_write_survives_a_descriptor(void **
 }
 
 /* Clients find the fields to encrypt by these tags. */
-static void a_wrong_option_leaves_the_tags_in_the_descriptor(void **state)
+TEST(a_wrong_option_leaves_the_tags_in_the_descriptor)
 {
     struct text descriptor = form_of(
         NOTE "option (note) = 5; option (nowhere) = 1; option (confluent.file_meta).tags = 'PII';",
         SCHEMA_FORM_SERIALIZED);
     struct text text = form_of(descriptor.bytes, SCHEMA_FORM_STORED);
-    (void)state;
     assert_contains(text.bytes, "tags: \"PII\"");
     text_done(&descriptor);
     text_done(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_text_and_its_reprint_are_one_schema),
-        cmocka_unit_test(order_counts_until_it_is_normalized),
-        cmocka_unit_test(text_is_kept_and_the_normal_form_has_the_layout_of_java),
-        cmocka_unit_test(only_declared_messages_have_positions),
-        cmocka_unit_test(the_former_numbering_counted_maps),
-        cmocka_unit_test(what_connect_and_newer_compilers_write_survives_a_descriptor),
-        cmocka_unit_test(a_wrong_option_leaves_the_tags_in_the_descriptor),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

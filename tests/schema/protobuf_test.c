@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/varint.h"
+#include "tests/test.h"
 
 #define P3 "syntax='proto3';"
 #define P2 "syntax='proto2';"
@@ -33,7 +34,7 @@ static void assert_shown(const struct schema *schema, struct slice bytes, const 
     text_done(&text);
 }
 
-static void every_builtin_file_is_imported_without_a_reference(void **state)
+TEST(every_builtin_file_is_imported_without_a_reference)
 {
     static const char *const folders[][2] = {
         {"google/protobuf", "any api descriptor duration empty field_mask source_context struct "
@@ -43,7 +44,6 @@ static void every_builtin_file_is_imported_without_a_reference(void **state)
                         "quaternion timeofday "},
         {"confluent", "meta type/decimal type/variant types/decimal "}};
     struct text text = {0};
-    (void)state;
     text_add(&text, P3 "message A { option (confluent.message_meta) = { doc: 'd' }; }");
     for (int i = 0; i < 3; i++) {
         for (const char *at = folders[i][1]; *at != '\0'; at = strchr(at, ' ') + 1)
@@ -55,7 +55,7 @@ static void every_builtin_file_is_imported_without_a_reference(void **state)
     text_done(&text);
 }
 
-static void imports_come_from_references(void **state)
+TEST(imports_come_from_references)
 {
     struct schema_source references[] = {
         {slice_of("c.proto"), slice_of(P3 "package c; message C { int32 n = 1; }")},
@@ -64,7 +64,6 @@ static void imports_come_from_references(void **state)
     struct schema *schemas[2];
     struct schema_problem problem;
     struct text reasons = {0};
-    (void)state;
     assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, references, 2, &schemas[0], &problem), 0);
     assert_codec(schemas[0], json("{'c':{'n':1}}"), BYTES("\0\x0a\2\x08\1"), NULL);
     references[0].text = slice_of(P3 "package c; message C { string n = 1; }");
@@ -81,12 +80,11 @@ static void imports_come_from_references(void **state)
     assert_refused(text, ERROR_MALFORMED, "import \"b/b.proto\": no reference has this name");
 }
 
-static void a_wrong_file_is_refused_with_its_place(void **state)
+TEST(a_wrong_file_is_refused_with_its_place)
 {
     static const char *const cut_off[] = {"", P3 "message A {", P3 "message A { int32 a =\n"};
     struct schema *schema = proto(P3 "message A { map<int32, int32> a = 1 [deprecated = 1]; }");
     struct schema_problem problem;
-    (void)state;
     assert_contains(schema->flaw, "deprecated");
     assert_codec(schema, json("{'a':{'1':2}}"), SLICE_NULL, NULL);
     schema_release(schema);
@@ -109,7 +107,7 @@ static void a_wrong_file_is_refused_with_its_place(void **state)
     }
 }
 
-static void a_file_past_a_limit_is_refused(void **state)
+TEST(a_file_past_a_limit_is_refused)
 {
     static const char *const rows[][4] = {
         {"", "message A {", "", "nest too deeply"},
@@ -122,7 +120,6 @@ static void a_file_past_a_limit_is_refused(void **state)
         {"", ";;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;", "", "too many words and signs"},
         {"", "enum E{}enum E{}enum E{}enum E{}enum E{}enum E{}enum E{}", "",
          "too many declarations"}};
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct text text = {0};
         text_add(&text, P2 "%s", rows[i][0]);
@@ -146,10 +143,9 @@ static void wrap(struct text *bytes, const char *tag)
     *bytes = outer;
 }
 
-static void options_in_a_descriptor_have_the_limits_of_text(void **state)
+TEST(options_in_a_descriptor_have_the_limits_of_text)
 {
     static const char *const pieces[] = {"a{", "# }\na{", "\x12\5\x0a\1a\x10\1"};
-    (void)state;
     for (int i = 0; i < 3; i++) {
         char text[2048];
         struct text bytes = {0};
@@ -165,10 +161,9 @@ static void options_in_a_descriptor_have_the_limits_of_text(void **state)
     }
 }
 
-static void a_long_chain_of_messages_is_refused(void **state)
+TEST(a_long_chain_of_messages_is_refused)
 {
     struct text text = {0};
-    (void)state;
     text_add(&text, P2 IMPORT("descriptor") "extend google.protobuf.FileOptions {"
                                             "optional M0 o = 5000; } option (o) = {};");
     for (int i = 0; i <= 10000; i++)
@@ -177,9 +172,8 @@ static void a_long_chain_of_messages_is_refused(void **state)
     text_done(&text);
 }
 
-static void a_group_is_declared_by_its_field(void **state)
+TEST(a_group_is_declared_by_its_field)
 {
-    (void)state;
     /* The descriptor of a message A whose field is a group of the type A. */
     assert_refused(slice_of("IhIKAUESDQoBYRgBIAEoCjICLkE="), ERROR_MALFORMED, "A.a: a group");
     assert_refused(slice_of(P2 "message A { optional group G = 1 { option map_entry = true;"
@@ -190,7 +184,7 @@ static void a_group_is_declared_by_its_field(void **state)
                             "extend A { optional group Top = 2 {} }"));
 }
 
-static void changes_of_fields_are_judged(void **state)
+TEST(changes_of_fields_are_judged)
 {
     /* The reader's fields, the writer's, and the difference. */
     static const char *const rows[][3] = {
@@ -228,7 +222,6 @@ static void changes_of_fields_are_judged(void **state)
          "A.b: field 2 may be written together with \"a\""},
         {"oneof o {int32 a=1; int32 b=2;}", "oneof o {int32 a=1;} optional int32 b=2;",
          "together"}};
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         char texts[2][200];
         for (int side = 0; side < 2; side++)
@@ -243,11 +236,10 @@ static void changes_of_fields_are_judged(void **state)
                  P3 "message A { repeated bool a=1; }", "keep the label");
 }
 
-static void an_imported_message_may_move_to_another_package(void **state)
+TEST(an_imported_message_may_move_to_another_package)
 {
     static const char writer[] =
         P3 "import 'google/type/money.proto'; message A { google.type.Money m = 1; }";
-    (void)state;
     assert_reads(SCHEMA_PROTOBUF,
                  P3 "message A { Money m = 1; } message Money { int64 units = 2; }", writer, NULL);
     assert_reads(SCHEMA_PROTOBUF,
@@ -260,10 +252,9 @@ static const char order[] =
        "oneof o { A x = 5; uint64 y = 6; } map<int32, E> m = 7; } enum E { NO = 0; YES = 1; }";
 #define ZEROS "'the_name':'','r':[]"
 
-static void records_have_their_zero_values(void **state)
+TEST(records_have_their_zero_values)
 {
     struct schema *schema = proto(order);
-    (void)state;
     assert_codec(schema, json("{'n':0,'a':null}"), BYTES("\0"), json("{'n':0," ZEROS ",'m':{}}"));
     assert_codec(schema, json("{'m':{'2':1,'1':7},'y':0,'r':['-1',1.0],'theName':'\\n'}"),
                  BYTES("\0\x12\1\n\x1a\2\1\2\x30\0\x3a\4\x08\2\x10\1\x3a\4\x08\1\x10\7"),
@@ -279,10 +270,9 @@ static void records_have_their_zero_values(void **state)
     schema_release(schema);
 }
 
-static void repeated_occurrences_are_merged(void **state)
+TEST(repeated_occurrences_are_merged)
 {
     struct schema *schema = proto(order);
-    (void)state;
     assert_shown(schema, BYTES("\0\x18\2\x08\1\x1a\1\4\x78\1\x08\2\x3a\0"),
                  "{'n':2,'the_name':'','r':[1,2],'m':{'0':'NO'},'@unknown':'eAE='}");
     assert_shown(schema, BYTES("\0\x22\2\x08\5\x08\1\x22\2\x18\2"),
@@ -292,11 +282,10 @@ static void repeated_occurrences_are_merged(void **state)
     schema_release(schema);
 }
 
-static void a_damaged_record_is_refused_with_its_path(void **state)
+TEST(a_damaged_record_is_refused_with_its_path)
 {
     struct schema *schema = proto(order);
     struct text deep = {0};
-    (void)state;
     assert_not_decoded(schema, BYTES("\0\x22\3\x12\1\xff"), "a.the_name: the string is not UTF-8");
     assert_not_decoded(schema, BYTES("\0\x12\5a"), "the_name: the value is cut off");
     assert_not_decoded(schema, BYTES("\0\x1a\1\x80"), "r: a packed number");
@@ -315,14 +304,13 @@ static void a_damaged_record_is_refused_with_its_path(void **state)
     schema_release(schema);
 }
 
-static void the_path_names_the_message(void **state)
+TEST(the_path_names_the_message)
 {
     struct schema *schema = proto(P3 "package p; message A { int32 a = 1; } message B {"
                                      "map<int32, A> m = 1; message C { int32 c = 1; } }");
     struct schema_datum datum = {.bytes = BYTES("\x08\1"), .header_rest = BYTES("\4\2\0")};
     struct schema_problem problem;
     struct text text = {0};
-    (void)state;
     assert_int_equal(schema_name(schema, datum, &text, &problem), ERROR_NONE);
     assert_int_equal(schema_decode(schema, datum, &text, &problem), ERROR_NONE);
     assert_string_equal(text.bytes, "p.B.C{\"c\":1}");
@@ -346,12 +334,11 @@ static void the_path_names_the_message(void **state)
     schema_release(schema);
 }
 
-static void proto2_has_required_fields_groups_and_extensions(void **state)
+TEST(proto2_has_required_fields_groups_and_extensions)
 {
     struct schema *schema =
         proto(P2 "message A { required int32 n = 1; repeated group G = 2 { optional E e = 1; }"
                  "extensions 9; } extend A { optional string x = 9; } enum E { ONE = 1; }");
-    (void)state;
     assert_codec(schema, json("{'n':0,'g':[{'e':'ONE'},{}],'[x]':''}"),
                  BYTES("\0\x08\0\x13\x08\1\x14\x13\x14\x4a\0"), NULL);
     assert_not_encoded(schema, "{}", "n: the field is required");
@@ -364,7 +351,7 @@ static const char known[] = P3 IMPORT("any") IMPORT("timestamp") IMPORT("duratio
     IMPORT("field_mask") "package google.protobuf; message A { Any a = 1; Timestamp t = 2;"
                          "Duration d = 3; Value v = 4; FieldMask f = 5; }";
 
-static void well_known_types_that_have_no_standard_form_come_back(void **state)
+TEST(well_known_types_that_have_no_standard_form_come_back)
 {
     static const char *const values[] = {"{'a':{'@type':'x/Unknown','@value':'CAE='}}",
                                          "{'a':{'@type':'x/google.protobuf.A','d':'-0.500s'}}",
@@ -372,7 +359,6 @@ static void well_known_types_that_have_no_standard_form_come_back(void **state)
                                          "{'d':{'seconds':'1','nanos':-1}}",
                                          "{'v':null,'f':{'paths':['Upper']}}"};
     struct schema *schema = proto(known);
-    (void)state;
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
         assert_codec(schema, json(values[i]), SLICE_NULL, NULL);
     assert_codec(schema, json("{'t':'1970-01-01T02:00:01.5+02:00'}"), SLICE_NULL,
@@ -385,10 +371,9 @@ static void well_known_types_that_have_no_standard_form_come_back(void **state)
     schema_release(schema);
 }
 
-static void fields_that_the_schema_lacks_come_back(void **state)
+TEST(fields_that_the_schema_lacks_come_back)
 {
     struct schema *schema = proto(known);
-    (void)state;
     assert_codec(schema, json("{'@unknown':'ewgBfHIBeA=='}"), BYTES("\0\x7b\x08\1\x7c\x72\1x"),
                  NULL);
     assert_codec(schema, json("{'a':{'@type':'x/google.protobuf.A','@unknown':'eAE='}}"),
@@ -399,7 +384,7 @@ static void fields_that_the_schema_lacks_come_back(void **state)
 }
 
 /* A deserializer takes these records, but a copy of their JSON would be another value. */
-static void a_record_without_exact_json_is_not_shown(void **state)
+TEST(a_record_without_exact_json_is_not_shown)
 {
     const struct {
         const char *schema;
@@ -411,7 +396,6 @@ static void a_record_without_exact_json_is_not_shown(void **state)
                 {order, BYTES("\0\x3a\2\x78\1"), "m[0]: the record has a field"},
                 {known, BYTES("\0\x12\2\x78\1"), "t: the record has a field"},
                 {known, BYTES("\0\x22\x09\x11\0\0\0\0\0\0\xf0\x7f"), "not finite"}};
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct schema *schema = proto(rows[i].schema);
         struct schema_datum datum = {.bytes = rows[i].bytes};
@@ -425,53 +409,25 @@ static void a_record_without_exact_json_is_not_shown(void **state)
     }
 }
 
-static void checks_take_their_steps_from_a_shared_budget(void **state)
+TEST(checks_take_their_steps_from_a_shared_budget)
 {
     struct schema *schema = proto(P2 "message A { required bool a = 1; optional bool b = 2; }");
     int64_t steps = 3;
     struct schema_datum datum = {.bytes = BYTES("\0\x08\1"), .steps = &steps};
     struct schema_problem problem;
-    (void)state;
     assert_int_equal(schema_validate(schema, datum, &problem), ERROR_NONE);
     assert_int_equal(schema_validate(schema, datum, &problem), ERROR_TOO_LARGE);
     assert_true(steps < 0);
     schema_release(schema);
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
     struct text value = {0};
-    (void)state;
     text_add(&value, "{\"a\":{\"@type\":\"x/U\",\"@value\":\"\"},\"v\":[{\"k\":1}");
     for (int i = 0; i < 300; i++)
         text_add(&value, ",%d", i);
     text_add(&value, "],\"@unknown\":\"eAE=\"}");
     sweep_allocations(SCHEMA_PROTOBUF, known, value.bytes);
     text_done(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_builtin_file_is_imported_without_a_reference),
-        cmocka_unit_test(imports_come_from_references),
-        cmocka_unit_test(a_wrong_file_is_refused_with_its_place),
-        cmocka_unit_test(a_file_past_a_limit_is_refused),
-        cmocka_unit_test(options_in_a_descriptor_have_the_limits_of_text),
-        cmocka_unit_test(a_long_chain_of_messages_is_refused),
-        cmocka_unit_test(a_group_is_declared_by_its_field),
-        cmocka_unit_test(changes_of_fields_are_judged),
-        cmocka_unit_test(records_have_their_zero_values),
-        cmocka_unit_test(repeated_occurrences_are_merged),
-        cmocka_unit_test(a_damaged_record_is_refused_with_its_path),
-        cmocka_unit_test(the_path_names_the_message),
-        cmocka_unit_test(proto2_has_required_fields_groups_and_extensions),
-        cmocka_unit_test(well_known_types_that_have_no_standard_form_come_back),
-        cmocka_unit_test(an_imported_message_may_move_to_another_package),
-        cmocka_unit_test(fields_that_the_schema_lacks_come_back),
-        cmocka_unit_test(a_record_without_exact_json_is_not_shown),
-        cmocka_unit_test(checks_take_their_steps_from_a_shared_budget),
-        cmocka_unit_test(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines of .acls: what is read, what is refused, and which rules match nothing. */
 #include "secure/acl_line.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void assert_shown(const char *typed, enum acl_line_form form, const char *expected)
 {
@@ -14,7 +13,7 @@ static void assert_shown(const char *typed, enum acl_line_form form, const char 
     text_done(&shown);
 }
 
-static void lines_read_back(void **state)
+TEST(lines_read_back)
 {
     static const char plain[] = "TOPIC LITERAL a\tDENY READ * User:eve";
     static const char *const cases[][2] = {
@@ -27,7 +26,6 @@ static void lines_read_back(void **state)
         {"GROUP LITERAL \\x20a\\x20#\\x09 DENY READ * \\x23:x\\x20",
          "GROUP LITERAL \\x20a \\x23\\x09\tDENY READ * \\x23:x\\x20"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_shown(cases[i][0], ACL_LINE_LISTED, cases[i][1]);
         assert_shown(cases[i][1], ACL_LINE_LISTED, cases[i][1]);
@@ -51,7 +49,7 @@ static const char *problem_of(const char *text)
 #define FROM_HOST(host) ("TOPIC LITERAL a ALLOW READ " host " User:ann")
 #define ON(pattern) (pattern " DENY ALL * User:ann")
 
-static void mistakes_are_named(void **state)
+TEST(mistakes_are_named)
 {
     static const char *const cases[][2] = {
         {"remove", "a rule is"},
@@ -95,7 +93,6 @@ static void mistakes_are_named(void **state)
         {FROM_HOST("0.0.0.0"), "IP address"},
         {FROM_HOST("fe80::1%eth0"), "zone"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const char *problem = problem_of(cases[i][0]);
         if (problem == NULL || strstr(problem, cases[i][1]) == NULL)
@@ -103,7 +100,7 @@ static void mistakes_are_named(void **state)
     }
 }
 
-static void unusual_rules_are_no_mistakes(void **state)
+TEST(unusual_rules_are_no_mistakes)
 {
     static const char *const cases[] = {
         ON("TOPIC LITERAL *"),
@@ -121,18 +118,7 @@ static void unusual_rules_are_no_mistakes(void **state)
         FROM_HOST("0:0:0:0:0:0:0:1"),
         FROM_HOST("[::FFFF:10.0.0.7]"),
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         if (problem_of(cases[i]) != NULL)
             fail_msg("%s: %s", cases[i], problem_of(cases[i]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_read_back),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(unusual_rules_are_no_mistakes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Access rules as text, and which of them a filter finds. */
 #include "secure/acl.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void text_brings_back_the_rule(void **state)
+TEST(text_brings_back_the_rule)
 {
-    (void)state;
     char text[ACL_TEXT_BYTES];
     struct acl_pattern pattern = {ACL_TOPIC, ACL_PREFIXED, slice_of("orders ")};
     struct acl_pattern read_pattern;
@@ -31,9 +29,8 @@ static void text_brings_back_the_rule(void **state)
     }
 }
 
-static void what_is_no_rule_is_refused(void **state)
+TEST(what_is_no_rule_is_refused)
 {
-    (void)state;
     char text[ACL_TEXT_BYTES];
     struct acl_pattern pattern;
     struct acl_rule rule;
@@ -70,9 +67,8 @@ static bool found(int8_t pattern_type, const char *name, enum acl_pattern_type t
     return acl_filter_matches(&filter, &pattern, &rule);
 }
 
-static void a_filter_finds_what_kafkas_finds(void **state)
+TEST(a_filter_finds_what_kafkas_finds)
 {
-    (void)state;
     assert_true(found(ACL_ANY, NULL, ACL_PREFIXED, "a"));
     assert_true(found(ACL_LITERAL, "ab", ACL_LITERAL, "ab"));
     assert_false(found(ACL_LITERAL, "ab", ACL_PREFIXED, "ab"));
@@ -83,14 +79,4 @@ static void a_filter_finds_what_kafkas_finds(void **state)
     assert_true(found(ACL_MATCH, "ab", ACL_LITERAL, "ab"));
     assert_false(found(ACL_MATCH, "ab", ACL_LITERAL, "a"));
     assert_false(found(ACL_MATCH, "ab", ACL_PREFIXED, "abc"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_brings_back_the_rule),
-        cmocka_unit_test(what_is_no_rule_is_refused),
-        cmocka_unit_test(a_filter_finds_what_kafkas_finds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

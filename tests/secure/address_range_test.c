@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ranges of addresses match as in Apache Kafka. */
 #include "secure/address_range.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 static bool contains(const char *text, const char *address)
 {
@@ -15,9 +14,8 @@ static bool contains(const char *text, const char *address)
     return address_range_contains(&range, slice_of(address));
 }
 
-static void a_range_has_its_edges_and_its_family(void **state)
+TEST(a_range_has_its_edges_and_its_family)
 {
-    (void)state;
     assert_true(contains("10.1.2.3/9", "10.0.0.0"));
     assert_true(contains("10.1.2.3/9", "10.127.255.255"));
     assert_false(contains("10.1.2.3/9", "10.128.0.0"));
@@ -29,24 +27,14 @@ static void a_range_has_its_edges_and_its_family(void **state)
     assert_false(contains("0.0.0.0/0", "::1"));
 }
 
-static void wrong_ranges_are_refused_and_empty(void **state)
+TEST(wrong_ranges_are_refused_and_empty)
 {
     static const char *const wrong[] = {
         "10.0.0.0/33", "::/129",       "::ffff:10.0.0.0/104", "10.0.0.0/",     "/8", "10/8",
         "10.0.0.0/-1", "10.0.0.0/8/8", "10.0.0.0/256",        "example.com/8", ""};
     struct address_range range;
-    (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_non_null(address_range_parse(slice_of(wrong[i]), &range));
         assert_false(address_range_contains(&range, slice_of("10.0.0.0")));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_range_has_its_edges_and_its_family),
-        cmocka_unit_test(wrong_ranges_are_refused_and_empty),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,10 +4,9 @@
 #include "secure/user_groups.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 enum { SETS = 100000, SETS_SEARCHED = 2000, RULES_MAX = 12, QUESTIONS = 10 };
 
@@ -130,9 +129,8 @@ static struct authorizer *index_of(const struct set *set)
     return authorizer;
 }
 
-static void decisions_are_those_of_a_plain_reader(void **state)
+TEST(decisions_are_those_of_a_plain_reader)
 {
-    (void)state;
     struct buffer *groups[32] = {NULL};
     for (int i = 1; i < 32; i++) {
         struct user_groups_draft draft = {.is_partial = i >= 16};
@@ -168,9 +166,8 @@ static void decisions_are_those_of_a_plain_reader(void **state)
         buffer_unref(groups[i]);
 }
 
-static void super_users_may_do_everything(void **state)
+TEST(super_users_may_do_everything)
 {
-    (void)state;
     struct set set = {{{{ACL_TOPIC, ACL_LITERAL, slice_of("*")},
                         {ACL_DENY, ACL_ALL, slice_of("*"), slice_of("User:*")}}},
                       1};
@@ -194,9 +191,8 @@ static void super_users_may_do_everything(void **state)
     authorizer_free(authorizer);
 }
 
-static void memory_may_run_out(void **state)
+TEST(memory_may_run_out)
 {
-    (void)state;
     struct plain_rule rule = {{ACL_TOPIC, ACL_LITERAL, slice_of("a")},
                               {ACL_ALLOW, ACL_ALL, slice_of("*"), slice_of("User:*")}};
     bool fired = true;
@@ -213,14 +209,4 @@ static void memory_may_run_out(void **state)
         assert_int_equal(error, fired ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
         authorizer_free(authorizer);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(decisions_are_those_of_a_plain_reader),
-        cmocka_unit_test(super_users_may_do_everything),
-        cmocka_unit_test(memory_may_run_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

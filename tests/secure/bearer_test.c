@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* OAUTHBEARER's message, and which claims let a user in. */
 #include "secure/bearer.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
-static void a_token_is_read(void **state)
+TEST(a_token_is_read)
 {
-    (void)state;
     static const struct {
         const char *message, *acting_as;
     } cases[] = {
@@ -25,9 +24,8 @@ static void a_token_is_read(void **state)
     }
 }
 
-static void anything_else_is_refused(void **state)
+TEST(anything_else_is_refused)
 {
-    (void)state;
     static const char *const messages[] = {
         "",
         "\1",
@@ -59,9 +57,8 @@ static void anything_else_is_refused(void **state)
     assert_false(bearer_parse(slice_from(with_nul, sizeof with_nul - 1), &bearer));
 }
 
-static void a_token_has_a_largest_size(void **state)
+TEST(a_token_has_a_largest_size)
 {
-    (void)state;
     static char message[BEARER_TOKEN_BYTES_MAX + 40];
     struct bearer bearer;
     int head = snprintf(message, sizeof message, "n,,\1auth=Bearer ");
@@ -94,9 +91,8 @@ static enum error judge(const struct bearer_rules *rules, const char *claims,
 #define TIMES "\"iat\":999990,\"exp\":1000060"
 #define PLACES "\"iss\":\"https://issuer\",\"aud\":\"kafka\""
 
-static void the_right_claims_let_in(void **state)
+TEST(the_right_claims_let_in)
 {
-    (void)state;
     static const char *const claims[] = {
         "{" TIMES "," PLACES ",\"sub\":\"ann\"}",
         "{" TIMES "," PLACES ",\"sub\":\" ann \",\"scope\":\"a b\",\"nbf\":1000030}",
@@ -117,9 +113,8 @@ static void the_right_claims_let_in(void **state)
     }
 }
 
-static void a_token_at_its_end_gets_the_rest_of_the_skew(void **state)
+TEST(a_token_at_its_end_gets_the_rest_of_the_skew)
 {
-    (void)state;
     struct bearer_user user;
     char claims[200];
     for (int ends = 999971; ends <= 1000001; ends++) {
@@ -130,9 +125,8 @@ static void a_token_at_its_end_gets_the_rest_of_the_skew(void **state)
     }
 }
 
-static void any_other_claims_do_not(void **state)
+TEST(any_other_claims_do_not)
 {
-    (void)state;
     static const char *const claims[] = {
         "",
         "[]",
@@ -164,9 +158,8 @@ static void any_other_claims_do_not(void **state)
         assert_int_equal(judge(&usual, claims[i], &user), ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
-static void rules_may_be_fewer_or_have_other_names(void **state)
+TEST(rules_may_be_fewer_or_have_other_names)
 {
-    (void)state;
     struct bearer_rules rules = {.subject_claim = "client_id"};
     struct bearer_user user;
     assert_int_equal(judge(&rules, "{" TIMES ",\"client_id\":\"ann\",\"scope\":\"\"}", &user),
@@ -185,9 +178,8 @@ static void rules_may_be_fewer_or_have_other_names(void **state)
                      ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
-static void a_refused_token_is_described(void **state)
+TEST(a_refused_token_is_described)
 {
-    (void)state;
     char claims[2000];
     struct bearer_user user;
     assert_int_not_equal(judge(&usual, "{\"sub\":7,\"aud\":[\"a\",\"b\"]}", &user), ERROR_NONE);
@@ -197,19 +189,4 @@ static void a_refused_token_is_described(void **state)
     assert_int_not_equal(judge(&usual, claims, &user), ERROR_NONE);
     assert_int_equal(strlen(user.description), sizeof user.description - 1);
     assert_non_null(strstr(user.description, ", audience a000"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_token_is_read),
-        cmocka_unit_test(anything_else_is_refused),
-        cmocka_unit_test(a_token_has_a_largest_size),
-        cmocka_unit_test(a_refused_token_is_described),
-        cmocka_unit_test(the_right_claims_let_in),
-        cmocka_unit_test(a_token_at_its_end_gets_the_rest_of_the_skew),
-        cmocka_unit_test(any_other_claims_do_not),
-        cmocka_unit_test(rules_may_be_fewer_or_have_other_names),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

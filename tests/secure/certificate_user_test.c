@@ -4,8 +4,7 @@
 
 #include "base/memory.h"
 #include "secure/authority.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define NAMED "RULE:CN=(?<cn>[^,]+).*/${cn}/"
 #define ANYWHERE "RULE:^.*CN=([^,]*).*$/$1/"
@@ -29,9 +28,8 @@ static void expect(const char *rules, bool keeps_earlier, const char *subject, c
     issued_done(&made);
 }
 
-static void another_spelling_always_counts(void **state)
+TEST(another_spelling_always_counts)
 {
-    (void)state;
     for (int keeps = 0; keeps < 2; keeps++) {
         expect("DEFAULT", keeps, "/O=a,b/CN=ann", "User:CN=ann,O=a\\,b||");
         expect("DEFAULT", keeps, "/OU=T #1/CN=a=b", "User:CN=a\\=b,OU=T \\#1|User:CN=a=b,OU=T #1|");
@@ -40,18 +38,16 @@ static void another_spelling_always_counts(void **state)
     }
 }
 
-static void another_name_only_denies_unless_it_is_kept(void **state)
+TEST(another_name_only_denies_unless_it_is_kept)
 {
-    (void)state;
     expect(NAMED, false, "/CN=ann", "User:ann|User:${cn}|denies");
     expect(NAMED, true, "/CN=ann", "User:ann|User:${cn}|kept");
     expect(ANYWHERE, false, "/OU=CN=admin/CN=eve", "User:eve|User:admin|denies");
     expect("RULE:CN=(\\p{Alnum}+)/$1/", true, "/CN=ann", "User:ann||");
 }
 
-static void rules_that_only_worked_earlier_go_on_where_names_are_kept(void **state)
+TEST(rules_that_only_worked_earlier_go_on_where_names_are_kept)
 {
-    (void)state;
     expect(UNESCAPED, false, "/CN=app=billing", "NOT_FOUND");
     expect(UNESCAPED, true, "/CN=app=billing", "User:billing||kept");
     expect(UNESCAPED, true, "/CN=other", "NOT_FOUND");
@@ -61,9 +57,8 @@ static void rules_that_only_worked_earlier_go_on_where_names_are_kept(void **sta
 }
 
 /* A reading that is left out would take DENY rules with it. */
-static void refused_memory_leaves_no_reading_out(void **state)
+TEST(refused_memory_leaves_no_reading_out)
 {
-    (void)state;
     for (long granted = 0;; granted++) {
         struct certificate_users users;
         memory_fault_arm(granted);
@@ -75,15 +70,4 @@ static void refused_memory_leaves_no_reading_out(void **state)
         if (!was_refused)
             return;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_spelling_always_counts),
-        cmocka_unit_test(another_name_only_denies_unless_it_is_kept),
-        cmocka_unit_test(rules_that_only_worked_earlier_go_on_where_names_are_kept),
-        cmocka_unit_test(refused_memory_leaves_no_reading_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "secure/credential.h"
 
 #include "base/base64.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static struct credential pencil(void)
 {
@@ -15,9 +14,8 @@ static struct credential pencil(void)
 }
 
 /* RFC 7677, section 3: the server's signature of that exchange. */
-static void keys_are_those_of_the_standard(void **state)
+TEST(keys_are_those_of_the_standard)
 {
-    (void)state;
     struct credential credential = pencil();
     uint8_t salted[32];
     size_t size;
@@ -41,9 +39,8 @@ static void keys_are_those_of_the_standard(void **state)
                      ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
-static void text_brings_back_what_was_kept(void **state)
+TEST(text_brings_back_what_was_kept)
 {
-    (void)state;
     for (int i = SASL_SCRAM_SHA_256; i <= SASL_SCRAM_SHA_512; i++) {
         enum sasl_mechanism mechanism = (enum sasl_mechanism)i;
         struct credential made;
@@ -64,9 +61,8 @@ static void text_brings_back_what_was_kept(void **state)
 }
 
 /* Nobody can tell by the salt that there is no such user. */
-static void a_pretended_one_stays_the_same(void **state)
+TEST(a_pretended_one_stays_the_same)
 {
-    (void)state;
     struct credential first;
     struct credential again;
     struct credential other;
@@ -84,9 +80,8 @@ static void a_pretended_one_stays_the_same(void **state)
                      ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
-static void mechanisms_have_names(void **state)
+TEST(mechanisms_have_names)
 {
-    (void)state;
     enum sasl_mechanism mechanism;
     for (int i = SASL_SCRAM_SHA_256; i <= SASL_MECHANISM_LAST; i++) {
         assert_true(
@@ -95,15 +90,4 @@ static void mechanisms_have_names(void **state)
     }
     assert_false(sasl_mechanism_find(slice_of("DIGEST-MD5"), &mechanism));
     assert_false(sasl_mechanism_find(SLICE_NULL, &mechanism));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_are_those_of_the_standard),
-        cmocka_unit_test(text_brings_back_what_was_kept),
-        cmocka_unit_test(a_pretended_one_stays_the_same),
-        cmocka_unit_test(mechanisms_have_names),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

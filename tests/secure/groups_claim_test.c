@@ -2,12 +2,11 @@
 /* The groups in the claims that providers send. */
 #include "base/json_document.h"
 #include "secure/groups_claim.h"
+#include "tests/test.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 /* Returns the groups without their digest, or the reason of the refusal. */
 static const char *read_with(struct groups_claim claim, const char *claims)
@@ -36,9 +35,8 @@ static const char *read_at(const char *path, const char *claims)
     return read_with((struct groups_claim){.path = path}, claims);
 }
 
-static void names_stay_whole(void **state)
+TEST(names_stay_whole)
 {
-    (void)state;
     assert_string_equal(read_at("g", "{\"g\":[\"b\",\"/a, c\",\"b\",\"\"]}"),
                         "=Group:/a, c\nGroup:b\n");
     assert_string_equal(read_at("g", "{\"g\":\"b c, a,\"}"), "=Group:a\nGroup:b c\n");
@@ -49,18 +47,16 @@ static void names_stay_whole(void **state)
                         "=Group:idp-x\n");
 }
 
-static void groups_that_the_provider_left_out_are_partial(void **state)
+TEST(groups_that_the_provider_left_out_are_partial)
 {
     const struct groups_claim optional = {.path = "groups", .is_optional = true};
-    (void)state;
     assert_string_equal(read_with(optional, "{}"), "=");
     assert_string_equal(read_with(optional, "{\"_claim_names\":{\"groups\":\"src1\"}}"), "?");
     assert_string_equal(read_at("groups", "{\"hasgroups\":true}"), "?");
 }
 
-static void no_group_is_dropped_in_silence(void **state)
+TEST(no_group_is_dropped_in_silence)
 {
-    (void)state;
     assert_non_null(strstr(read_at("g.h", "{\"g\":[]}"), "lacks the claim"));
     assert_non_null(strstr(read_at("g", "{\"g\":[\"a\",1]}"), "neither a list"));
     assert_non_null(strstr(read_at("g", "{\"g\":\"CN=Guests,OU=Sales\"}"), "LDAP name"));
@@ -86,13 +82,12 @@ static void no_group_is_dropped_in_silence(void **state)
     }
 }
 
-static void a_wrong_path_stops_the_start(void **state)
+TEST(a_wrong_path_stops_the_start)
 {
     static const char *const wrong[] = {
         "a.", ".a", "\"a", "\"a\"b", "$.groups", "example.com/groups", "https://a/b\""};
     struct groups_claim claim;
     struct config_set *set;
-    (void)state;
     assert_int_equal(config_set_new(&set), ERROR_NONE);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_int_equal(config_set_put_agreed(set, CONFIG_NODE,
@@ -103,15 +98,4 @@ static void a_wrong_path_stops_the_start(void **state)
         assert_null(claim.path);
     }
     config_set_free(set);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wrong_path_stops_the_start),
-        cmocka_unit_test(names_stay_whole),
-        cmocka_unit_test(groups_that_the_provider_left_out_are_partial),
-        cmocka_unit_test(no_group_is_dropped_in_silence),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

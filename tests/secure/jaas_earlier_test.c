@@ -3,15 +3,14 @@
 #include "secure/jaas_earlier.h"
 
 #include "base/text.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static void add_user(void *context, const char *user)
 {
     text_add(context, " %s", user);
 }
 
-static void changed_users_are_named_once(void **state)
+TEST(changed_users_are_named_once)
 {
     static const char *const cases[][2] = {
         {"x required user_a=\"1\" user_b='2\\\\\\'' user_c=3 password=\"\\b\";", "users:"},
@@ -21,7 +20,6 @@ static void changed_users_are_named_once(void **state)
         {"x required user_a=\"1\\", "users:"},
         {"x required user_a=", "users:"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct text users = {0};
         text_add(&users, "users:");
@@ -29,10 +27,4 @@ static void changed_users_are_named_once(void **state)
         assert_string_equal(users.bytes, cases[i][1]);
         text_done(&users);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(changed_users_are_named_once)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the comparison with Kafka (tests/kafka/jaas) leaves out: messages, loose text and sizes. */
 #include "secure/jaas.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
-
-static void a_refusal_names_the_place_and_no_secret(void **state)
+TEST(a_refusal_names_the_place_and_no_secret)
 {
-    (void)state;
     static const char *const cases[][2] = {
         {"x required a=\"sesame;", "character 14, after 0 options: the quote is not closed"},
         {"x required a=open sesame;", "character 19, after 1 option: an option is not NAME="},
@@ -30,9 +28,8 @@ static void a_refusal_names_the_place_and_no_secret(void **state)
     }
 }
 
-static void loose_text_keeps_its_meaning(void **state)
+TEST(loose_text_keeps_its_meaning)
 {
-    (void)state;
     static const char *const cases[] = {"a=\"/b/c\"", "a=\"/b/c\";", "x required a=\"/b/c\"",
                                         "x required a=/b/c;", "x required b=1; a=\"/b/c\";"};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -43,9 +40,8 @@ static void loose_text_keeps_its_meaning(void **state)
     }
 }
 
-static void a_value_that_does_not_fit_hides_no_other_and_revives_none(void **state)
+TEST(a_value_that_does_not_fit_hides_no_other_and_revives_none)
 {
-    (void)state;
     static const char jaas[] = "x required a=old a=long b=\"a\\351\" c=\"ab\\351\";";
     char value[4];
     assert_int_equal(jaas_option(jaas, "a", value, sizeof value), ERROR_TOO_LARGE);
@@ -53,14 +49,4 @@ static void a_value_that_does_not_fit_hides_no_other_and_revives_none(void **sta
     assert_int_equal(jaas_option(jaas, "d", value, sizeof value), ERROR_NOT_FOUND);
     assert_int_equal(jaas_option(jaas, "b", value, sizeof value), ERROR_NONE);
     assert_string_equal(value, "aé");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_refusal_names_the_place_and_no_secret),
-        cmocka_unit_test(loose_text_keeps_its_meaning),
-        cmocka_unit_test(a_value_that_does_not_fit_hides_no_other_and_revives_none),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,15 +3,14 @@
 #include "secure/jwks.h"
 
 #include "secure/token_maker.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-static void every_kind_of_key_is_read(void **state)
+TEST(every_kind_of_key_is_read)
 {
-    (void)state;
     static const char *const algorithms[] = {"RS256", "ES256", "ES384", "ES512", "EdDSA"};
     enum { COUNT = sizeof algorithms / sizeof algorithms[0] };
     struct token_key made[COUNT];
@@ -33,9 +32,8 @@ static void every_kind_of_key_is_read(void **state)
 
 /* The point is on the curve but for its last byte, the modulus has 2048 bits but for its last byte.
  */
-static void keys_of_no_use_are_passed_over(void **state)
+TEST(keys_of_no_use_are_passed_over)
 {
-    (void)state;
     struct token_key good = token_key_make("ES256", "good");
     char *one = token_keys_publish(&good, 1);
     char *object = strchr(one, '[') + 1;
@@ -73,9 +71,8 @@ static void keys_of_no_use_are_passed_over(void **state)
 }
 
 /* One key: as RFC 7518 wants it, in padded base64, without x's leading zero, with a sign byte. */
-static void numbers_are_read_as_providers_write_them(void **state)
+TEST(numbers_are_read_as_providers_write_them)
 {
-    (void)state;
     static const char *const spellings[][2] = {
         {"ANxMcAr8Du5cxfD5IBhIs9UW4Mhpejc2sXD4kaUuEt4",
          "j_2bAggHczDD-imfafq4yqpYRUhQYKT3T511jke3_JY"},
@@ -101,9 +98,8 @@ static void numbers_are_read_as_providers_write_them(void **state)
     jwks_unref(first);
 }
 
-static void anything_else_is_no_set(void **state)
+TEST(anything_else_is_no_set)
 {
-    (void)state;
     static const char *const texts[] = {"", "{}", "[]", "{\"keys\":{}}", "{\"keys\":[}", "<html>"};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         struct jwks *keys;
@@ -112,15 +108,4 @@ static void anything_else_is_no_set(void **state)
         assert_non_null(strstr(failure.where, "is no JSON Web Key Set: "));
         assert_null(strstr(failure.where, "near '"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_kind_of_key_is_read),
-        cmocka_unit_test(keys_of_no_use_are_passed_over),
-        cmocka_unit_test(numbers_are_read_as_providers_write_them),
-        cmocka_unit_test(anything_else_is_no_set),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "secure/jws.h"
 
 #include "secure/token_maker.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -34,9 +34,8 @@ static enum error check(char *token, const struct jwks *keys, const char **ret_w
     return error;
 }
 
-static void every_algorithm_is_checked(void **state)
+TEST(every_algorithm_is_checked)
 {
-    (void)state;
     static const char *const algorithms[] = {"RS256", "RS384", "RS512", "PS256", "PS384",
                                              "PS512", "ES256", "ES384", "ES512", "EdDSA"};
     const char *why;
@@ -64,9 +63,8 @@ static void every_algorithm_is_checked(void **state)
     token_key_done(&pair[1]);
 }
 
-static void a_key_is_found_by_its_id_or_tried(void **state)
+TEST(a_key_is_found_by_its_id_or_tried)
 {
-    (void)state;
     struct token_key pair[] = {token_key_make("ES256", "one"), token_key_make("ES256", "two")};
     struct jwks *keys = published(pair, 2);
     const char *why;
@@ -81,9 +79,8 @@ static void a_key_is_found_by_its_id_or_tried(void **state)
 }
 
 /* The signature is right each time: what the header says is not. */
-static void the_header_does_not_choose_freely(void **state)
+TEST(the_header_does_not_choose_freely)
 {
-    (void)state;
     static const struct {
         const char *header;
         enum error expected;
@@ -111,9 +108,8 @@ static void the_header_does_not_choose_freely(void **state)
     token_key_done(&key);
 }
 
-static void what_is_no_token_is_refused(void **state)
+TEST(what_is_no_token_is_refused)
 {
-    (void)state;
     struct token_key key = token_key_make("ES256", "k");
     struct jwks *keys = published(&key, 1);
     const char *why;
@@ -131,9 +127,8 @@ static void what_is_no_token_is_refused(void **state)
     token_key_done(&key);
 }
 
-static void a_token_cannot_name_its_own_keys(void **state)
+TEST(a_token_cannot_name_its_own_keys)
 {
-    (void)state;
     struct token_key ours = token_key_make("ES256", "k");
     struct token_key forged = token_key_make("ES256", "forged");
     struct jwks *keys = published(&ours, 1);
@@ -154,16 +149,4 @@ static void a_token_cannot_name_its_own_keys(void **state)
     jwks_unref(keys);
     token_key_done(&forged);
     token_key_done(&ours);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_algorithm_is_checked),
-        cmocka_unit_test(a_key_is_found_by_its_id_or_tried),
-        cmocka_unit_test(the_header_does_not_choose_freely),
-        cmocka_unit_test(what_is_no_token_is_refused),
-        cmocka_unit_test(a_token_cannot_name_its_own_keys),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two ends of TLS in memory, each with a certificate from its token. */
 #include "secure/node_certificate.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <openssl/ssl.h>
 
 static const struct peer_token ours = {.bytes = "the token of our cluster", .size = 32};
@@ -32,9 +32,8 @@ static X509 *accepted(const struct peer_token *client_token)
     return certificate;
 }
 
-static void each_connection_has_a_new_key(void **state)
+TEST(each_connection_has_a_new_key)
 {
-    (void)state;
     X509 *first = accepted(&ours), *second = accepted(&ours);
     assert_non_null(first);
     assert_non_null(second);
@@ -43,18 +42,8 @@ static void each_connection_has_a_new_key(void **state)
     X509_free(second);
 }
 
-static void another_token_or_no_certificate_is_refused(void **state)
+TEST(another_token_or_no_certificate_is_refused)
 {
-    (void)state;
     assert_null(accepted(&theirs));
     assert_null(accepted(NULL));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_connection_has_a_new_key),
-        cmocka_unit_test(another_token_or_no_certificate_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

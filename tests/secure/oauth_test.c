@@ -4,8 +4,8 @@
 
 #include "secure/https.h"
 #include "secure/token_maker.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -79,9 +79,8 @@ static struct config_set *settings(const char *address)
     return set;
 }
 
-static void a_file_is_read_again_when_it_changes(void **state)
+TEST(a_file_is_read_again_when_it_changes)
 {
-    (void)state;
     char path[] = "/tmp/topicfs-keys-XXXXXX", address[100];
     int descriptor = mkstemp(path);
     assert_true(descriptor >= 0 && close(descriptor) == 0);
@@ -118,9 +117,8 @@ static void a_file_is_read_again_when_it_changes(void **state)
     token_key_done(&new);
 }
 
-static void without_keys_the_node_does_not_start(void **state)
+TEST(without_keys_the_node_does_not_start)
 {
-    (void)state;
     static const struct {
         const char *address, *expected;
     } cases[] = {
@@ -144,7 +142,7 @@ static void without_keys_the_node_does_not_start(void **state)
     }
 }
 
-static void only_loopback_counts_as_local(void **state)
+TEST(only_loopback_counts_as_local)
 {
     static const char *const local[] = {"http://localhost", "http://localhost:8080/a@b",
                                         "http://127.0.0.2/keys", "http://[::1]:1/"};
@@ -156,19 +154,8 @@ static void only_loopback_counts_as_local(void **state)
                                          "http://[::1]@example.com/",
                                          "http://[::2]/",
                                          "https://localhost/"};
-    (void)state;
     for (size_t i = 0; i < sizeof local / sizeof *local; i++)
         assert_true(http_address_is_local(local[i]));
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         assert_false(http_address_is_local(others[i]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_is_read_again_when_it_changes),
-        cmocka_unit_test(only_loopback_counts_as_local),
-        cmocka_unit_test(without_keys_the_node_does_not_start),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Proofs: what they cover, and that nothing else is taken for one. */
 #include "secure/peer_handshake.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const struct peer_token token = {.bytes = "0123456789abcdef", .size = 16};
 
@@ -31,9 +30,8 @@ static void expect_other(const struct peer_transcript *other)
 }
 
 /* Who knows the token and heard the same makes the same proof. */
-static void a_proof_of_the_same_transcript_is_taken(void **state)
+TEST(a_proof_of_the_same_transcript_is_taken)
 {
-    (void)state;
     struct peer_transcript transcript = said();
     uint8_t proof[PEER_PROOF_BYTES];
     for (int side = PEER_ASKING; side <= PEER_ANSWERING; side++) {
@@ -46,9 +44,8 @@ static void a_proof_of_the_same_transcript_is_taken(void **state)
 }
 
 /* Each thing said is covered: a proof of one transcript is none of another. */
-static void a_proof_covers_everything_said(void **state)
+TEST(a_proof_covers_everything_said)
 {
-    (void)state;
     struct peer_transcript other = said();
     other.version++;
     expect_other(&other);
@@ -84,9 +81,8 @@ static void a_proof_covers_everything_said(void **state)
 }
 
 /* Sent back to where it came from, a proof is worth nothing. */
-static void a_proof_is_of_one_direction(void **state)
+TEST(a_proof_is_of_one_direction)
 {
-    (void)state;
     struct peer_transcript transcript = said();
     uint8_t proof[PEER_PROOF_BYTES];
     assert_int_equal(peer_proof_make(&token, PEER_ANSWERING, &transcript, proof), ERROR_NONE);
@@ -96,9 +92,8 @@ static void a_proof_is_of_one_direction(void **state)
 }
 
 /* Another token, a longer one that begins alike, every flipped bit, every other length. */
-static void nothing_else_is_a_proof(void **state)
+TEST(nothing_else_is_a_proof)
 {
-    (void)state;
     struct peer_transcript transcript = said();
     uint8_t proof[PEER_PROOF_BYTES + 1] = {0};
     struct peer_token other = token;
@@ -126,9 +121,8 @@ static void nothing_else_is_a_proof(void **state)
 }
 
 /* One proof made by another HMAC (Python's): releases must agree on the bytes. */
-static void the_bytes_of_a_proof_are_agreed(void **state)
+TEST(the_bytes_of_a_proof_are_agreed)
 {
-    (void)state;
     static const uint8_t agreed[PEER_PROOF_BYTES] = {
         0x03, 0x8b, 0x1e, 0x3a, 0x41, 0x28, 0xbd, 0xaf, 0x00, 0x39, 0x3e,
         0x6c, 0x57, 0xc6, 0x76, 0xbf, 0xe8, 0x12, 0xe2, 0x62, 0x80, 0x81,
@@ -140,9 +134,8 @@ static void the_bytes_of_a_proof_are_agreed(void **state)
 }
 
 /* Nobody hears the same nonce twice. */
-static void nonces_differ(void **state)
+TEST(nonces_differ)
 {
-    (void)state;
     uint8_t first[PEER_NONCE_BYTES];
     uint8_t second[PEER_NONCE_BYTES];
     assert_int_equal(peer_nonce_make(true, first), ERROR_NONE);
@@ -153,9 +146,8 @@ static void nonces_differ(void **state)
 }
 
 /* The old token must not key a connection between two nodes that both have the new one. */
-static void the_newest_common_token_is_chosen(void **state)
+TEST(the_newest_common_token_is_chosen)
 {
-    (void)state;
     const struct peer_token both = {.bytes = "the token after it", .size = 18, .retiring = &token};
     const struct peer_transcript said = {.version = PEER_PROTOCOL_VERSION};
     const struct peer_token *matched = NULL;
@@ -171,18 +163,4 @@ static void the_newest_common_token_is_chosen(void **state)
     assert_ptr_equal(matched, &token);
     assert_int_equal(peer_proof_match(&both, PEER_ANSWERING, &said, old, new, &matched),
                      ERROR_CLUSTER_AUTHORIZATION_FAILED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_newest_common_token_is_chosen),
-        cmocka_unit_test(a_proof_of_the_same_transcript_is_taken),
-        cmocka_unit_test(a_proof_covers_everything_said),
-        cmocka_unit_test(a_proof_is_of_one_direction),
-        cmocka_unit_test(nothing_else_is_a_proof),
-        cmocka_unit_test(the_bytes_of_a_proof_are_agreed),
-        cmocka_unit_test(nonces_differ),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

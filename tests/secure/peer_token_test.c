@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which token files are taken, and the one line about each other. */
 #include "secure/peer_token.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,9 +46,8 @@ static void expect_refused(const char *why)
 }
 
 /* What echo writes ends with a new line, which is not part of the token. */
-static void white_space_at_the_end_is_not_part_of_the_token(void **state)
+TEST(white_space_at_the_end_is_not_part_of_the_token)
 {
-    (void)state;
     struct peer_token token;
     fill("sixteen bytes in \n", 18);
     assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, NULL), ERROR_NONE);
@@ -60,9 +59,8 @@ static void white_space_at_the_end_is_not_part_of_the_token(void **state)
 }
 
 /* Any bytes may be in it, zeros too. */
-static void binary_tokens_are_whole(void **state)
+TEST(binary_tokens_are_whole)
 {
-    (void)state;
     uint8_t bytes[PEER_TOKEN_BYTES_MAX];
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)(i * 7);
@@ -75,9 +73,8 @@ static void binary_tokens_are_whole(void **state)
 }
 
 /* Fifteen bytes, and fifteen with a lot of new lines, are too few; the most and one too many. */
-static void lengths_out_of_bounds_are_refused(void **state)
+TEST(lengths_out_of_bounds_are_refused)
 {
-    (void)state;
     fill("fifteen bytes..\n\n\n\n\n\n", 21);
     expect_refused("fewer than 16");
     fill("", 0);
@@ -89,9 +86,8 @@ static void lengths_out_of_bounds_are_refused(void **state)
 }
 
 /* A secret that every user of the machine can read is none. */
-static void a_file_open_to_others_is_refused(void **state)
+TEST(a_file_open_to_others_is_refused)
 {
-    (void)state;
     fill("0123456789abcdef", 16);
     assert_int_equal(chmod(path, 0604), 0);
     expect_refused("chmod 600");
@@ -101,9 +97,8 @@ static void a_file_open_to_others_is_refused(void **state)
 }
 
 /* Neither a directory, nor a named pipe that nobody writes to, nor nothing at all. */
-static void what_is_no_file_is_refused(void **state)
+TEST(what_is_no_file_is_refused)
 {
-    (void)state;
     assert_int_equal(unlink(path), 0);
     expect_refused("No such file");
     assert_int_equal(mkfifo(path, 0600), 0);
@@ -116,9 +111,8 @@ static void what_is_no_file_is_refused(void **state)
 }
 
 /* A second file beside the token is the retiring token. It meets the same checks. */
-static void a_retiring_token_is_read_beside_the_token(void **state)
+TEST(a_retiring_token_is_read_beside_the_token)
 {
-    (void)state;
     char beside[sizeof path + sizeof ".retiring"];
     struct peer_token token, retiring;
     struct failure failure = {0};
@@ -148,9 +142,8 @@ static void a_retiring_token_is_read_beside_the_token(void **state)
     assert_int_equal(unlink(beside), 0);
 }
 
-static void in_a_container_everybody_may_read_the_file_and_nobody_write_it(void **state)
+TEST(in_a_container_everybody_may_read_the_file_and_nobody_write_it)
 {
-    (void)state;
     struct peer_token token;
     fill("sixteen bytes in", 16);
     assert_int_equal(chmod(path, 0644), 0);
@@ -163,14 +156,5 @@ static void in_a_container_everybody_may_read_the_file_and_nobody_write_it(void 
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(white_space_at_the_end_is_not_part_of_the_token),
-        cmocka_unit_test(binary_tokens_are_whole),
-        cmocka_unit_test(lengths_out_of_bounds_are_refused),
-        cmocka_unit_test(a_file_open_to_others_is_refused),
-        cmocka_unit_test(in_a_container_everybody_may_read_the_file_and_nobody_write_it),
-        cmocka_unit_test(a_retiring_token_is_read_beside_the_token),
-        cmocka_unit_test(what_is_no_file_is_refused),
-    };
-    return cmocka_run_group_tests(tests, make_path, remove_path);
+    return tests_run(make_path, remove_path);
 }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* PLAIN's one message, and users named in a configuration of Kafka. */
 #include "secure/plain.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define MESSAGE(text_) slice_from(text_, sizeof(text_) - 1)
 
-static void a_name_and_a_password_are_read(void **state)
+TEST(a_name_and_a_password_are_read)
 {
-    (void)state;
     struct plain plain;
     assert_true(plain_parse(MESSAGE("\0ann\0secret"), &plain));
     assert_true(slice_equals_text(plain.user, "ann"));
@@ -16,9 +14,8 @@ static void a_name_and_a_password_are_read(void **state)
     assert_true(plain_parse(MESSAGE("ann\0ann\0secret"), &plain));
 }
 
-static void anything_else_is_refused(void **state)
+TEST(anything_else_is_refused)
 {
-    (void)state;
     struct plain plain;
     assert_false(plain_parse(SLICE_NULL, &plain));
     assert_false(plain_parse(SLICE_EMPTY, &plain));
@@ -43,9 +40,8 @@ static void expect_password(const char *jaas, const char *user, const char *expe
         assert_string_equal(password, expected);
 }
 
-static void users_of_a_configuration_are_found(void **state)
+TEST(users_of_a_configuration_are_found)
 {
-    (void)state;
     static const char jaas[] =
         "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" "
         "password=\"user_carl\" user_admin=\"a=b;c d\" user_ann = 'x\\'y' user_bob=plain;";
@@ -61,21 +57,9 @@ static void users_of_a_configuration_are_found(void **state)
     expect_password("x required user_ann=\"old\" user_ann=\"new\";", "ann", "new");
 }
 
-static void secrets_are_compared_whole(void **state)
+TEST(secrets_are_compared_whole)
 {
-    (void)state;
     assert_true(secret_equals(slice_of("secret"), slice_of("secret")));
     assert_false(secret_equals(slice_of("secret"), slice_of("secreT")));
     assert_false(secret_equals(slice_of("secret"), slice_of("secre")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_and_a_password_are_read),
-        cmocka_unit_test(anything_else_is_refused),
-        cmocka_unit_test(users_of_a_configuration_are_found),
-        cmocka_unit_test(secrets_are_compared_whole),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

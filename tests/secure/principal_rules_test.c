@@ -4,14 +4,12 @@
 #include "secure/principal_rules.h"
 
 #include "secure/authority.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define ANN "CN=Ann,OU=Service Users,O=Acme,C=DE"
 
-static void rules_give_kafkas_names(void **state)
+TEST(rules_give_kafkas_names)
 {
-    (void)state;
     static const struct {
         const char *rules, *subject, *name;
     } cases[] = {
@@ -43,9 +41,8 @@ static void rules_give_kafkas_names(void **state)
     }
 }
 
-static void wrong_rules_are_refused(void **state)
+TEST(wrong_rules_are_refused)
 {
-    (void)state;
     static const char *const wrong[] = {
         "default",           "RULE:",      "RULE:a",    "RULE:a/b",   "RULE:a/b/LU",
         "RULE:a/b/ DEFAULT", "RULE:(a/b/", "DEFAULT/L", "RULE:a/b/l", "RULE:a\\/b/",
@@ -59,9 +56,8 @@ static void wrong_rules_are_refused(void **state)
     }
 }
 
-static void names_that_are_too_long_are_refused(void **state)
+TEST(names_that_are_too_long_are_refused)
 {
-    (void)state;
     struct principal_rules *rules;
     char name[4];
     assert_int_equal(principal_rules_parse("DEFAULT", NAMING_KAFKA, &rules, NULL), ERROR_NONE);
@@ -73,9 +69,8 @@ static void names_that_are_too_long_are_refused(void **state)
     principal_rules_free(rules);
 }
 
-static void subjects_are_spelt_as_java_does(void **state)
+TEST(subjects_are_spelt_as_java_does)
 {
-    (void)state;
     static const struct {
         const char *subject, *spelt;
     } cases[] = {
@@ -98,9 +93,8 @@ static void subjects_are_spelt_as_java_does(void **state)
 }
 
 /* Java 25 gave these names; Java 17.0.15 reads the bytes as UTF-8. */
-static void old_string_types_are_decoded(void **state)
+TEST(old_string_types_are_decoded)
 {
-    (void)state;
     struct issued made = issue("/CN=x", NULL, 60);
     X509_NAME *name = X509_NAME_new();
     char subject[SUBJECT_BYTES_MAX];
@@ -119,9 +113,8 @@ static void old_string_types_are_decoded(void **state)
 }
 
 /* The next rule would give the client another name, for which no DENY rule is written. */
-static void a_pattern_that_takes_too_long_refuses_the_client(void **state)
+TEST(a_pattern_that_takes_too_long_refuses_the_client)
 {
-    (void)state;
     struct principal_rules *rules;
     char name[SUBJECT_BYTES_MAX];
     assert_int_equal(
@@ -135,9 +128,8 @@ static void a_pattern_that_takes_too_long_refuses_the_client(void **state)
 }
 
 /* "CN=root" must not be had with a certificate for "root\0.example". */
-static void a_nul_does_not_end_a_name(void **state)
+TEST(a_nul_does_not_end_a_name)
 {
-    (void)state;
     struct issued made = issue("/CN=x", NULL, 60);
     X509_NAME *name = X509_NAME_new();
     char subject[SUBJECT_BYTES_MAX];
@@ -150,18 +142,4 @@ static void a_nul_does_not_end_a_name(void **state)
                      ERROR_NONE);
     assert_string_equal(subject, "CN=root\\00.example");
     issued_done(&made);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rules_give_kafkas_names),
-        cmocka_unit_test(wrong_rules_are_refused),
-        cmocka_unit_test(names_that_are_too_long_are_refused),
-        cmocka_unit_test(subjects_are_spelt_as_java_does),
-        cmocka_unit_test(old_string_types_are_decoded),
-        cmocka_unit_test(a_pattern_that_takes_too_long_refuses_the_client),
-        cmocka_unit_test(a_nul_does_not_end_a_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

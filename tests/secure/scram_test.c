@@ -3,10 +3,9 @@
 #include "secure/scram.h"
 
 #include "secure/scram_client.h"
+#include "tests/test.h"
 
 #include <stdio.h>
-
-#include <cmocka.h>
 
 /* One exchange up to the client's proof. */
 struct talk {
@@ -35,9 +34,8 @@ static void expect_refused(struct talk *talk, const char *client_final)
                      ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
-static void who_knows_the_password_is_let_in(void **state)
+TEST(who_knows_the_password_is_let_in)
 {
-    (void)state;
     for (int i = SASL_SCRAM_SHA_256; i <= SASL_SCRAM_SHA_512; i++) {
         struct talk talk = {0};
         talk_begin(&talk, (enum sasl_mechanism)i, "secret");
@@ -49,9 +47,8 @@ static void who_knows_the_password_is_let_in(void **state)
     }
 }
 
-static void the_nonce_may_come_twice(void **state)
+TEST(the_nonce_may_come_twice)
 {
-    (void)state;
     struct talk talk = {.client = {.says_nonce_twice = true}};
     talk_begin(&talk, SASL_SCRAM_SHA_256, "secret");
     assert_int_equal(scram_finish(&talk.scram, slice_of(talk.client.final), &talk.answer),
@@ -61,9 +58,8 @@ static void the_nonce_may_come_twice(void **state)
     expect_refused(&talk, talk.client.final);
 }
 
-static void a_proof_covers_the_whole_exchange(void **state)
+TEST(a_proof_covers_the_whole_exchange)
 {
-    (void)state;
     struct talk talk = {0};
     char other[2048];
     /* The client's nonce alone: an exchange heard before would do (CVE-2024-56128). */
@@ -98,9 +94,8 @@ static enum error greet(const char *text, char ret_user[USER_NAME_BYTES_MAX + 1]
     return error;
 }
 
-static void a_greeting_is_read_strictly(void **state)
+TEST(a_greeting_is_read_strictly)
 {
-    (void)state;
     char user[USER_NAME_BYTES_MAX + 1];
     assert_int_equal(greet("n,,n=a=2Cb=3Dc,r=1", user), ERROR_NONE);
     assert_string_equal(user, "a,b=c");
@@ -127,9 +122,8 @@ static void a_greeting_is_read_strictly(void **state)
 }
 
 /* As large as it may be it fits; one more byte does not. */
-static void sizes_are_bounded(void **state)
+TEST(sizes_are_bounded)
 {
-    (void)state;
     static struct scram scram;
     static struct scram_answer answer;
     static char first[SCRAM_MESSAGE_BYTES_MAX + 2];
@@ -147,16 +141,4 @@ static void sizes_are_bounded(void **state)
     memset(final, 'x', sizeof final - 1);
     assert_int_equal(scram_finish(&scram, slice_of(final), &answer),
                      ERROR_SASL_AUTHENTICATION_FAILED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_knows_the_password_is_let_in),
-        cmocka_unit_test(the_nonce_may_come_twice),
-        cmocka_unit_test(a_proof_covers_the_whole_exchange),
-        cmocka_unit_test(a_greeting_is_read_strictly),
-        cmocka_unit_test(sizes_are_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,7 @@
 #include "secure/tls_jks.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const struct tls_store_settings right = {
     .location = JKS_FILE, .password = "store-secret", .key_password = "key-secret"};
@@ -38,10 +37,9 @@ static void assert_refused(struct tls_store_settings settings, struct slice byte
     tls_store_done(&store);
 }
 
-static void a_keystore_gives_the_key_and_its_chain(void **state)
+TEST(a_keystore_gives_the_key_and_its_chain)
 {
     struct tls_store store;
-    (void)state;
     assert_int_equal(tls_store_read(&right, true, &store, NULL), ERROR_NONE);
     assert_named(store.certificate, "/CN=node");
     assert_int_equal(sk_X509_num(store.certificates), 1);
@@ -49,11 +47,10 @@ static void a_keystore_gives_the_key_and_its_chain(void **state)
     tls_store_done(&store);
 }
 
-static void a_truststore_needs_no_password_and_trusts_no_issuer_of_a_key(void **state)
+TEST(a_truststore_needs_no_password_and_trusts_no_issuer_of_a_key)
 {
     const struct tls_store_settings without = {.location = JKS_FILE};
     struct tls_store store;
-    (void)state;
     assert_int_equal(tls_store_read(&without, false, &store, NULL), ERROR_NONE);
     assert_null(store.key);
     assert_int_equal(sk_X509_num(store.certificates), 2);
@@ -62,13 +59,12 @@ static void a_truststore_needs_no_password_and_trusts_no_issuer_of_a_key(void **
     tls_store_done(&store);
 }
 
-static void a_refusal_names_the_password(void **state)
+TEST(a_refusal_names_the_password)
 {
     size_t size;
     char *bytes = file_load(&size);
     struct slice file = slice_from(bytes, size);
     struct tls_store_settings settings = {0};
-    (void)state;
     assert_refused(settings, file, true, "set ssl.keystore.password");
     settings.password = "other-secret";
     assert_refused(settings, file, true, "ssl.keystore.password is wrong");
@@ -80,11 +76,10 @@ static void a_refusal_names_the_password(void **state)
     memory_free(bytes);
 }
 
-static void every_cut_and_every_changed_byte_is_refused(void **state)
+TEST(every_cut_and_every_changed_byte_is_refused)
 {
     size_t size;
     char *bytes = file_load(&size);
-    (void)state;
     for (size_t i = 4; i < size; i++) {
         assert_refused(right, slice_from(bytes, i), i % 2 == 0, "truncated");
         bytes[i] ^= 0x41;
@@ -94,9 +89,8 @@ static void every_cut_and_every_changed_byte_is_refused(void **state)
     memory_free(bytes);
 }
 
-static void refused_memory_is_reported(void **state)
+TEST(refused_memory_is_reported)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         struct tls_store store = {0};
         memory_fault_arm(countdown);
@@ -108,16 +102,4 @@ static void refused_memory_is_reported(void **state)
         if (!has_fired)
             return;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_keystore_gives_the_key_and_its_chain),
-        cmocka_unit_test(a_truststore_needs_no_password_and_trusts_no_issuer_of_a_key),
-        cmocka_unit_test(a_refusal_names_the_password),
-        cmocka_unit_test(every_cut_and_every_changed_byte_is_refused),
-        cmocka_unit_test(refused_memory_is_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "secure/tls_pkcs12.h"
 
 #include "secure/authority.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <openssl/pkcs12.h>
 
 enum { NO_CIPHER = -1 };
@@ -84,7 +84,7 @@ static bool holds(const struct tls_store *store, const struct issued *issued)
     return false;
 }
 
-static void the_issuer_of_a_key_is_not_trusted(void **state)
+TEST(the_issuer_of_a_key_is_not_trusted)
 {
     const struct scene *scene = *state;
     struct tls_store store = {0};
@@ -95,7 +95,7 @@ static void the_issuer_of_a_key_is_not_trusted(void **state)
     tls_store_done(&store);
 }
 
-static void a_trusted_entry_is_not_in_the_chain(void **state)
+TEST(a_trusted_entry_is_not_in_the_chain)
 {
     const struct scene *scene = *state;
     struct tls_store store = {0};
@@ -108,7 +108,7 @@ static void a_trusted_entry_is_not_in_the_chain(void **state)
     tls_store_done(&store);
 }
 
-static void damage_never_makes_the_issuer_trusted(void **state)
+TEST(damage_never_makes_the_issuer_trusted)
 {
     struct scene *scene = *state;
     struct tls_store store = {0};
@@ -124,10 +124,5 @@ static void damage_never_makes_the_issuer_trusted(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_issuer_of_a_key_is_not_trusted),
-        cmocka_unit_test(a_trusted_entry_is_not_in_the_chain),
-        cmocka_unit_test(damage_never_makes_the_issuer_trusted),
-    };
-    return cmocka_run_group_tests(tests, scene_open, scene_close);
+    return tests_run(scene_open, scene_close);
 }

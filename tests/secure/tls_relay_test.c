@@ -4,8 +4,8 @@
 
 #include "authority.h"
 #include "secure/node_certificate.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <dirent.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -60,9 +60,8 @@ static void ends_close(struct ends *ends)
     (void)close(ends->answering);
 }
 
-static void another_secret_is_refused(void **state)
+TEST(another_secret_is_refused)
 {
-    (void)state;
     struct ends ends = {0};
     assert_int_equal(ends_open(&ends, 1, 2), TLS_REFUSED);
     ends_close(&ends);
@@ -73,9 +72,8 @@ static void another_secret_is_refused(void **state)
 
 /* Somebody between two nodes passes their proofs on, and then begins TLS with a certificate of his
  * own instead of the secret. */
-static void a_certificate_is_no_secret(void **state)
+TEST(a_certificate_is_no_secret)
 {
-    (void)state;
     uint8_t secret[PEER_SECRET_BYTES] = {7};
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     SSL *between = SSL_new(context);
@@ -138,9 +136,8 @@ static void holder_done(struct holder *holder)
 }
 
 /* A certificate of the operator's authority is wanted, and the token none the less. */
-static void certificates_are_wanted_beside_the_secret(void **state)
+TEST(certificates_are_wanted_beside_the_secret)
 {
-    (void)state;
     struct issued ours = issue("/CN=ours", NULL, 3600);
     struct issued theirs = issue("/CN=theirs", NULL, 3600);
     struct holder node = holder_make(&ours, &ours);
@@ -212,9 +209,8 @@ static int threads_that_stay(void)
 
 /* More than every buffer on the way holds, both ways, with many renewed keys; then one owner
  * closes. */
-static void owners_read_what_the_other_writes(void **state)
+TEST(owners_read_what_the_other_writes)
 {
-    (void)state;
     enum { BYTES = 2 << 20 };
     static uint8_t from[BYTES], to[BYTES];
     struct ends ends = {0};
@@ -249,15 +245,4 @@ static void owners_read_what_the_other_writes(void **state)
     /* The relays end by themselves: what they hold is to be gone before the test is. */
     while (threads_count() > threads)
         (void)sched_yield();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_secret_is_refused),
-        cmocka_unit_test(a_certificate_is_no_secret),
-        cmocka_unit_test(certificates_are_wanted_beside_the_secret),
-        cmocka_unit_test(owners_read_what_the_other_writes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

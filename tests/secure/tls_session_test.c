@@ -3,8 +3,8 @@
 #include "secure/tls_session.h"
 
 #include "secure/authority.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <signal.h>
@@ -82,9 +82,8 @@ static enum tls_handshake shake(struct tls_session *session, SSL *client, const 
     return state;
 }
 
-static void a_certificate_names_its_user(void **state)
+TEST(a_certificate_names_its_user)
 {
-    (void)state;
     struct scene scene;
     scene_open(&scene, "required");
     SSL *client = client_new(&scene, &scene.ann);
@@ -99,9 +98,8 @@ static void a_certificate_names_its_user(void **state)
     scene_close(&scene);
 }
 
-static void strangers_are_refused(void **state)
+TEST(strangers_are_refused)
 {
-    (void)state;
     struct scene scene;
     scene_open(&scene, "required");
     struct issued stranger = issue("/O=acme/CN=Ann", NULL, 3600);
@@ -128,9 +126,8 @@ static void strangers_are_refused(void **state)
     scene_close(&scene);
 }
 
-static void what_is_not_tls_is_named(void **state)
+TEST(what_is_not_tls_is_named)
 {
-    (void)state;
     static const struct {
         const char *bytes, *reason;
     } cases[] = {{"GET / HTTP/1.1", "HTTP"}, {"\0\0\0\x20", "without TLS"}, {"", NULL}};
@@ -164,9 +161,8 @@ static void key_update_count(int writes, int version, int type, const void *byte
 
 /* More than the sockets hold goes each way, in pieces of every size, and comes out as it went in.
  */
-static void bytes_come_as_they_were_sent(void **state)
+TEST(bytes_come_as_they_were_sent)
 {
-    (void)state;
     enum { BYTES = 3 << 20 };
     static uint8_t from[BYTES], to[BYTES];
     struct scene scene;
@@ -220,9 +216,8 @@ static void bytes_come_as_they_were_sent(void **state)
 }
 
 /* New files are for new connections; a bad one changes nothing, and is told once. */
-static void certificates_are_renewed(void **state)
+TEST(certificates_are_renewed)
 {
-    (void)state;
     struct scene scene;
     struct failure failure = {0};
     bool renewed;
@@ -254,16 +249,4 @@ static void certificates_are_renewed(void **state)
     SSL_free(client);
     issued_done(&next);
     scene_close(&scene);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_certificate_names_its_user),
-        cmocka_unit_test(strangers_are_refused),
-        cmocka_unit_test(what_is_not_tls_is_named),
-        cmocka_unit_test(bytes_come_as_they_were_sent),
-        cmocka_unit_test(certificates_are_renewed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "secure/authority.h"
 #include "secure/tls_context.h"
 #include "secure/tls_store.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
@@ -18,9 +18,8 @@ static void put(struct config_set *set, const char *key, const char *value)
     assert_int_equal(config_set_put_agreed(set, CONFIG_NODE, key, value), ERROR_NONE);
 }
 
-static void the_listeners_own_keys_count_first(void **state)
+TEST(the_listeners_own_keys_count_first)
 {
-    (void)state;
     struct config_set *set;
     struct tls_settings settings;
     assert_int_equal(config_set_new(&set), ERROR_NONE);
@@ -38,9 +37,8 @@ static void the_listeners_own_keys_count_first(void **state)
     config_set_free(set);
 }
 
-static void the_listeners_own_certificates_count_before_a_store_of_the_node(void **state)
+TEST(the_listeners_own_certificates_count_before_a_store_of_the_node)
 {
-    (void)state;
     struct config_set *set;
     struct tls_settings settings;
     assert_int_equal(config_set_new(&set), ERROR_NONE);
@@ -54,9 +52,8 @@ static void the_listeners_own_certificates_count_before_a_store_of_the_node(void
     config_set_free(set);
 }
 
-static void with_sasl_clients_are_asked_only_by_the_prefixed_key(void **state)
+TEST(with_sasl_clients_are_asked_only_by_the_prefixed_key)
 {
-    (void)state;
     struct config_set *set;
     struct tls_settings settings;
     assert_int_equal(config_set_new(&set), ERROR_NONE);
@@ -75,9 +72,8 @@ static void with_sasl_clients_are_asked_only_by_the_prefixed_key(void **state)
     config_set_free(set);
 }
 
-static void versions_are_bounded_by_both_keys(void **state)
+TEST(versions_are_bounded_by_both_keys)
 {
-    (void)state;
     static const struct {
         const char *enabled, *newest;
         int least, most;
@@ -128,9 +124,8 @@ static const char *context_of(const char *store, const char *key, const char *va
     return context != NULL ? "" : failure.where;
 }
 
-static void what_does_not_work_is_named(void **state)
+TEST(what_does_not_work_is_named)
 {
-    (void)state;
     struct issued made = issue("/CN=node", NULL, 3600);
     struct issued other = issue("/CN=other", NULL, 3600);
     char *pem = store_write(&made, true, STORE_PEM, NULL);
@@ -169,9 +164,8 @@ static void what_does_not_work_is_named(void **state)
 }
 
 /* A properties file takes the line breaks out of a value. */
-static void pem_without_line_breaks_is_read(void **state)
+TEST(pem_without_line_breaks_is_read)
 {
-    (void)state;
     struct issued made = issue("/CN=node", NULL, 3600);
     BIO *bytes = BIO_new(BIO_s_mem());
     char *text;
@@ -191,9 +185,8 @@ static void pem_without_line_breaks_is_read(void **state)
     issued_done(&made);
 }
 
-static void broken_pem_does_no_harm(void **state)
+TEST(broken_pem_does_no_harm)
 {
-    (void)state;
     static const char *const texts[] = {
         "",
         "-----BEGIN ",
@@ -208,18 +201,4 @@ static void broken_pem_does_no_harm(void **state)
         struct tls_store store;
         assert_int_equal(tls_store_read(&settings, false, &store, NULL), ERROR_INVALID_CONFIG);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_listeners_own_keys_count_first),
-        cmocka_unit_test(the_listeners_own_certificates_count_before_a_store_of_the_node),
-        cmocka_unit_test(with_sasl_clients_are_asked_only_by_the_prefixed_key),
-        cmocka_unit_test(versions_are_bounded_by_both_keys),
-        cmocka_unit_test(what_does_not_work_is_named),
-        cmocka_unit_test(pem_without_line_breaks_is_read),
-        cmocka_unit_test(broken_pem_does_no_harm),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include "handle/fetch_fixture.h"
 #include "record/walk.h"
 #include "share/member_fixture.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #define expect(got, expected) assert_string_equal(got, expected)
@@ -96,7 +96,9 @@ static void append(struct share_rig *rig, enum codec codec, const char *const *v
 
 #define APPEND(rig, codec, ...) append(rig, codec, (const char *const[]){__VA_ARGS__, NULL})
 
-static void the_delivery_limit_is_counted_and_reported_without_a_topic(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST(the_delivery_limit_is_counted_and_reported_without_a_topic)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -113,7 +115,7 @@ static void the_delivery_limit_is_counted_and_reported_without_a_topic(void **st
                        "outcome=\"skipped");
 }
 
-static void records_at_the_limit_are_summed_up_each_second(void **state)
+TEST(records_at_the_limit_are_summed_up_each_second)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -132,7 +134,7 @@ static void records_at_the_limit_are_summed_up_each_second(void **state)
     expect_report(rig, "share_delivery_limit_sum orders-0 group=\"g\" first=2 last=4 records=2 ");
 }
 
-static void the_waiting_letters_of_a_group_that_is_reset_are_dropped(void **state)
+TEST(the_waiting_letters_of_a_group_that_is_reset_are_dropped)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -149,7 +151,7 @@ static void the_waiting_letters_of_a_group_that_is_reset_are_dropped(void **stat
     assert_true(share_leader_idle(rig->f->broker.share_leader));
 }
 
-static void rejected_and_exhausted_records_are_copied(void **state)
+TEST(rejected_and_exhausted_records_are_copied)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -171,7 +173,7 @@ static void rejected_and_exhausted_records_are_copied(void **state)
     assert_true(share_leader_idle(rig->f->broker.share_leader));
 }
 
-static void letters_wait_for_their_topic_through_a_change_of_leader(void **state)
+TEST(letters_wait_for_their_topic_through_a_change_of_leader)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -207,7 +209,7 @@ static void letters_wait_for_their_topic_through_a_change_of_leader(void **state
     assert_int_equal(fixture_end_offset(rig->f, "payments", 0), 0);
 }
 
-static void a_missing_topic_is_made_where_the_node_allows_it(void **state)
+TEST(a_missing_topic_is_made_where_the_node_allows_it)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -220,7 +222,7 @@ static void a_missing_topic_is_made_where_the_node_allows_it(void **state)
     expect(rig->reports, "");
 }
 
-static void waiting_letters_are_dropped_with_a_report_when_the_key_is_removed(void **state)
+TEST(waiting_letters_are_dropped_with_a_report_when_the_key_is_removed)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -234,7 +236,7 @@ static void waiting_letters_are_dropped_with_a_report_when_the_key_is_removed(vo
     expect_state(rig, "2");
 }
 
-static void a_deleted_or_oversized_record_gets_a_letter_without_its_value(void **state)
+TEST(a_deleted_or_oversized_record_gets_a_letter_without_its_value)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -256,7 +258,7 @@ static void a_deleted_or_oversized_record_gets_a_letter_without_its_value(void *
     expect_state(rig, "4");
 }
 
-static void a_marker_gets_no_letter(void **state)
+TEST(a_marker_gets_no_letter)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -273,7 +275,7 @@ static void a_marker_gets_no_letter(void **state)
 }
 
 /* The leader stops at each event from the rejection to the end of its letter. */
-static void a_letter_is_written_wherever_the_leader_stops(void **state)
+TEST_WITH(a_letter_is_written_wherever_the_leader_stops, NULL, NULL)
 {
     int repeated = 0;
     bool is_over = false;
@@ -332,7 +334,7 @@ static void work(struct share_rig *rig)
     }
 }
 
-static void no_record_is_lost_when_an_allocation_is_refused(void **state)
+TEST_WITH(no_record_is_lost_when_an_allocation_is_refused, NULL, NULL)
 {
     long countdown = 0;
     for (bool fired = true; fired; countdown++) {
@@ -355,22 +357,4 @@ static void no_record_is_lost_when_an_allocation_is_refused(void **state)
         assert_int_equal(share_rig_teardown(state), 0);
     }
     assert_true(countdown > 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_SHARES(the_delivery_limit_is_counted_and_reported_without_a_topic),
-        WITH_SHARES(records_at_the_limit_are_summed_up_each_second),
-        WITH_SHARES(the_waiting_letters_of_a_group_that_is_reset_are_dropped),
-        WITH_SHARES(rejected_and_exhausted_records_are_copied),
-        WITH_SHARES(letters_wait_for_their_topic_through_a_change_of_leader),
-        WITH_SHARES(a_missing_topic_is_made_where_the_node_allows_it),
-        WITH_SHARES(waiting_letters_are_dropped_with_a_report_when_the_key_is_removed),
-        WITH_SHARES(a_deleted_or_oversized_record_gets_a_letter_without_its_value),
-        WITH_SHARES(a_marker_gets_no_letter),
-        cmocka_unit_test(a_letter_is_written_wherever_the_leader_stops),
-        cmocka_unit_test(no_record_is_lost_when_an_allocation_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

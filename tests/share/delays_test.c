@@ -2,9 +2,8 @@
 /* Records that wait for their next delivery, on the simulated clock. */
 #include "config/config_group.h"
 #include "share/member_fixture.h"
+#include "tests/test.h"
 #include "wire/api_read_share_group_state_summary.h"
-
-#include <cmocka.h>
 
 #define expect(got, expected) assert_string_equal(got, expected)
 #define MINUTE_MS INT64_C(60000)
@@ -53,7 +52,9 @@ static void expect_counts(struct share_rig *rig, int64_t waiting, int64_t droppe
     exchange_done(&exchange);
 }
 
-static void the_delay_doubles_after_a_release_a_lock_and_a_session(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST(the_delay_doubles_after_a_release_a_lock_and_a_session)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig), bob = member_of(rig, "bob", 2);
@@ -69,7 +70,7 @@ static void the_delay_doubles_after_a_release_a_lock_and_a_session(void **state)
     expect_counts(rig, 0, 1);
 }
 
-static void the_delay_stops_growing_at_its_limit(void **state)
+TEST(the_delay_stops_growing_at_its_limit)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig);
@@ -80,7 +81,7 @@ static void the_delay_stops_growing_at_its_limit(void **state)
     expect_after(&ann, 12 * HOUR_MS, "0:0-0x3");
 }
 
-static void a_waiting_fetch_wakes_when_the_record_is_due(void **state)
+TEST(a_waiting_fetch_wakes_when_the_record_is_due)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig);
@@ -93,7 +94,7 @@ static void a_waiting_fetch_wakes_when_the_record_is_due(void **state)
     expect(member_answer(&ann), "0:0-0x2");
 }
 
-static void a_window_without_a_session_is_freed_after_the_wait(void **state)
+TEST(a_window_without_a_session_is_freed_after_the_wait)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig);
@@ -117,19 +118,19 @@ static void wait_through_new_leaders(struct share_rig *rig, int64_t clock_jump_m
     expect_after(&ann, 10000, "0:0-0x2");
 }
 
-static void new_leaders_change_neither_the_wait_nor_the_count(void **state)
+TEST(new_leaders_change_neither_the_wait_nor_the_count)
 {
     struct share_rig *rig = *state;
     wait_through_new_leaders(rig, 0);
 }
 
-static void a_clock_that_goes_back_does_not_prolong_the_wait(void **state)
+TEST(a_clock_that_goes_back_does_not_prolong_the_wait)
 {
     struct share_rig *rig = *state;
     wait_through_new_leaders(rig, -1000 * HOUR_MS);
 }
 
-static void a_new_start_offset_ends_the_wait(void **state)
+TEST(a_new_start_offset_ends_the_wait)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig), bob = member_of(rig, "bob", 2);
@@ -139,7 +140,7 @@ static void a_new_start_offset_ends_the_wait(void **state)
     expect(member_fetch(&bob), "0:0-0x1");
 }
 
-static void a_waiting_record_that_is_deleted_counts_as_dropped(void **state)
+TEST(a_waiting_record_that_is_deleted_counts_as_dropped)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig);
@@ -154,7 +155,7 @@ static void a_waiting_record_that_is_deleted_counts_as_dropped(void **state)
     expect_report(rig, "share_waiting_deleted");
 }
 
-static void any_number_of_records_pass_a_waiting_one_in_one_range(void **state)
+TEST(any_number_of_records_pass_a_waiting_one_in_one_range)
 {
     struct share_rig *rig = *state;
     struct member ann = begin(rig);
@@ -175,7 +176,7 @@ static void any_number_of_records_pass_a_waiting_one_in_one_range(void **state)
     expect_state(rig, "20001");
 }
 
-static void too_many_waiting_records_hold_the_queue_up(void **state)
+TEST(too_many_waiting_records_hold_the_queue_up)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -195,21 +196,4 @@ static void too_many_waiting_records_hold_the_queue_up(void **state)
     expect(member_fetch(&ann), "0:0-7999x2");
     expect(member_ack(&ann, 1, 7999, ACKNOWLEDGE_ACCEPT), "");
     expect(member_fetch(&ann), "0:8000-8000x1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_SHARES(the_delay_doubles_after_a_release_a_lock_and_a_session),
-        WITH_SHARES(the_delay_stops_growing_at_its_limit),
-        WITH_SHARES(a_waiting_fetch_wakes_when_the_record_is_due),
-        WITH_SHARES(a_window_without_a_session_is_freed_after_the_wait),
-        WITH_SHARES(new_leaders_change_neither_the_wait_nor_the_count),
-        WITH_SHARES(a_clock_that_goes_back_does_not_prolong_the_wait),
-        WITH_SHARES(a_new_start_offset_ends_the_wait),
-        WITH_SHARES(a_waiting_record_that_is_deleted_counts_as_dropped),
-        WITH_SHARES(any_number_of_records_pass_a_waiting_one_in_one_range),
-        WITH_SHARES(too_many_waiting_records_hold_the_queue_up),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,7 @@
 #include "handle/share/share_fetch.h"
 #include "log/log_state.h"
 #include "share/member_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define expect(got, expected) assert_string_equal(got, expected)
 
@@ -24,7 +23,9 @@ static struct log *fill(struct share_rig *rig)
     return log;
 }
 
-static void a_failed_read_is_an_error_and_skips_nothing(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST(a_failed_read_is_an_error_and_skips_nothing)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -41,7 +42,7 @@ static void a_failed_read_is_an_error_and_skips_nothing(void **state)
 
 /* A read error in log_visible_advance leaves the visible offset below the high watermark. A read
  * there finds no batch, as in a hole of compaction. */
-static void committed_records_that_are_not_visible_yet_are_no_hole(void **state)
+TEST(committed_records_that_are_not_visible_yet_are_no_hole)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -74,7 +75,7 @@ static void set_start(struct share_rig *rig, int64_t start)
     exchange_done(&exchange);
 }
 
-static void setting_the_start_offset_repairs_a_lost_state(void **state)
+TEST(setting_the_start_offset_repairs_a_lost_state)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -112,7 +113,7 @@ static struct partition *lead_without_a_vote(struct share_rig *rig)
 }
 
 /* A mount would conclude from an empty answer that its acknowledgement of 30 is stored. */
-static void a_new_leader_does_not_tell_a_mount_that_a_record_is_gone(void **state)
+TEST(a_new_leader_does_not_tell_a_mount_that_a_record_is_gone)
 {
     struct share_rig *rig = *state;
     struct member mount = member_of(rig, "mount", 0);
@@ -124,7 +125,7 @@ static void a_new_leader_does_not_tell_a_mount_that_a_record_is_gone(void **stat
     expect(member_fetch(&mount), "");
 }
 
-static void a_new_leader_starts_no_group_before_the_end(void **state)
+TEST(a_new_leader_starts_no_group_before_the_end)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -143,7 +144,7 @@ static void answers_late(const struct member *member, bool is_late)
     share_fetch_answers_late(&member->rig->f->broker, member->connection_id, is_late);
 }
 
-static void an_answer_that_the_network_holds_back_is_no_delivery(void **state)
+TEST(an_answer_that_the_network_holds_back_is_no_delivery)
 {
     struct share_rig *rig = *state;
     (void)fill(rig);
@@ -159,7 +160,7 @@ static void an_answer_that_the_network_holds_back_is_no_delivery(void **state)
     expect_state(rig, "0");
 }
 
-static void an_answer_stays_lost_if_its_member_opens_the_session_again(void **state)
+TEST(an_answer_stays_lost_if_its_member_opens_the_session_again)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -179,7 +180,7 @@ static void an_answer_stays_lost_if_its_member_opens_the_session_again(void **st
 }
 
 /* Else a record that crashes its consumer would never reach the limit. */
-static void an_answer_that_has_arrived_counts_on_a_bad_network_too(void **state)
+TEST(an_answer_that_has_arrived_counts_on_a_bad_network_too)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
@@ -212,19 +213,4 @@ static void an_answer_that_has_arrived_counts_on_a_bad_network_too(void **state)
     expect(member_fetch(&ann), "0:0-0x5");
     handle_disconnect(&rig->f->broker, 1);
     expect_state(rig, "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_SHARES(a_failed_read_is_an_error_and_skips_nothing),
-        WITH_SHARES(committed_records_that_are_not_visible_yet_are_no_hole),
-        WITH_SHARES(setting_the_start_offset_repairs_a_lost_state),
-        WITH_SHARES(a_new_leader_does_not_tell_a_mount_that_a_record_is_gone),
-        WITH_SHARES(a_new_leader_starts_no_group_before_the_end),
-        WITH_SHARES(an_answer_that_the_network_holds_back_is_no_delivery),
-        WITH_SHARES(an_answer_stays_lost_if_its_member_opens_the_session_again),
-        WITH_SHARES(an_answer_that_has_arrived_counts_on_a_bad_network_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,9 @@
 #include "record/build.h"
 #include "share/member_fixture.h"
 #include "share/window.h"
+#include "tests/test.h"
 #include "wire/api_store_batch.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { ACCEPT = ACKNOWLEDGE_ACCEPT, RELEASE = ACKNOWLEDGE_RELEASE };
@@ -54,7 +54,9 @@ static void thinned_store(struct share_rig *rig, int64_t base_offset, const int 
     batch_store(rig, base_offset, batch);
 }
 
-static void removed_offsets_inside_a_batch_cost_no_fetch_each(void **state)
+FIXTURE(share_rig_setup, share_rig_teardown);
+
+TEST(removed_offsets_inside_a_batch_cost_no_fetch_each)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -75,7 +77,7 @@ static void removed_offsets_inside_a_batch_cost_no_fetch_each(void **state)
     expect_state(rig, "18000");
 }
 
-static void holes_are_gaps_between_batches_and_archived_before_them(void **state)
+TEST(holes_are_gaps_between_batches_and_archived_before_them)
 {
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
@@ -93,13 +95,4 @@ static void holes_are_gaps_between_batches_and_archived_before_them(void **state
     expect_state(rig, "20 20-24x1=0 25-29x1=2");
     member_note(&ann, 0, 20, 24, ACCEPT);
     expect(member_fetch(&ann), "0:2000000000-2000000009x1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_SHARES(removed_offsets_inside_a_batch_cost_no_fetch_each),
-        WITH_SHARES(holes_are_gaps_between_batches_and_archived_before_them),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,6 @@ struct share_rig {
 /* "orders" has MEMBER_PARTITIONS_MAX partitions, whose state is initialised at offset 0. */
 int share_rig_setup(void **state);
 int share_rig_teardown(void **state);
-#define WITH_SHARES(name) cmocka_unit_test_setup_teardown(name, share_rig_setup, share_rig_teardown)
 
 /* As the group's coordinator does it for an administrator. */
 void rig_initialize(struct share_rig *rig, int32_t partition, int32_t state_epoch, int64_t start);

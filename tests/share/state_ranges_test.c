@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ranges that touch, overlap or come in any order. */
-#include <cmocka.h>
 
 #include "base/memory.h"
 #include "share/state_ranges.h"
+#include "tests/test.h"
 
 #define RANGES(...)                                                                                \
     (&(struct state_ranges){(struct state_range[]){__VA_ARGS__},                                   \
@@ -37,34 +37,30 @@ static void expect(const struct state_ranges *stored, const struct state_ranges 
     state_ranges_done(&got);
 }
 
-static void equal_neighbours_become_one_range(void **state)
+TEST(equal_neighbours_become_one_range)
 {
-    (void)state;
     expect(RANGES({0, 4, 1, 2, 0, 0}, {10, 14, 1, 2, 0, 0}),
            RANGES({5, 9, 1, 2, 0, 0}, {16, 16, 1, 2, 0, 0}), -1,
            RANGES({0, 14, 1, 2, 0, 0}, {16, 16, 1, 2, 0, 0}));
 }
 
 /* KAFKA-19632 and 19954: ranges and the start offset cut through stored ranges. */
-static void a_range_is_cut_by_another_and_by_the_start(void **state)
+TEST(a_range_is_cut_by_another_and_by_the_start)
 {
-    (void)state;
     expect(
         RANGES({0, 20, 1, 0, 0, 0}), RANGES({5, 9, 2, 2, 0, 0}, {18, 30, 1, 4, 0, 0}), 3,
         RANGES({3, 4, 1, 0, 0, 0}, {5, 9, 2, 2, 0, 0}, {10, 17, 1, 0, 0, 0}, {18, 30, 1, 4, 0, 0}));
     expect(RANGES({0, 20, 1, 0, 0, 0}), RANGES({5, 9, 2, 2, 0, 0}), 21, &none);
 }
 
-static void a_late_write_does_not_undo_a_newer_one(void **state)
+TEST(a_late_write_does_not_undo_a_newer_one)
 {
-    (void)state;
     expect(RANGES({0, 9, 3, 0, 0, 0}, {10, 19, 1, 2, 0, 0}), RANGES({0, 19, 1, 0, 0, 0}), 0,
            RANGES({0, 9, 3, 0, 0, 0}, {10, 19, 1, 2, 0, 0}));
 }
 
-static void added_ranges_may_overlap_in_any_order(void **state)
+TEST(added_ranges_may_overlap_in_any_order)
 {
-    (void)state;
     expect(&none,
            RANGES({8, INT64_MAX - 1, 1, 0, 0, 0}, {4, 9, 2, 0, 0, 0}, {0, 5, 1, 2, 0, 0},
                   {5, 5, 2, 4, 0, 0}),
@@ -73,24 +69,11 @@ static void added_ranges_may_overlap_in_any_order(void **state)
                   {10, INT64_MAX - 1, 1, 0, 0, 0}));
 }
 
-static void the_earlier_wait_of_one_delivery_wins(void **state)
+TEST(the_earlier_wait_of_one_delivery_wins)
 {
-    (void)state;
     expect(RANGES({0, 3, 1, 0, 50, 900}),
            RANGES({0, 0, 1, 0, 50, 800}, {1, 1, 1, 0, 50, 950}, {3, 3, 2, 0, 50, 990}), 0,
            RANGES({0, 0, 1, 0, 50, 800}, {1, 2, 1, 0, 50, 900}, {3, 3, 2, 0, 50, 990}));
     assert_int_equal(
         state_ranges_waiting(RANGES({0, 0, 1, 0, 50, 800}, {1, 2, 1, 0, 50, 900}), 800), 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_neighbours_become_one_range),
-        cmocka_unit_test(a_range_is_cut_by_another_and_by_the_start),
-        cmocka_unit_test(a_late_write_does_not_undo_a_newer_one),
-        cmocka_unit_test(added_ranges_may_overlap_in_any_order),
-        cmocka_unit_test(the_earlier_wait_of_one_delivery_wins),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "share/window.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { OFFSETS = 400, BATCHES_MAX = OFFSETS, RANGES_MAX = 2 * OFFSETS + 2, ANN = 1, BOB = 2 };
@@ -93,11 +93,10 @@ static void store(struct rig *rig)
 
 /* ---- cases ---- */
 
-static void the_two_modes_and_the_batch_size(void **state)
+TEST(the_two_modes_and_the_batch_size)
 {
     struct rig rig;
     struct window_ask split = WHOLE(BOB, 45);
-    (void)state;
     rig_init(&rig, 20, 10);
     expect_fetch(&rig, WHOLE(ANN, 11), "0-19x1");
     expect_fetch(&rig, EXACT(BOB, 3), "20-22x1");
@@ -107,10 +106,9 @@ static void the_two_modes_and_the_batch_size(void **state)
     window_done(&rig.window);
 }
 
-static void a_slow_record_stops_new_ones_but_not_released_ones(void **state)
+TEST(a_slow_record_stops_new_ones_but_not_released_ones)
 {
     struct rig rig;
-    (void)state;
     rig_init(&rig, 20, 10);
     rig.rules.max_locks = 25;
     expect_fetch(&rig, WHOLE(ANN, 500), "0-29x1");
@@ -125,24 +123,22 @@ static void a_slow_record_stops_new_ones_but_not_released_ones(void **state)
     window_done(&rig.window);
 }
 
-static void a_huge_batch_is_acquired_in_parts(void **state)
+TEST(a_huge_batch_is_acquired_in_parts)
 {
     struct rig rig;
-    (void)state;
     rig_init(&rig, 1, 1000000);
     expect_fetch(&rig, WHOLE(ANN, 1), "0-16383x1");
     expect_fetch(&rig, WHOLE(BOB, 1), "");
     window_done(&rig.window);
 }
 
-static void records_that_fail_often_come_in_smaller_company(void **state)
+TEST(records_that_fail_often_come_in_smaller_company)
 {
     static const char *const expected[] = {
         "0-511x1", "0-511x2", "0-511x3", "0-511x4", "0-511x5",
         "0-255x6", "0-127x7", "0-63x8",  "0-31x9",  "0-0x10",
     };
     struct rig rig;
-    (void)state;
     rig_init(&rig, 1, 512);
     rig.rules.delivery_limit = 10;
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++) {
@@ -157,7 +153,7 @@ static void records_that_fail_often_come_in_smaller_company(void **state)
 }
 
 /* KAFKA-19632 and KAFKA-19954: the start offset and stored ranges cut through batches. */
-static void a_loaded_state_may_cut_through_batches(void **state)
+TEST(a_loaded_state_may_cut_through_batches)
 {
     static const struct window_range stored[] = {
         {0, 4, 1, DELIVERY_ACKNOWLEDGED},
@@ -166,7 +162,6 @@ static void a_loaded_state_may_cut_through_batches(void **state)
         {20, 24, 1, DELIVERY_ARCHIVED},
     };
     struct rig rig;
-    (void)state;
     rig_init(&rig, 3, 10);
     window_init(&rig.window, 3);
     for (size_t i = 0; i < sizeof stored / sizeof *stored; i++)
@@ -181,7 +176,7 @@ static void a_loaded_state_may_cut_through_batches(void **state)
     window_done(&rig.window);
 }
 
-static void malformed_and_misplaced_acknowledgements(void **state)
+TEST(malformed_and_misplaced_acknowledgements)
 {
     static const int8_t types[] = {1, 1, 1, 4, 5, -1};
     static const struct window_acknowledgement bad[][2] = {
@@ -196,7 +191,6 @@ static void malformed_and_misplaced_acknowledgements(void **state)
     };
     const struct window_acknowledgement twice[] = {{0, 2, types, 1, {0}}, {2, 3, types, 1, {0}}};
     struct rig rig;
-    (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         assert_false(window_acknowledgements_valid(bad[i], 2, false));
     assert_true(window_acknowledgements_valid(bad[4], 2, true));
@@ -213,11 +207,10 @@ static void malformed_and_misplaced_acknowledgements(void **state)
     window_done(&rig.window);
 }
 
-static void a_named_delay_has_a_limit(void **state)
+TEST(a_named_delay_has_a_limit)
 {
     const int8_t type = ACKNOWLEDGE_RELEASE;
     struct window_acknowledgement one = {0, 0, &type, 1, {true, 12 * 3600 * 1000, false}};
-    (void)state;
     assert_true(window_acknowledgements_valid(&one, 1, false));
     one.terms.delay_ms++;
     assert_false(window_acknowledgements_valid(&one, 1, false));
@@ -526,11 +519,10 @@ static void model_step(struct model *model)
     model_compare(model);
 }
 
-static void seeded_histories_agree_with_the_model(void **state)
+TEST(seeded_histories_agree_with_the_model)
 {
     static struct model model;
     uint64_t exhausted = 0;
-    (void)state;
     for (uint64_t seed = 1; seed <= 500; seed++) {
         struct rig *rig = &model.rig;
         model = (struct model){.random = seed, .has_delays = seed > 300};
@@ -551,19 +543,4 @@ static void seeded_histories_agree_with_the_model(void **state)
         window_done(&rig->window);
     }
     assert_true(exhausted > 1000); /* The histories do reach the delivery limit. */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_two_modes_and_the_batch_size),
-        cmocka_unit_test(a_slow_record_stops_new_ones_but_not_released_ones),
-        cmocka_unit_test(a_huge_batch_is_acquired_in_parts),
-        cmocka_unit_test(records_that_fail_often_come_in_smaller_company),
-        cmocka_unit_test(a_loaded_state_may_cut_through_batches),
-        cmocka_unit_test(malformed_and_misplaced_acknowledgements),
-        cmocka_unit_test(a_named_delay_has_a_limit),
-        cmocka_unit_test(seeded_histories_agree_with_the_model),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

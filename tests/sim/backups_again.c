@@ -77,9 +77,7 @@ void backups_again_follow(struct backups *backups, const struct catalog *catalog
         return;
     backups->again.has_begun = true;
     backups_met(MET_AGAIN, 1);
-    list_for_each(link, &backups->checkpoints)
-    {
-        const struct landed_checkpoint *landed = container_of(link, struct landed_checkpoint, link);
+    list_each(const struct landed_checkpoint, landed, &backups->checkpoints, link) {
         for (uint32_t i = 0;
              strcmp(landed->name.text, name.text) == 0 && i < backups->history_count; i++)
             if (strcmp(backups->histories[i].name, source_of(backups)) == 0)

@@ -302,9 +302,7 @@ static void removing(void *context, const struct simulated_object *object)
     if (backups_wall_ms(backups) - object->modified_ms < backups->grace_ms / 2 &&
         strstr(object->key, "/checkpoints/") != NULL)
         cluster_fail(backups->cluster, "%s is removed within the grace", object->key);
-    list_for_each(link, &backups->checkpoints)
-    {
-        struct landed_checkpoint *landed = container_of(link, struct landed_checkpoint, link);
+    list_each(struct landed_checkpoint, landed, &backups->checkpoints, link) {
         if (landed->object == object)
             removed = landed;
         else if (removed != NULL && landed->name.is_whole)
@@ -350,8 +348,8 @@ void backups_follow_manifests(struct backups *backups, const struct catalog *cat
 
 void backups_reader_done(struct backups *backups)
 {
-    list_for_each_safe(link, &backups->checkpoints)
-        landed_free(backups, container_of(link, struct landed_checkpoint, link));
+    list_each_safe(struct landed_checkpoint, checkpoint, &backups->checkpoints, link)
+        landed_free(backups, checkpoint);
     for (uint32_t i = 0; i < backups->history_count; i++)
         named_release(backups, &backups->manifests[i]);
 }

@@ -55,11 +55,9 @@ static const struct landed_checkpoint *checkpoint_choose(struct backups *backups
 {
     const struct landed_checkpoint *chosen = NULL;
     uint64_t seen = 0;
-    list_for_each(link, &backups->checkpoints)
-    {
+    list_each(struct landed_checkpoint, checkpoint, &backups->checkpoints, link)
         if (random_below(&backups->random, ++seen) == 0)
-            chosen = container_of(link, struct landed_checkpoint, link);
-    }
+            chosen = checkpoint;
     return chosen;
 }
 

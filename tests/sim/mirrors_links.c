@@ -210,12 +210,9 @@ static void file_change(struct place *place, enum client_file file)
     cluster_say(place->side->cluster, "node %u has the client file %d", place->node->number,
                 (int)file);
     place->file = file;
-    list_for_each(link, &place->dialed)
-    {
-        struct dialed *dialed = container_of(link, struct dialed, link);
+    list_each(struct dialed, dialed, &place->dialed, link)
         if (dialed->cluster != NULL)
             soon(dialed, change_noticed);
-    }
 }
 
 /* ---- nodes ---- */

@@ -21,11 +21,6 @@ struct mount_queue {
     bool is_ended;
 };
 
-static struct client_delivery *delivery_at(struct list *link)
-{
-    return container_of(link, struct client_delivery, link);
-}
-
 static void delivery_fail(const struct mount_queue *queue, const struct client_delivery *delivery,
                           const char *what)
 {
@@ -40,13 +35,10 @@ static void queue_arrived(struct client_share *share)
     struct client_delivery *delivery;
     mount_called_back(queue->mount, "a queue's arrived");
     while (queue->held_count < HELD_MAX && (delivery = client_share_take(share)) != NULL) {
-        list_for_each(link, &queue->held)
-        {
-            const struct client_delivery *held = delivery_at(link);
+        list_each(const struct client_delivery, held, &queue->held, link)
             if (held->partition == delivery->partition && held->offset == delivery->offset &&
                 held->outcome != CLIENT_RELEASE)
                 delivery_fail(queue, delivery, "comes while its owner holds it");
-        }
         cluster_say(all->cluster, "mount %u: files-%d at %" PRId64 " is taken, delivery %d",
                     queue->mount->node->number, delivery->partition, delivery->offset,
                     delivery->count);
@@ -132,12 +124,11 @@ void mount_queue_close(struct mount *mount)
 static void queue_work(struct mount_queue *queue)
 {
     struct mount *mount = queue->mount;
-    list_for_each(link, &queue->held)
-    {
-        if (delivery_at(link)->outcome != CLIENT_RENEW || mount_chance(mount, 2))
+    list_each(struct client_delivery, delivery, &queue->held, link) {
+        if (delivery->outcome != CLIENT_RENEW || mount_chance(mount, 2))
             continue;
         enum client_outcome outcome = mount_chance(mount, 10) ? CLIENT_RELEASE : CLIENT_ACCEPT;
-        MOUNT_CALL(mount, client_share_settle(&queue->share, delivery_at(link), outcome));
+        MOUNT_CALL(mount, client_share_settle(&queue->share, delivery, outcome));
     }
     MOUNT_CALL(mount,
                client_share_want(&queue->share,

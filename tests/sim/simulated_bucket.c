@@ -271,12 +271,10 @@ size_t simulated_store_advance(struct simulated_store *store, int64_t wall_clock
 {
     if (wall_clock_ms > store->now_ms)
         store->now_ms = wall_clock_ms;
-    list_for_each_safe(link, &store->late)
-    {
-        struct flight *flight = container_of(link, struct flight, link);
+    list_each_safe(struct flight, flight, &store->late, link) {
         if (flight->deadline_ms > store->now_ms)
             continue;
-        list_remove(link);
+        list_remove(&flight->link);
         store->late_count--;
         store->counts.late++;
         change(store, flight);
@@ -486,7 +484,8 @@ void simulated_store_free(struct simulated_store *store)
 {
     if (store == NULL)
         return;
-    list_for_each_safe(link, &store->late) flight_free(container_of(link, struct flight, link));
+    list_each_safe(struct flight, flight, &store->late, link)
+        flight_free(flight);
     for (size_t i = 0; i < store->slot_count; i++) {
         free(store->slots[i]->object.bytes);
         free(store->slots[i]);
@@ -549,9 +548,7 @@ struct bucket *simulated_bucket_seam(struct simulated_bucket *view)
 
 size_t simulated_bucket_running(const struct simulated_bucket *view)
 {
-    size_t count = 0;
-    list_for_each(link, &view->flights) count++;
-    return count;
+    return list_length(&view->flights);
 }
 
 void simulated_bucket_cut(struct simulated_bucket *view, bool is_cut)
@@ -561,5 +558,6 @@ void simulated_bucket_cut(struct simulated_bucket *view, bool is_cut)
 
 void simulated_bucket_crash(struct simulated_bucket *view)
 {
-    list_for_each_safe(link, &view->flights) flight_leave(container_of(link, struct flight, link));
+    list_each_safe(struct flight, flight, &view->flights, link)
+        flight_leave(flight);
 }

@@ -118,12 +118,9 @@ static void close_send(struct simulated_caller *caller, uint32_t to, uint64_t co
 
 static void connection_break(struct simulated_caller *caller, uint64_t connection)
 {
-    list_for_each_safe(link, &caller->pending)
-    {
-        struct pending *pending = container_of(link, struct pending, link);
+    list_each_safe(struct pending, pending, &caller->pending, link)
         if (pending->connection == connection)
             pending_end(pending, ERROR_NETWORK);
-    }
     for (uint32_t to = 0; to < NETWORK_NODES_MAX; to++)
         for (int channel = 0; channel < CALLER_CHANNELS; channel++) {
             if (caller->connections[to][channel] != connection)
@@ -173,11 +170,8 @@ static void resends_due(struct timer *timer)
 
 static void connection_lose_frame(struct simulated_caller *caller, uint64_t connection)
 {
-    list_for_each(link, &caller->pending)
-    {
-        struct pending *pending = container_of(link, struct pending, link);
+    list_each(struct pending, pending, &caller->pending, link)
         pending->is_lost = pending->is_lost || pending->connection == connection;
-    }
 }
 
 static enum error answer_decode(struct call *call, const struct frame_parcel *frame)
@@ -208,9 +202,7 @@ static enum error answer_decode(struct call *call, const struct frame_parcel *fr
  * order; here the network does, and each request's handler may take its time). */
 static void answer_arrived(struct simulated_caller *caller, const struct frame_parcel *frame)
 {
-    list_for_each_safe(link, &caller->pending)
-    {
-        struct pending *pending = container_of(link, struct pending, link);
+    list_each_safe(struct pending, pending, &caller->pending, link) {
         if (pending->connection != frame->connection)
             continue;
         if (pending->is_lost && caller->stalls_behind_loss) {
@@ -370,8 +362,8 @@ void simulated_served_init(struct simulated_served *served)
 
 void simulated_served_cancel(struct simulated_served *served)
 {
-    list_for_each_safe(link, &served->requests)
-        request_cancel(&container_of(link, struct served, link)->request);
+    list_each_safe(struct served, other, &served->requests, link)
+        request_cancel(&other->request);
 }
 
 static void served_break(struct caller_world *world, uint32_t node, uint64_t connection)
@@ -379,12 +371,9 @@ static void served_break(struct caller_world *world, uint32_t node, uint64_t con
     struct simulated_served *served = world->served_of(world, node);
     if (served == NULL)
         return;
-    list_for_each_safe(link, &served->requests)
-    {
-        struct served *one = container_of(link, struct served, link);
+    list_each_safe(struct served, one, &served->requests, link)
         if (one->connection == connection)
             request_cancel(&one->request);
-    }
     handle_disconnect(world->broker_of(world, node), connection);
 }
 
@@ -525,11 +514,9 @@ void simulated_caller_init(struct simulated_caller *caller)
 
 bool simulated_caller_carries(const struct simulated_caller *caller, const struct caller *outer)
 {
-    list_for_each(link, &caller->pending)
-    {
-        if (container_of(link, struct pending, link)->call->caller == outer)
+    list_each(struct pending, pending, &caller->pending, link)
+        if (pending->call->caller == outer)
             return true;
-    }
     return false;
 }
 

@@ -193,8 +193,8 @@ static void pending_work_free(struct simulated_executor *simulated, struct pendi
 
 static void works_forget(struct simulated_executor *simulated)
 {
-    list_for_each_safe(link, &simulated->works)
-        pending_work_free(simulated, container_of(link, struct pending_work, link));
+    list_each_safe(struct pending_work, work, &simulated->works, link)
+        pending_work_free(simulated, work);
 }
 
 void simulated_executor_free(struct simulated_executor *simulated)
@@ -230,13 +230,10 @@ void simulated_executor_skew(struct simulated_executor *simulated, int64_t ms)
 static struct pending_work *earliest_work(const struct simulated_executor *simulated)
 {
     struct pending_work *earliest = NULL;
-    list_for_each(link, &simulated->works)
-    {
-        struct pending_work *pending = container_of(link, struct pending_work, link);
+    list_each(struct pending_work, pending, &simulated->works, link)
         if (earliest == NULL || pending->due_ns < earliest->due_ns ||
             (pending->due_ns == earliest->due_ns && pending->order < earliest->order))
             earliest = pending;
-    }
     return earliest;
 }
 
@@ -357,12 +354,9 @@ bool simulated_executor_run_until(struct simulated_executor *simulated,
 
 static struct pending_work *first_write(const struct simulated_executor *simulated)
 {
-    list_for_each(link, &simulated->works)
-    {
-        struct pending_work *pending = container_of(link, struct pending_work, link);
+    list_each(struct pending_work, pending, &simulated->works, link)
         if (pending->is_write)
             return pending;
-    }
     return NULL;
 }
 
@@ -418,9 +412,7 @@ void simulated_executor_restart(struct simulated_executor *simulated)
 
 size_t simulated_executor_pending_tasks(const struct simulated_executor *simulated)
 {
-    size_t count = 0; /* Not kept: a poster may withdraw its task. */
-    list_for_each(link, &simulated->tasks) count++;
-    return count;
+    return list_length(&simulated->tasks); /* Not kept: a poster may withdraw its task. */
 }
 
 size_t simulated_executor_pending_works(const struct simulated_executor *simulated)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The simulated executor: order, virtual time, work in two steps, a crash, repetition. */
 #include "sim/simulated_executor.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static struct simulated_executor *simulated;
@@ -32,6 +32,8 @@ static int tear_down(void **state)
     simulated_executor_free(simulated);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 struct lettered {
     struct task task;
@@ -73,9 +75,8 @@ static struct lettered lettered(char letter)
 }
 
 /* Tasks run in the order posted, none inside post, and without time passing. */
-static void tasks_run_in_the_order_posted(void **state)
+TEST(tasks_run_in_the_order_posted)
 {
-    (void)state;
     struct lettered a = lettered('a');
     struct lettered b = lettered('b');
     int64_t before_ns = executor_monotonic_ns(executor);
@@ -91,9 +92,8 @@ static void tasks_run_in_the_order_posted(void **state)
 }
 
 /* Timers fire by due time, then by start; a stopped one never, a restarted one at its new time. */
-static void timers_fire_by_due_time_and_then_by_start(void **state)
+TEST(timers_fire_by_due_time_and_then_by_start)
 {
-    (void)state;
     struct lettered a = lettered('a');
     struct lettered b = lettered('b');
     struct lettered c = lettered('c');
@@ -123,9 +123,8 @@ static void timers_fire_by_due_time_and_then_by_start(void **state)
 }
 
 /* Work is outside first and inside later, exactly once, and not within the call. */
-static void work_runs_and_is_done_later(void **state)
+TEST(work_runs_and_is_done_later)
 {
-    (void)state;
     struct lettered a = lettered('A');
     executor_work(executor, &a.work);
     assert_string_equal(trail, "");
@@ -138,9 +137,8 @@ static void work_runs_and_is_done_later(void **state)
 }
 
 /* Writes can be waited for alone: no time passes, and neither tasks nor other works run. */
-static void writes_run_alone(void **state)
+TEST(writes_run_alone)
 {
-    (void)state;
     struct lettered a = lettered('A');
     struct lettered b = lettered('B');
     struct lettered c = lettered('C');
@@ -160,9 +158,8 @@ static void writes_run_alone(void **state)
 }
 
 /* Two works end in either order, as two threads would, depending on the seed. */
-static void works_end_in_seeded_order(void **state)
+TEST(works_end_in_seeded_order)
 {
-    (void)state;
     bool seen_ab = false;
     bool seen_ba = false;
     for (uint64_t seed = 0; seed < 100; seed++) {
@@ -188,9 +185,8 @@ static bool trail_is_long(void *context)
 }
 
 /* The deadline is virtual: it is met or missed exactly. */
-static void run_until_stops_at_the_condition_or_the_deadline(void **state)
+TEST(run_until_stops_at_the_condition_or_the_deadline)
 {
-    (void)state;
     struct lettered a = lettered('a');
     a.period_ms = 10;
     executor_timer_start(executor, &a.timer, 10);
@@ -203,9 +199,8 @@ static void run_until_stops_at_the_condition_or_the_deadline(void **state)
 }
 
 /* A crashed node's events never come, and tearing it down may start new ones in vain. */
-static void a_crash_drops_everything_pending(void **state)
+TEST(a_crash_drops_everything_pending)
 {
-    (void)state;
     struct lettered a = lettered('A');
     struct lettered b = lettered('B');
     executor_post(executor, &a.task);
@@ -228,9 +223,8 @@ static void a_crash_drops_everything_pending(void **state)
 }
 
 /* Nodes on one clock take turns by due time. */
-static void nodes_on_one_clock_step_by_due_time(void **state)
+TEST(nodes_on_one_clock_step_by_due_time)
 {
-    (void)state;
     struct simulated_clock clock = {.now_ns = 0, .wall_at_zero_ms = 5};
     struct simulated_executor *nodes[] = {simulated_executor_new(1, &clock), NULL,
                                           simulated_executor_new(2, &clock)};
@@ -271,28 +265,10 @@ static uint64_t random_life(uint64_t seed)
 }
 
 /* The seed is the whole story. */
-static void the_same_seed_gives_the_same_events(void **state)
+TEST(the_same_seed_gives_the_same_events)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 50; seed++) {
         assert_int_equal(random_life(seed), random_life(seed));
         assert_int_not_equal(random_life(seed), random_life(seed + 1000));
     }
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(tasks_run_in_the_order_posted),
-        CASE(timers_fire_by_due_time_and_then_by_start),
-        CASE(work_runs_and_is_done_later),
-        CASE(writes_run_alone),
-        CASE(works_end_in_seeded_order),
-        CASE(run_until_stops_at_the_condition_or_the_deadline),
-        CASE(a_crash_drops_everything_pending),
-        CASE(nodes_on_one_clock_step_by_due_time),
-        CASE(the_same_seed_gives_the_same_events),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

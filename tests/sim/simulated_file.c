@@ -141,8 +141,8 @@ void simulated_contents_init(struct simulated_contents *contents)
 
 static void changes_forget(struct simulated_contents *contents)
 {
-    list_for_each_safe(link, &contents->changes)
-        change_free(container_of(link, struct simulated_change, link));
+    list_each_safe(struct simulated_change, change, &contents->changes, link)
+        change_free(change);
 }
 
 void simulated_contents_done(struct simulated_contents *contents)
@@ -181,16 +181,14 @@ void simulated_contents_truncate(struct simulated_contents *contents, uint64_t s
 
 void simulated_contents_sync(struct simulated_contents *contents)
 {
-    list_for_each(link, &contents->changes)
-        change_apply(container_of(link, struct simulated_change, link), &contents->synced);
+    list_each(struct simulated_change, change, &contents->changes, link)
+        change_apply(change, &contents->synced);
     changes_forget(contents);
 }
 
 void simulated_contents_sync_failed(struct simulated_contents *contents, struct random *random)
 {
-    list_for_each_safe(link, &contents->changes)
-    {
-        struct simulated_change *change = container_of(link, struct simulated_change, link);
+    list_each_safe(struct simulated_change, change, &contents->changes, link) {
         if (change->bytes == NULL || random_chance(random, 1, 3))
             continue; /* Waits for the next sync. */
         /* Marked clean in the page cache though the disk does not have it. The size lasts. */
@@ -206,15 +204,13 @@ void simulated_contents_sync_failed(struct simulated_contents *contents, struct 
 void simulated_contents_uncache(struct simulated_contents *contents)
 {
     bytes_copy(&contents->current, &contents->synced);
-    list_for_each(link, &contents->changes)
-        change_apply(container_of(link, struct simulated_change, link), &contents->current);
+    list_each(struct simulated_change, change, &contents->changes, link)
+        change_apply(change, &contents->current);
 }
 
 void simulated_contents_crash(struct simulated_contents *contents, struct random *random)
 {
-    list_for_each(link, &contents->changes)
-    {
-        struct simulated_change *change = container_of(link, struct simulated_change, link);
+    list_each(struct simulated_change, change, &contents->changes, link) {
         uint64_t fate = random == NULL ? 0 : random_below(random, 3);
         if (fate == 1 || (fate == 2 && change->bytes == NULL))
             change_apply(change, &contents->synced);
@@ -235,21 +231,16 @@ void simulated_contents_flip(struct simulated_contents *contents, uint64_t posit
     /* A change still under way would bring the old bit back at its sync. */
     if (position < contents->synced.size)
         contents->synced.data[position] ^= mask;
-    list_for_each(link, &contents->changes)
-    {
-        struct simulated_change *change = container_of(link, struct simulated_change, link);
+    list_each(struct simulated_change, change, &contents->changes, link)
         if (change->bytes != NULL && position >= change->at && position - change->at < change->size)
             change->bytes[position - change->at] ^= mask;
-    }
 }
 
 uint64_t simulated_contents_hash(const struct simulated_contents *contents, uint64_t hash)
 {
     hash = simulated_hash(hash, contents->current.data, contents->current.size);
     hash = simulated_hash(hash, contents->synced.data, contents->synced.size);
-    list_for_each(link, &contents->changes)
-    {
-        const struct simulated_change *change = container_of(link, struct simulated_change, link);
+    list_each(const struct simulated_change, change, &contents->changes, link) {
         hash = simulated_hash(hash, &change->at, sizeof change->at);
         hash = simulated_hash(hash, change->bytes, change->size);
     }

@@ -475,15 +475,15 @@ struct simulated_storage *simulated_storage_new(uint64_t seed)
 
 static void handles_kill(struct simulated_storage *simulated)
 {
-    list_for_each(link, &simulated->handles)
-        handle_kill(simulated, container_of(link, struct simulated_handle, link));
+    list_each(struct simulated_handle, handle, &simulated->handles, link)
+        handle_kill(simulated, handle);
 }
 
 void simulated_storage_forget(struct simulated_storage *simulated)
 {
     handles_kill(simulated);
-    list_for_each_safe(link, &simulated->handles)
-        simulated_close(&container_of(link, struct simulated_handle, link)->base);
+    list_each_safe(struct simulated_handle, handle, &simulated->handles, link)
+        simulated_close(&handle->base);
 }
 
 void simulated_storage_free(struct simulated_storage *simulated)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The simulated disk: what a power cut may take and what it may not, faults, limits, repetition. */
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -29,6 +29,8 @@ static int tear_down(void **state)
     simulated_storage_free(disk);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 static struct storage_file *open_file(const char *path)
 {
@@ -67,9 +69,8 @@ static void make_durable(const char *path, const char *text)
 }
 
 /* Whatever the cut decides, synced bytes under a synced name are there. */
-static void a_crash_keeps_what_was_synced(void **state)
+TEST(a_crash_keeps_what_was_synced)
 {
-    (void)state;
     make_durable("a", "kept");
 
     for (int i = 0; i < ROUNDS; i++) {
@@ -86,9 +87,8 @@ static void a_crash_keeps_what_was_synced(void **state)
 }
 
 /* An unsynced write is seen lost, whole and torn, and nothing else; each within ROUNDS cuts. */
-static void a_crash_loses_keeps_or_tears_what_was_not_synced(void **state)
+TEST(a_crash_loses_keeps_or_tears_what_was_not_synced)
 {
-    (void)state;
     enum { SIZE = 3 * SIMULATED_SECTOR_BYTES };
     char old[SIZE];
     char new[SIZE];
@@ -128,9 +128,8 @@ static void a_crash_loses_keeps_or_tears_what_was_not_synced(void **state)
 }
 
 /* The strictest disk: not a byte and not a name that was not synced. */
-static void a_crash_losing_all_leaves_only_what_was_synced(void **state)
+TEST(a_crash_losing_all_leaves_only_what_was_synced)
 {
-    (void)state;
     make_durable("a", "synced");
     struct storage_file *file = open_file("a");
     write_text(file, 0, "changed and longer");
@@ -144,9 +143,8 @@ static void a_crash_losing_all_leaves_only_what_was_synced(void **state)
 }
 
 /* Writes since the sync are kept or lost each for itself: the second without the first happens. */
-static void unsynced_writes_come_apart_in_any_order(void **state)
+TEST(unsynced_writes_come_apart_in_any_order)
 {
-    (void)state;
     int only_second = 0;
     make_durable("a", "..");
 
@@ -165,9 +163,8 @@ static void unsynced_writes_come_apart_in_any_order(void **state)
 }
 
 /* fsync(2): syncing a file does not sync the directory entry that names it. */
-static void a_synced_file_in_an_unsynced_directory_may_be_gone(void **state)
+TEST(a_synced_file_in_an_unsynced_directory_may_be_gone)
 {
-    (void)state;
     int gone = 0;
 
     for (int i = 0; i < ROUNDS; i++) {
@@ -188,9 +185,8 @@ static void a_synced_file_in_an_unsynced_directory_may_be_gone(void **state)
 }
 
 /* The atomic replacement: before its directory is synced either file, afterwards the new one. */
-static void a_rename_lasts_once_its_directory_is_synced(void **state)
+TEST(a_rename_lasts_once_its_directory_is_synced)
 {
-    (void)state;
     int old = 0;
     for (int i = 0; i < ROUNDS; i++) {
         make_durable("a", "old");
@@ -215,9 +211,8 @@ static void a_rename_lasts_once_its_directory_is_synced(void **state)
 }
 
 /* A name made later never outlives one made earlier in the same directory. */
-static void names_of_a_directory_are_kept_in_their_order(void **state)
+TEST(names_of_a_directory_are_kept_in_their_order)
 {
-    (void)state;
     int between = 0;
     for (int i = 0; i < ROUNDS; i++) {
         storage_close(open_file("first"));
@@ -233,9 +228,8 @@ static void names_of_a_directory_are_kept_in_their_order(void **state)
 }
 
 /* Nor a removal made earlier: where the later name is, the removed one is not. */
-static void a_later_name_does_not_outlive_an_earlier_removal(void **state)
+TEST(a_later_name_does_not_outlive_an_earlier_removal)
 {
-    (void)state;
     int neither = 0;
     for (int i = 0; i < ROUNDS; i++) {
         make_durable("old", "x");
@@ -251,9 +245,8 @@ static void a_later_name_does_not_outlive_an_earlier_removal(void **state)
 }
 
 /* A move between directories is never seen half: the file is in exactly one of them. */
-static void a_move_between_directories_is_all_or_nothing(void **state)
+TEST(a_move_between_directories_is_all_or_nothing)
 {
-    (void)state;
     assert_int_equal(storage_make_directory(storage, "x"), ERROR_NONE);
     assert_int_equal(storage_make_directory(storage, "y"), ERROR_NONE);
     make_durable("x/f", "f");
@@ -274,9 +267,8 @@ static void a_move_between_directories_is_all_or_nothing(void **state)
 }
 
 /* A removal that was not synced may be undone, with the synced contents back. */
-static void an_unsynced_removal_may_come_back(void **state)
+TEST(an_unsynced_removal_may_come_back)
 {
-    (void)state;
     int back = 0;
     for (int i = 0; i < ROUNDS; i++) {
         make_durable("a", "here");
@@ -290,9 +282,8 @@ static void an_unsynced_removal_may_come_back(void **state)
 }
 
 /* fsyncgate: the sync after a failed one says success though bytes are missing. */
-static void after_a_failed_sync_the_next_one_lies(void **state)
+TEST(after_a_failed_sync_the_next_one_lies)
 {
-    (void)state;
     int lied = 0;
     for (int i = 0; i < ROUNDS; i++) {
         make_durable("a", "old");
@@ -312,9 +303,8 @@ static void after_a_failed_sync_the_next_one_lies(void **state)
 }
 
 /* The fault fires at the call it was set for, on the path it was set for, once or for ever. */
-static void a_fault_hits_the_call_it_was_set_for(void **state)
+TEST(a_fault_hits_the_call_it_was_set_for)
 {
-    (void)state;
     struct storage_file *a = open_file("a.log");
     struct storage_file *b = open_file("b.index");
     struct simulated_fault fault = {.operations = SIMULATED_WRITE,
@@ -344,9 +334,8 @@ static void a_fault_hits_the_call_it_was_set_for(void **state)
 }
 
 /* A refused write leaves a part of its bytes, sometimes none, sometimes all. */
-static void a_failed_write_leaves_a_part(void **state)
+TEST(a_failed_write_leaves_a_part)
 {
-    (void)state;
     uint64_t sizes = 0;
     for (int i = 0; i < ROUNDS; i++) {
         struct storage_file *file = open_file("a");
@@ -364,9 +353,8 @@ static void a_failed_write_leaves_a_part(void **state)
 }
 
 /* On a full disk writes keep what fits and reads go on; removing makes room. */
-static void a_full_disk_refuses_bytes_and_names(void **state)
+TEST(a_full_disk_refuses_bytes_and_names)
 {
-    (void)state;
     simulated_storage_limit(disk, 10);
     struct storage_file *file = open_file("a");
     write_text(file, 0, "12345678");
@@ -390,9 +378,8 @@ static void a_full_disk_refuses_bytes_and_names(void **state)
 }
 
 /* Rot is in the file that is read, before and after a restart. */
-static void a_flipped_bit_is_read_and_stays(void **state)
+TEST(a_flipped_bit_is_read_and_stays)
 {
-    (void)state;
     make_durable("a", "a");
     simulated_storage_rot(disk, "a", 0, 1);
     assert_true(holds("a", "c"));
@@ -401,9 +388,8 @@ static void a_flipped_bit_is_read_and_stays(void **state)
 }
 
 /* The seam's contract on errors, as the real storage has it. */
-static void errors_are_those_of_a_file_system(void **state)
+TEST(errors_are_those_of_a_file_system)
 {
-    (void)state;
     struct storage_file *file;
     assert_int_equal(storage_open(storage, "no", STORAGE_READ, &file), ERROR_NOT_FOUND);
     assert_int_equal(storage_open(storage, "no/f", STORAGE_WRITE | STORAGE_CREATE, &file),
@@ -428,9 +414,8 @@ static void errors_are_those_of_a_file_system(void **state)
 }
 
 /* An open file outlives its name; a read past the end is short. */
-static void an_open_file_is_readable_after_its_removal(void **state)
+TEST(an_open_file_is_readable_after_its_removal)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     write_text(file, 0, "abc");
     assert_int_equal(storage_remove(storage, "a"), ERROR_NONE);
@@ -446,9 +431,8 @@ static void an_open_file_is_readable_after_its_removal(void **state)
 }
 
 /* With the power off nothing changes any more and structs can be torn down. */
-static void with_the_power_off_every_call_fails(void **state)
+TEST(with_the_power_off_every_call_fails)
 {
-    (void)state;
     make_durable("a", "x");
     struct storage_file *file = open_file("a");
     simulated_storage_power_off(disk);
@@ -464,9 +448,8 @@ static void with_the_power_off_every_call_fails(void **state)
 
 /* Using a file from before the crash ends the process: its owner should be gone. Closing does not.
  */
-static void a_file_from_before_the_crash_is_dead(void **state)
+TEST(a_file_from_before_the_crash_is_dead)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     simulated_storage_crash(disk, &cuts);
     pid_t child = fork();
@@ -488,9 +471,8 @@ static void a_file_from_before_the_crash_is_dead(void **state)
 }
 
 /* kill -9: what was written but not synced is still there, as the kernel lives on. */
-static void a_killed_process_loses_nothing(void **state)
+TEST(a_killed_process_loses_nothing)
 {
-    (void)state;
     struct storage_file *file = open_file("a");
     write_text(file, 0, "unsynced");
     simulated_storage_kill(disk);
@@ -544,40 +526,10 @@ static uint64_t random_life(uint64_t seed)
 }
 
 /* The seed is the whole story: same seed same disk, another seed another. */
-static void the_same_seed_gives_the_same_disk(void **state)
+TEST(the_same_seed_gives_the_same_disk)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 50; seed++) {
         assert_int_equal(random_life(seed), random_life(seed));
         assert_int_not_equal(random_life(seed), random_life(seed + 1000));
     }
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(a_crash_keeps_what_was_synced),
-        CASE(a_crash_loses_keeps_or_tears_what_was_not_synced),
-        CASE(a_crash_losing_all_leaves_only_what_was_synced),
-        CASE(unsynced_writes_come_apart_in_any_order),
-        CASE(a_synced_file_in_an_unsynced_directory_may_be_gone),
-        CASE(a_rename_lasts_once_its_directory_is_synced),
-        CASE(names_of_a_directory_are_kept_in_their_order),
-        CASE(a_later_name_does_not_outlive_an_earlier_removal),
-        CASE(a_move_between_directories_is_all_or_nothing),
-        CASE(an_unsynced_removal_may_come_back),
-        CASE(after_a_failed_sync_the_next_one_lies),
-        CASE(a_fault_hits_the_call_it_was_set_for),
-        CASE(a_failed_write_leaves_a_part),
-        CASE(a_full_disk_refuses_bytes_and_names),
-        CASE(a_flipped_bit_is_read_and_stays),
-        CASE(errors_are_those_of_a_file_system),
-        CASE(an_open_file_is_readable_after_its_removal),
-        CASE(with_the_power_off_every_call_fails),
-        CASE(a_file_from_before_the_crash_is_dead),
-        CASE(a_killed_process_loses_nothing),
-        CASE(the_same_seed_gives_the_same_disk),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

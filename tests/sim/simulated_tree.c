@@ -136,11 +136,9 @@ void simulated_tree_init(struct simulated_tree *tree)
 
 void simulated_tree_done(struct simulated_tree *tree)
 {
-    list_for_each_safe(link, &tree->changes)
-        change_free(container_of(link, struct name_change, link));
-    list_for_each_safe(link, &tree->inodes)
-    {
-        struct simulated_inode *inode = container_of(link, struct simulated_inode, link);
+    list_each_safe(struct name_change, change, &tree->changes, link)
+        change_free(change);
+    list_each_safe(struct simulated_inode, inode, &tree->inodes, link) {
         inode->used = 0;
         inode_free(tree, inode);
     }
@@ -160,25 +158,17 @@ static void reach(struct simulated_inode *inode)
 /* Frees what no name, waiting change or open file leads to any more. */
 static void sweep(struct simulated_tree *tree)
 {
-    list_for_each(link, &tree->inodes)
-    {
-        struct simulated_inode *inode = container_of(link, struct simulated_inode, link);
+    list_each(struct simulated_inode, inode, &tree->inodes, link)
         inode->reached = false;
-    }
     reach(tree->root);
-    list_for_each(link, &tree->changes)
-    {
-        struct name_change *change = container_of(link, struct name_change, link);
+    list_each(struct name_change, change, &tree->changes, link) {
         reach(change->from);
         reach(change->to);
         reach(change->inode);
     }
-    list_for_each_safe(link, &tree->inodes)
-    {
-        struct simulated_inode *inode = container_of(link, struct simulated_inode, link);
+    list_each_safe(struct simulated_inode, inode, &tree->inodes, link)
         if (!inode->reached && inode->handles == 0)
             inode_free(tree, inode);
-    }
     tree->sweep_at = tree->inode_count * 2 + SWEEP_FIRST;
 }
 
@@ -314,9 +304,7 @@ static void flag(struct simulated_inode *inode)
 /* Only the flags of these directories are read, and a tree may have far more inodes. */
 static void unflag_changed(struct simulated_tree *tree)
 {
-    list_for_each(link, &tree->changes)
-    {
-        struct name_change *change = container_of(link, struct name_change, link);
+    list_each(struct name_change, change, &tree->changes, link) {
         if (change->from != NULL)
             change->from->flagged = false;
         if (change->to != NULL)
@@ -339,9 +327,7 @@ void simulated_tree_sync(struct simulated_tree *tree, struct simulated_inode *di
             flag(change->to);
         }
     }
-    list_for_each_safe(link, &tree->changes)
-    {
-        struct name_change *change = container_of(link, struct name_change, link);
+    list_each_safe(struct name_change, change, &tree->changes, link) {
         if (change->flagged) {
             change_apply(change);
             change_free(change);
@@ -351,24 +337,18 @@ void simulated_tree_sync(struct simulated_tree *tree, struct simulated_inode *di
 
 void simulated_tree_sync_all(struct simulated_tree *tree)
 {
-    list_for_each_safe(link, &tree->changes)
-    {
-        struct name_change *change = container_of(link, struct name_change, link);
+    list_each_safe(struct name_change, change, &tree->changes, link) {
         change_apply(change);
         change_free(change);
     }
-    list_for_each(link, &tree->inodes)
-    {
-        simulated_contents_sync(&container_of(link, struct simulated_inode, link)->contents);
-    }
+    list_each(struct simulated_inode, inode, &tree->inodes, link)
+        simulated_contents_sync(&inode->contents);
 }
 
 void simulated_tree_sync_all_failed(struct simulated_tree *tree, struct random *random)
 {
-    list_for_each(link, &tree->inodes)
-    {
-        struct simulated_contents *contents =
-            &container_of(link, struct simulated_inode, link)->contents;
+    list_each(struct simulated_inode, inode, &tree->inodes, link) {
+        struct simulated_contents *contents = &inode->contents;
         if (list_empty(&contents->changes) || random_chance(random, 1, 2))
             continue;
         simulated_contents_sync_failed(contents, random);
@@ -395,9 +375,7 @@ void simulated_tree_crash(struct simulated_tree *tree, struct random *random)
 {
     /* Flagged: nothing later of this directory is kept. */
     unflag_changed(tree);
-    list_for_each_safe(link, &tree->changes)
-    {
-        struct name_change *change = container_of(link, struct name_change, link);
+    list_each_safe(struct name_change, change, &tree->changes, link) {
         bool kept = !flagged(change->from) && !flagged(change->to) && random != NULL &&
                     random_chance(random, 3, 4);
         if (kept) {
@@ -409,9 +387,7 @@ void simulated_tree_crash(struct simulated_tree *tree, struct random *random)
         change_free(change);
     }
 
-    list_for_each(link, &tree->inodes)
-    {
-        struct simulated_inode *inode = container_of(link, struct simulated_inode, link);
+    list_each(struct simulated_inode, inode, &tree->inodes, link) {
         ASSERT(inode->handles == 0);
         inode->linked = false;
         simulated_tree_charge(tree, inode);

@@ -2,8 +2,8 @@
 /* The simulated tree as a whole: what one sync of everything keeps, and who is told of its failure.
  */
 #include "sim/simulated_storage.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 enum { ROUNDS = 300 };
@@ -25,6 +25,8 @@ static int tear_down(void **state)
     simulated_storage_free(disk);
     return 0;
 }
+
+FIXTURE(set_up, tear_down);
 
 static struct storage_file *open_file(const char *path)
 {
@@ -50,9 +52,8 @@ static void make_durable(const char *path, const char *text)
 }
 
 /* One sync of all keeps every name and byte, none of them synced otherwise. */
-static void a_sync_of_all_keeps_everything(void **state)
+TEST(a_sync_of_all_keeps_everything)
 {
-    (void)state;
     assert_false(storage_can_sync_all(storage, 1000));
     simulated_storage_syncs_all(disk, true);
     assert_true(storage_can_sync_all(storage, 2));
@@ -72,9 +73,8 @@ static void a_sync_of_all_keeps_everything(void **state)
 }
 
 /* Writing back alone keeps nothing. */
-static void what_is_only_written_back_may_be_lost(void **state)
+TEST(what_is_only_written_back_may_be_lost)
 {
-    (void)state;
     make_durable("a", "kept");
     struct storage_file *file = open_file("a");
     write_text(file, 0, "lost");
@@ -88,9 +88,8 @@ static void what_is_only_written_back_may_be_lost(void **state)
 
 /* What a failed sync of all dropped of a file, that file's next sync tells, once, whoever made it:
  * a file whose syncs both succeed has its bytes. */
-static void a_failed_sync_of_all_is_told_by_each_file_that_lost(void **state)
+TEST(a_failed_sync_of_all_is_told_by_each_file_that_lost)
 {
-    (void)state;
     simulated_storage_syncs_all(disk, true);
     make_durable("a", "kept");
     int told = 0;
@@ -112,15 +111,4 @@ static void a_failed_sync_of_all_is_told_by_each_file_that_lost(void **state)
             assert_memory_equal(bytes, i % 2 == 0 ? "even" : "odd.", 4);
     }
     assert_true(told > 0 && told < ROUNDS);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(a_sync_of_all_keeps_everything),
-        CASE(what_is_only_written_back_may_be_lost),
-        CASE(a_failed_sync_of_all_is_told_by_each_file_that_lost),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

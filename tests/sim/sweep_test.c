@@ -3,8 +3,8 @@
 #include "sim/sweep.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 static void prepare_old(struct storage *storage, void *context)
@@ -36,9 +36,8 @@ static void check_whole(struct storage *storage, void *context, enum error got)
 }
 
 /* Open, write, sync, rename and the directory's sync each fail once, then one clean run. */
-static void each_storage_call_of_a_replacement_is_refused_once(void **state)
+TEST(each_storage_call_of_a_replacement_is_refused_once)
 {
-    (void)state;
     int seen_old = 0;
     struct sweep sweep = {prepare_old, replace, check_whole, &seen_old, .seed = 1};
     assert_int_equal(sweep_faults(&sweep), 6);
@@ -46,9 +45,8 @@ static void each_storage_call_of_a_replacement_is_refused_once(void **state)
 }
 
 /* The memory of both paths and the file's. */
-static void each_allocation_of_a_replacement_is_refused_once(void **state)
+TEST(each_allocation_of_a_replacement_is_refused_once)
 {
-    (void)state;
     int seen_old = 0;
     struct sweep sweep = {prepare_old, replace, check_whole, &seen_old, .seed = 1};
     assert_int_equal(sweep_memory(&sweep), 4);
@@ -56,21 +54,10 @@ static void each_allocation_of_a_replacement_is_refused_once(void **state)
 }
 
 /* Wherever the power is cut, the file is whole. */
-static void a_power_cut_during_a_replacement_leaves_a_whole_file(void **state)
+TEST(a_power_cut_during_a_replacement_leaves_a_whole_file)
 {
-    (void)state;
     int seen_old = 0;
     struct sweep sweep = {prepare_old, replace, check_whole, &seen_old, .seed = 1};
     assert_true(sweep_crashes(&sweep, 50) >= 6);
     assert_true(seen_old > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_storage_call_of_a_replacement_is_refused_once),
-        cmocka_unit_test(each_allocation_of_a_replacement_is_refused_once),
-        cmocka_unit_test(a_power_cut_during_a_replacement_leaves_a_whole_file),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Seeded topics grow in parts and lose old records, with a new proposal after each part. */
 #include "schema/schema_fixture.h"
 #include "table/subject_fixture.h"
+#include "tests/test.h"
 
 #include <stdlib.h>
 
@@ -102,9 +103,8 @@ static const char *step(struct subject *subject, const char *lines, const struct
     return subject_fits(subject, lines) ? NULL : "a row does not fit";
 }
 
-static void proposing_again_converges(void **state)
+TEST(proposing_again_converges)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         const struct family *family = seed % 2 == 0 ? NULL : &families[seed / 2 % FAMILIES];
         struct subject subject = {0};
@@ -121,10 +121,4 @@ static void proposing_again_converges(void **state)
         subject_done(&subject);
         text_done(&lines);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(proposing_again_converges)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

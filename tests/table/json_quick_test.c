@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "json_comparison.h"
 #include "schema/schema_fixture.h"
+#include "tests/test.h"
 
 static const char *const ordinary[] = {
     "{'a':-10,'b':0.25,'c':'more than eight','d':true,'e':['x',null],'f':{'a':1,'b':false}}",
@@ -75,7 +76,7 @@ static void compare_with_byte_at(const struct table_layout *layout, const char *
     (void)compare(layout, changed, strlen(changed));
 }
 
-static void a_byte_is_replaced_added_or_removed_or_ends_the_record(void **state)
+TEST(a_byte_is_replaced_added_or_removed_or_ends_the_record)
 {
     assert_false(compare(*state, "", 0));
     for (size_t i = 0; i < sizeof ordinary / sizeof *ordinary; i++) {
@@ -86,7 +87,7 @@ static void a_byte_is_replaced_added_or_removed_or_ends_the_record(void **state)
     }
 }
 
-static void each_kind_of_value_meets_each_kind_of_column(void **state)
+TEST(each_kind_of_value_meets_each_kind_of_column)
 {
     char values[] = "0 -0 -0.0 1.0 1e2 1e400 -1e-400 01 0x10 NaN -Infinity 9223372036854775807 "
                     "9223372036854775808 -9223372036854775808 18446744073709551617 "
@@ -99,7 +100,7 @@ static void each_kind_of_value_meets_each_kind_of_column(void **state)
     }
 }
 
-static void numbers_of_all_lengths_have_the_same_bits(void **state)
+TEST(numbers_of_all_lengths_have_the_same_bits)
 {
     uint64_t dice = 1;
     for (int i = 0; i < 5000; i++) {
@@ -117,10 +118,5 @@ static void numbers_of_all_lengths_have_the_same_bits(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_byte_is_replaced_added_or_removed_or_ends_the_record),
-        cmocka_unit_test(each_kind_of_value_meets_each_kind_of_column),
-        cmocka_unit_test(numbers_of_all_lengths_have_the_same_bits),
-    };
-    return cmocka_run_group_tests(tests, layout_new, layout_free);
+    return tests_run(layout_new, layout_free);
 }

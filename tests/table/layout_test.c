@@ -3,6 +3,7 @@
  */
 #include "schema/schema_fixture.h"
 #include "table/layout.h"
+#include "tests/test.h"
 
 static struct table_layout *layout_of(struct schema **schemas, uint32_t key_count, uint32_t count)
 {
@@ -37,9 +38,8 @@ static struct schema *schema_of(enum schema_format format, struct text *text)
     return schema;
 }
 
-static void types_that_double_at_each_level_leave_room_for_the_top_fields(void **state)
+TEST(types_that_double_at_each_level_leave_room_for_the_top_fields)
 {
-    (void)state;
     struct text text = {0};
     for (int i = 0; i < 40; i++)
         text_add(&text,
@@ -55,9 +55,8 @@ static void types_that_double_at_each_level_leave_room_for_the_top_fields(void *
     table_layout_release(layout);
 }
 
-static void subschemas_that_double_at_each_level_are_json(void **state)
+TEST(subschemas_that_double_at_each_level_are_json)
 {
-    (void)state;
     struct text text = {0};
     text_add(&text, "{'properties':{'n':{'type':'integer'},'a':{'$ref':'#/$defs/0'}},'$defs':{");
     for (int i = 0; i < 14; i++) {
@@ -74,9 +73,8 @@ static void subschemas_that_double_at_each_level_are_json(void **state)
     table_layout_release(layout);
 }
 
-static void many_versions_stop_at_the_limit_and_keep_the_own_columns(void **state)
+TEST(many_versions_stop_at_the_limit_and_keep_the_own_columns)
 {
-    (void)state;
     struct schema *schemas[4];
     for (int version = 0; version < 4; version++) {
         struct text text = {0};
@@ -105,9 +103,8 @@ static uint64_t fingerprint_of(const char *text, bool is_key)
     return fingerprint;
 }
 
-static void the_fingerprint_differs_for_schemas_with_the_same_columns(void **state)
+TEST(the_fingerprint_differs_for_schemas_with_the_same_columns)
 {
-    (void)state;
     const char *one = "{'type':'enum','name':'E','symbols':['A']}";
     const char *other = "{'type':'enum','name':'E','symbols':['B']}";
     assert_int_equal(fingerprint_of(one, false), fingerprint_of(one, false));
@@ -116,9 +113,8 @@ static void the_fingerprint_differs_for_schemas_with_the_same_columns(void **sta
 }
 
 /* Otherwise a schema of the layout would find no column. */
-static void a_type_widened_twice_still_takes_all_three(void **state)
+TEST(a_type_widened_twice_still_takes_all_three)
 {
-    (void)state;
     struct column_type types[32] = {
         {COLUMN_DECIMAL, 5, .scale = 2},        {COLUMN_DECIMAL, 38, .scale = 0},
         {COLUMN_DECIMAL, 19, .scale = 19},      {COLUMN_DECIMAL, 65, .scale = 30},
@@ -146,16 +142,4 @@ static void a_type_widened_twice_still_takes_all_three(void **state)
             assert_memory_equal(&again, &wide, sizeof wide);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(types_that_double_at_each_level_leave_room_for_the_top_fields),
-        cmocka_unit_test(subschemas_that_double_at_each_level_are_json),
-        cmocka_unit_test(many_versions_stop_at_the_limit_and_keep_the_own_columns),
-        cmocka_unit_test(the_fingerprint_differs_for_schemas_with_the_same_columns),
-        cmocka_unit_test(a_type_widened_twice_still_takes_all_three),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

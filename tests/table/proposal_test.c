@@ -3,6 +3,7 @@
 #include "schema/schema_fixture.h"
 #include "sim/sweep.h"
 #include "table/subject_fixture.h"
+#include "tests/test.h"
 
 static void assert_proposes(const char *lines, const char *part)
 {
@@ -105,9 +106,8 @@ static const char *const typed_fields[][3] = {
     {"by_id", "{'17':1},{'18':2}", "'items': {}"},
 };
 
-static void each_field_gets_the_most_useful_type(void **state)
+TEST(each_field_gets_the_most_useful_type)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof typed_fields / sizeof typed_fields[0]; i++) {
         struct text line = {0};
         text_add(&line, "{'%s':[%s]}", typed_fields[i][0], typed_fields[i][1]);
@@ -116,9 +116,8 @@ static void each_field_gets_the_most_useful_type(void **state)
     }
 }
 
-static void an_ambiguous_number_follows_the_other_fields(void **state)
+TEST(an_ambiguous_number_follows_the_other_fields)
 {
-    (void)state;
     assert_proposes("{'n':['1.234'],'share':'21,5'}", "'integer', 'x-topicfs-thousands': '.'");
     assert_proposes("{'n':'1.234','share':'21,5'}", "'integer', 'x-topicfs-thousands': '.'");
     assert_proposes("{'n':'1,234','share':'21,5'}", "'decimal(23,3)', 'x-topicfs-thousands': '.'");
@@ -134,9 +133,8 @@ static const char envelope[] =
     "'org.apache.kafka.connect.data.Decimal','parameters':{'scale':'2'}},{'field':'seen','type':"
     "'int64','name':'io.debezium.time.MicroTimestamp'}]},'payload':{'price':'Jt4=','seen':null}}";
 
-static void the_schema_in_an_envelope_of_connect_gives_the_types(void **state)
+TEST(the_schema_in_an_envelope_of_connect_gives_the_types)
 {
-    (void)state;
     struct schema_problem problem;
     struct subject subject = {0};
     struct text datum = {0};
@@ -152,9 +150,8 @@ static void the_schema_in_an_envelope_of_connect_gives_the_types(void **state)
     text_done(&datum);
 }
 
-static void a_later_proposal_adds_fields_at_any_depth(void **state)
+TEST(a_later_proposal_adds_fields_at_any_depth)
 {
-    (void)state;
     struct subject subject = {0};
     const char *later = "{'in':{'b':[1],'c':true}}";
     assert_true(subject_propose(&subject, "{'gone':'x','in':{'a':1,'b':[]}}"));
@@ -167,9 +164,8 @@ static void a_later_proposal_adds_fields_at_any_depth(void **state)
     subject_done(&subject);
 }
 
-static void a_new_field_takes_no_name_from_a_column(void **state)
+TEST(a_new_field_takes_no_name_from_a_column)
 {
-    (void)state;
     static const char *const names[] = {"id", "ID_2", "id_2_2", "other"};
     struct subject subject = {0};
     assert_true(subject_propose(&subject, "{'id':1,'ID':2}"));
@@ -179,9 +175,8 @@ static void a_new_field_takes_no_name_from_a_column(void **state)
     subject_done(&subject);
 }
 
-static void a_column_changes_only_for_values_that_it_cannot_hold(void **state)
+TEST(a_column_changes_only_for_values_that_it_cannot_hold)
 {
-    (void)state;
     static const struct {
         const char *first, *later;
         enum column_kind kind;
@@ -237,9 +232,8 @@ static void a_column_changes_only_for_values_that_it_cannot_hold(void **state)
     }
 }
 
-static void a_chosen_type_stays_whatever_comes(void **state)
+TEST(a_chosen_type_stays_whatever_comes)
 {
-    (void)state;
     static const char *const choices[] = {"integer", "double",        "text",
                                           "json",    "decimal(22,2)", "date"};
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
@@ -262,9 +256,8 @@ static void a_chosen_type_stays_whatever_comes(void **state)
     }
 }
 
-static void a_proposal_of_release_0_4_keeps_its_types_and_can_grow(void **state)
+TEST(a_proposal_of_release_0_4_keeps_its_types_and_can_grow)
 {
-    (void)state;
     struct subject subject = {0};
     subject_register(&subject, "{'$comment':'Inferred from a sample: 1 JSON "
                                "values','additionalProperties':false,'properties':{"
@@ -278,9 +271,8 @@ static void a_proposal_of_release_0_4_keeps_its_types_and_can_grow(void **state)
     subject_done(&subject);
 }
 
-static void a_producers_schema_does_not_make_a_proposed_column_json(void **state)
+TEST(a_producers_schema_does_not_make_a_proposed_column_json)
 {
-    (void)state;
     static const struct {
         const char *line, *schema;
         enum column_kind kind;
@@ -303,9 +295,8 @@ static void a_producers_schema_does_not_make_a_proposed_column_json(void **state
     }
 }
 
-static void a_producers_open_object_gets_new_fields_and_stays_compatible(void **state)
+TEST(a_producers_open_object_gets_new_fields_and_stays_compatible)
 {
-    (void)state;
     static const char *const schemas[] = {
         "{'type':'object','properties':{'v':{'type':'object','properties':{'id':{}}}}}",
         "{'properties':{'v':{'additionalProperties':true,'properties':{'id':{}}}}}",
@@ -342,9 +333,8 @@ static void a_producers_open_object_gets_new_fields_and_stays_compatible(void **
     }
 }
 
-static void a_value_that_would_change_its_meaning_has_a_reason(void **state)
+TEST(a_value_that_would_change_its_meaning_has_a_reason)
 {
-    (void)state;
     static const char *const rows[][2] = {
         {"{'v':1}", "{'v':'1,125'}"},
         {"{'v':'1,234.5'}", "{'v':'1,5'}"},
@@ -372,9 +362,8 @@ static void a_value_that_would_change_its_meaning_has_a_reason(void **state)
     }
 }
 
-static void new_fields_never_push_a_struct_beyond_the_limit(void **state)
+TEST(new_fields_never_push_a_struct_beyond_the_limit)
 {
-    (void)state;
     struct subject subject = {0};
     for (int round = 0; round < 12; round++) {
         struct text lines = {0};
@@ -387,9 +376,8 @@ static void new_fields_never_push_a_struct_beyond_the_limit(void **state)
     subject_done(&subject);
 }
 
-static void endless_names_and_depth_leave_room_for_the_top_fields(void **state)
+TEST(endless_names_and_depth_leave_room_for_the_top_fields)
 {
-    (void)state;
     struct text lines = {0};
     for (int i = 0; i < 30000; i++)
         text_add(&lines, "{'map%d':{'key%d':1}}\n", i % 50, i);
@@ -416,32 +404,10 @@ static enum error propose(struct storage *storage, void *value)
     return error;
 }
 
-static void without_json_or_memory_there_is_no_proposal(void **state)
+TEST(without_json_or_memory_there_is_no_proposal)
 {
-    (void)state;
     assert_int_equal(propose(NULL, (char[]){"42"}), ERROR_NOT_FOUND);
     assert_int_equal(propose(NULL, (char[]){"[INFO] up"}), ERROR_NOT_FOUND);
     assert_true(sweep_memory(&(struct sweep){.scenario = propose,
                                              .context = (char[]){"{\"a\":[{\"b\":NaN}]}"}}) > 5);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_field_gets_the_most_useful_type),
-        cmocka_unit_test(an_ambiguous_number_follows_the_other_fields),
-        cmocka_unit_test(the_schema_in_an_envelope_of_connect_gives_the_types),
-        cmocka_unit_test(a_later_proposal_adds_fields_at_any_depth),
-        cmocka_unit_test(a_new_field_takes_no_name_from_a_column),
-        cmocka_unit_test(a_column_changes_only_for_values_that_it_cannot_hold),
-        cmocka_unit_test(a_chosen_type_stays_whatever_comes),
-        cmocka_unit_test(a_proposal_of_release_0_4_keeps_its_types_and_can_grow),
-        cmocka_unit_test(a_producers_schema_does_not_make_a_proposed_column_json),
-        cmocka_unit_test(a_producers_open_object_gets_new_fields_and_stays_compatible),
-        cmocka_unit_test(a_value_that_would_change_its_meaning_has_a_reason),
-        cmocka_unit_test(new_fields_never_push_a_struct_beyond_the_limit),
-        cmocka_unit_test(endless_names_and_depth_leave_room_for_the_top_fields),
-        cmocka_unit_test(without_json_or_memory_there_is_no_proposal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "sim/sweep.h"
 #include "table/parquet/bounds.h"
 #include "table/table.h"
+#include "tests/test.h"
 
 #include <isa-l/crc64.h>
 
@@ -81,12 +82,12 @@ static enum error write_file(struct storage *storage, void *context)
     return error;
 }
 
-static void a_refused_allocation_fails_the_file_and_never_becomes_a_row(void **state)
+TEST(a_refused_allocation_fails_the_file_and_never_becomes_a_row)
 {
     assert_true(sweep_memory(&(struct sweep){.scenario = write_file, .context = *state}) > 100);
 }
 
-static void each_error_of_the_sink_ends_the_file_and_a_retry_has_the_same_bytes(void **state)
+TEST(each_error_of_the_sink_ends_the_file_and_a_retry_has_the_same_bytes)
 {
     struct job *job = *state;
     job->calls_left = 0;
@@ -120,9 +121,8 @@ static void assert_upper_bound(enum column_kind kind, const char *start, const c
     text_done(&cells.values);
 }
 
-static void a_long_value_is_cut_where_its_last_byte_can_be_raised(void **state)
+TEST(a_long_value_is_cut_where_its_last_byte_can_be_raised)
 {
-    (void)state;
     assert_upper_bound(COLUMN_BYTES, "a", "\xff", "b");
     assert_upper_bound(COLUMN_BYTES, "", "\xff", NULL);
     assert_upper_bound(COLUMN_STRING, "a", "ÿ", "b");
@@ -130,9 +130,8 @@ static void a_long_value_is_cut_where_its_last_byte_can_be_raised(void **state)
     assert_upper_bound(COLUMN_STRING, "", "\xf4\x8f\xbf\xbf", NULL);
 }
 
-static void the_bounds_of_zero_include_both_signs(void **state)
+TEST(the_bounds_of_zero_include_both_signs)
 {
-    (void)state;
     struct column_cells cells = {.count = 1, .values.bytes = (char *)&(double){0}};
     struct column_bounds bounds =
         column_bounds_of(&(struct column){.type.kind = COLUMN_FLOAT}, &cells);
@@ -142,11 +141,5 @@ static void the_bounds_of_zero_include_both_signs(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_refused_allocation_fails_the_file_and_never_becomes_a_row),
-        cmocka_unit_test(each_error_of_the_sink_ends_the_file_and_a_retry_has_the_same_bytes),
-        cmocka_unit_test(a_long_value_is_cut_where_its_last_byte_can_be_raised),
-        cmocka_unit_test(the_bounds_of_zero_include_both_signs),
-    };
-    return cmocka_run_group_tests(tests, job_new, job_free);
+    return tests_run(job_new, job_free);
 }

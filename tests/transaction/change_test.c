@@ -3,8 +3,11 @@
 #include "transaction/transaction_fixture.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-static void the_classic_flow_keeps_one_epoch(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(the_classic_flow_keeps_one_epoch)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -28,7 +31,7 @@ static void the_classic_flow_keeps_one_epoch(void **state)
     }
 }
 
-static void the_new_flow_has_an_epoch_for_each_transaction(void **state)
+TEST(the_new_flow_has_an_epoch_for_each_transaction)
 {
     struct node *node = *state;
     struct producer producer = {-1, -1, 2};
@@ -49,7 +52,7 @@ static void the_new_flow_has_an_epoch_for_each_transaction(void **state)
 }
 
 /* One that was on its way for long. */
-static void a_late_end_never_touches_the_next_transaction(void **state)
+TEST(a_late_end_never_touches_the_next_transaction)
 {
     struct node *node = *state;
     struct producer producer = {-1, -1, 2};
@@ -64,7 +67,7 @@ static void a_late_end_never_touches_the_next_transaction(void **state)
     assert_state(node, "Ongoing", 1, 1);
 }
 
-static void an_empty_transaction_needs_no_markers(void **state)
+TEST(an_empty_transaction_needs_no_markers)
 {
     struct node *node = *state;
     struct producer producer = {-1, -1, 2};
@@ -75,7 +78,7 @@ static void an_empty_transaction_needs_no_markers(void **state)
     assert_int_equal(node->delivered, 0);
 }
 
-static void while_markers_are_written_the_producer_waits(void **state)
+TEST(while_markers_are_written_the_producer_waits)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -99,7 +102,7 @@ static void count_answer(struct transaction_request *request)
 }
 
 /* Who may wait is answered once the last transaction is complete, or after a while. */
-static void a_request_may_wait_for_the_markers(void **state)
+TEST(a_request_may_wait_for_the_markers)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -139,7 +142,7 @@ static void a_request_may_wait_for_the_markers(void **state)
 }
 
 /* It has its epoch with one request, and the old one's transaction is aborted. */
-static void a_new_instance_may_wait_for_the_abort(void **state)
+TEST(a_new_instance_may_wait_for_the_abort)
 {
     struct node *node = *state;
     struct producer old = nobody;
@@ -155,7 +158,7 @@ static void a_new_instance_may_wait_for_the_abort(void **state)
     assert_int_equal(node->delivered, 1);
 }
 
-static void refused_markers_are_tried_again(void **state)
+TEST(refused_markers_are_tried_again)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -171,7 +174,7 @@ static void refused_markers_are_tried_again(void **state)
     assert_state(node, "CompleteAbort", 0, 0);
 }
 
-static void a_new_instance_fences_the_old_one(void **state)
+TEST(a_new_instance_fences_the_old_one)
 {
     struct node *node = *state;
     struct producer old = nobody;
@@ -189,7 +192,7 @@ static void a_new_instance_fences_the_old_one(void **state)
     assert_error(add(node, &young, "orders", 0), ERROR_NONE);
 }
 
-static void timeouts_out_of_bounds_are_refused(void **state)
+TEST(timeouts_out_of_bounds_are_refused)
 {
     struct node *node = *state;
     static const int32_t refused[] = {0, -1, TIMEOUT_MAX_MS + 1, INT32_MAX};
@@ -220,7 +223,7 @@ static void insist(struct node *node, struct producer *producer, int step)
 
 /* Each allocation on the way is refused once: the client hears that it may ask again, and the
  * transaction is complete in the end. */
-static void short_memory_delays_and_loses_nothing(void **state)
+TEST(short_memory_delays_and_loses_nothing)
 {
     struct node *node = *state;
     int fired = 1;
@@ -237,22 +240,4 @@ static void short_memory_delays_and_loses_nothing(void **state)
         assert_state(node, "CompleteCommit", producer.epoch, 0);
         assert_int_equal(node->delivered, delivered + 1);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_classic_flow_keeps_one_epoch),
-        WITH_NODE(the_new_flow_has_an_epoch_for_each_transaction),
-        WITH_NODE(a_late_end_never_touches_the_next_transaction),
-        WITH_NODE(an_empty_transaction_needs_no_markers),
-        WITH_NODE(while_markers_are_written_the_producer_waits),
-        WITH_NODE(a_request_may_wait_for_the_markers),
-        WITH_NODE(a_new_instance_may_wait_for_the_abort),
-        WITH_NODE(refused_markers_are_tried_again),
-        WITH_NODE(a_new_instance_fences_the_old_one),
-        WITH_NODE(timeouts_out_of_bounds_are_refused),
-        WITH_NODE(short_memory_delays_and_loses_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who coordinates what, and looking at it. */
+#include "tests/test.h"
 #include "transaction/transaction_fixture.h"
 
-static void the_first_use_makes_the_topic(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(the_first_use_makes_the_topic)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -14,7 +17,7 @@ static void the_first_use_makes_the_topic(void **state)
 }
 
 /* With a record and a marker on their way. */
-static void who_leads_no_more_answers_for_nothing(void **state)
+TEST(who_leads_no_more_answers_for_nothing)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -34,7 +37,7 @@ static void who_leads_no_more_answers_for_nothing(void **state)
     assert_state(node, "CompleteCommit", 0, 0);
 }
 
-static void verifying_tells_which_partitions_belong(void **state)
+TEST(verifying_tells_which_partitions_belong)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -62,7 +65,7 @@ static void count(void *context, const struct transaction_view *view)
     ++*(int *)context;
 }
 
-static void a_listing_has_what_is_stored(void **state)
+TEST(a_listing_has_what_is_stored)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -72,15 +75,4 @@ static void a_listing_has_what_is_stored(void **state)
     assert_error(initialise(node, &producer), ERROR_NONE);
     transaction_each(node->coordinator, count, &listed);
     assert_int_equal(listed, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_first_use_makes_the_topic),
-        WITH_NODE(who_leads_no_more_answers_for_nothing),
-        WITH_NODE(verifying_tells_which_partitions_belong),
-        WITH_NODE(a_listing_has_what_is_stored),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

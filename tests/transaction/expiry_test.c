@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Transactions that take too long, and transactional ids that nobody uses. */
+#include "tests/test.h"
 #include "transaction/state.h"
 #include "transaction/transaction_fixture.h"
 
-static void a_transaction_that_takes_too_long_is_aborted(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_transaction_that_takes_too_long_is_aborted)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -22,7 +25,7 @@ static void a_transaction_that_takes_too_long_is_aborted(void **state)
     assert_error(add(node, &producer, "orders", 0), ERROR_NONE);
 }
 
-static void an_id_that_nobody_uses_is_forgotten(void **state)
+TEST(an_id_that_nobody_uses_is_forgotten)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -40,7 +43,7 @@ static void an_id_that_nobody_uses_is_forgotten(void **state)
 }
 
 /* The topic was there before transactions were served: nobody said that this node was elected. */
-static void a_partition_that_nobody_took_up_is_loaded(void **state)
+TEST(a_partition_that_nobody_took_up_is_loaded)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -58,7 +61,7 @@ static void a_partition_that_nobody_took_up_is_loaded(void **state)
     assert_error(add(node, &producer, "orders", 1), ERROR_NONE);
 }
 
-static void ids_expire_in_turns(void **state)
+TEST(ids_expire_in_turns)
 {
     struct node *node = *state;
     struct transaction_coordinator *coordinator = node->coordinator;
@@ -80,15 +83,4 @@ static void ids_expire_in_turns(void **state)
     assert_int_equal(coordinator->under_way, 1);
     node_run(node, 100);
     assert_null(coordinator->transactions);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_transaction_that_takes_too_long_is_aborted),
-        WITH_NODE(an_id_that_nobody_uses_is_forgotten),
-        WITH_NODE(a_partition_that_nobody_took_up_is_loaded),
-        WITH_NODE(ids_expire_in_turns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* The hold of the backup delays decisions to commit, and nothing else. */
 #include "transaction/hold.h"
 
+#include "tests/test.h"
 #include "transaction/transaction_fixture.h"
 
 struct commit {
@@ -34,7 +35,9 @@ static struct producer begun(struct node *node)
     return producer;
 }
 
-static void only_a_commit_waits_for_the_hold(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(only_a_commit_waits_for_the_hold)
 {
     struct node *node = *state;
     struct commit commit;
@@ -55,7 +58,7 @@ static void only_a_commit_waits_for_the_hold(void **state)
     assert_state(node, "CompleteCommit", 0, 0);
 }
 
-static void a_hold_ends_by_itself_and_cannot_be_prolonged(void **state)
+TEST(a_hold_ends_by_itself_and_cannot_be_prolonged)
 {
     struct node *node = *state;
     struct commit commit;
@@ -75,7 +78,7 @@ static void a_hold_ends_by_itself_and_cannot_be_prolonged(void **state)
     assert_true(transaction_hold_end(node->coordinator));
 }
 
-static void a_decision_counts_until_its_markers_are_written(void **state)
+TEST(a_decision_counts_until_its_markers_are_written)
 {
     struct node *node = *state;
     struct commit commit;
@@ -98,7 +101,7 @@ static void a_decision_counts_until_its_markers_are_written(void **state)
     assert_true(transaction_commits_are_complete(node->coordinator));
 }
 
-static void a_stop_answers_a_held_commit(void **state)
+TEST(a_stop_answers_a_held_commit)
 {
     struct node *node = *state;
     struct commit commit;
@@ -109,15 +112,4 @@ static void a_stop_answers_a_held_commit(void **state)
     assert_true(commit.is_done);
     assert_error(commit.request.error, ERROR_NOT_COORDINATOR);
     assert_state(node, "Ongoing", 0, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(only_a_commit_waits_for_the_hold),
-        WITH_NODE(a_hold_ends_by_itself_and_cannot_be_prolonged),
-        WITH_NODE(a_decision_counts_until_its_markers_are_written),
-        WITH_NODE(a_stop_answers_a_held_commit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

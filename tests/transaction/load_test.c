@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking transactions up from __transaction_state after a stop and a crash. */
+#include "tests/test.h"
 #include "transaction/transaction_fixture.h"
 
 static void survives(struct node *node, void (*again)(struct node *node))
@@ -21,18 +22,20 @@ static void survives(struct node *node, void (*again)(struct node *node))
     assert_error(add(node, &producer, "orders", 0), ERROR_NONE);
 }
 
-static void a_clean_stop_keeps_transactions(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_clean_stop_keeps_transactions)
 {
     survives(*state, node_restart);
 }
 
-static void a_crash_keeps_transactions(void **state)
+TEST(a_crash_keeps_transactions)
 {
     survives(*state, node_crash);
 }
 
 /* What was promised to the client is done by the next coordinator. */
-static void a_prepared_transaction_is_completed(void **state)
+TEST(a_prepared_transaction_is_completed)
 {
     struct node *node = *state;
     for (int i = 0; i < 4; i++) {
@@ -58,7 +61,7 @@ static void a_prepared_transaction_is_completed(void **state)
     }
 }
 
-static void a_loading_coordinator_asks_for_patience(void **state)
+TEST(a_loading_coordinator_asks_for_patience)
 {
     struct node *node = *state;
     struct producer producer = nobody;
@@ -71,15 +74,4 @@ static void a_loading_coordinator_asks_for_patience(void **state)
                  ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     node_load(node);
     assert_error(add(node, &producer, "orders", 0), ERROR_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_clean_stop_keeps_transactions),
-        WITH_NODE(a_crash_keeps_transactions),
-        WITH_NODE(a_prepared_transaction_is_completed),
-        WITH_NODE(a_loading_coordinator_asks_for_patience),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

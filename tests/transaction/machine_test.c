@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules alone: recovery of a producer (KIP-360), epochs that run out, answers that were lost.
  */
+#include "tests/test.h"
 #include "transaction/state.h"
 #include "transaction/transaction_fixture.h"
 
@@ -33,9 +34,8 @@ static struct transaction_verdict judge(const struct transaction_record *now,
 
 /* The table of TransactionCoordinator.endTransaction: state, then the epoch against the present
  * one. */
-static void ends_outside_of_a_transaction(void **state)
+TEST(ends_outside_of_a_transaction)
 {
-    (void)state;
     static const struct {
         enum transaction_state state;
         int before; /* The request's epoch is that many before the present one. */
@@ -66,9 +66,8 @@ static void ends_outside_of_a_transaction(void **state)
     }
 }
 
-static void the_last_epoch_brings_a_new_producer_id(void **state)
+TEST(the_last_epoch_brings_a_new_producer_id)
 {
-    (void)state;
     struct transaction_record now = record_of(TRANSACTION_ONGOING, INT16_MAX - 1);
     struct transaction_verdict verdict =
         judge(&now, TRANSACTION_END, 1000, INT16_MAX - 1, true, -1);
@@ -98,9 +97,8 @@ static void the_last_epoch_brings_a_new_producer_id(void **state)
     assert_true(verdict.error != ERROR_NONE);
 }
 
-static void a_producer_recovers_with_what_it_had(void **state)
+TEST(a_producer_recovers_with_what_it_had)
 {
-    (void)state;
     struct transaction_record now = record_of(TRANSACTION_COMPLETE_ABORT, 7);
     struct transaction_verdict first = judge(&now, TRANSACTION_INITIALISE, 1000, 7, false, -1);
     assert_error(first.error, ERROR_NONE);
@@ -123,9 +121,8 @@ static void a_producer_recovers_with_what_it_had(void **state)
 }
 
 /* One that is fenced for good must not end what another instance has begun. */
-static void a_stale_producer_aborts_nothing(void **state)
+TEST(a_stale_producer_aborts_nothing)
 {
-    (void)state;
     struct transaction_record now = record_of(TRANSACTION_ONGOING, 7);
     struct transaction_verdict verdict = judge(&now, TRANSACTION_INITIALISE, 1000, 5, false, -1);
     assert_error(verdict.error, ERROR_PRODUCER_FENCED);
@@ -133,9 +130,8 @@ static void a_stale_producer_aborts_nothing(void **state)
 }
 
 /* Even the last epoch of all can be fenced, and the transactional id goes on with a new id. */
-static void a_fence_at_the_last_epoch(void **state)
+TEST(a_fence_at_the_last_epoch)
 {
-    (void)state;
     struct transaction_record now = record_of(TRANSACTION_ONGOING, INT16_MAX - 1);
     struct transaction_record fenced = transaction_fenced(&now, 9);
     assert_int_equal(fenced.producer_epoch, INT16_MAX);
@@ -157,9 +153,8 @@ static void a_fence_at_the_last_epoch(void **state)
 
 /* A client whose transaction took too long aborts it and goes on: never with the last epoch, from
  * which no marker could be told. */
-static void an_abort_after_a_fence_at_the_last_epoch(void **state)
+TEST(an_abort_after_a_fence_at_the_last_epoch)
 {
-    (void)state;
     struct transaction_record now = record_of(TRANSACTION_ONGOING, INT16_MAX - 1);
     struct transaction_record fenced = transaction_fenced(&now, 9);
     struct transaction_record complete = transaction_completed(&fenced, 10);
@@ -183,9 +178,8 @@ static void an_abort_after_a_fence_at_the_last_epoch(void **state)
     }
 }
 
-static void an_unknown_id_has_no_transaction(void **state)
+TEST(an_unknown_id_has_no_transaction)
 {
-    (void)state;
     assert_error(judge(NULL, TRANSACTION_ADD, 1000, 0, false, -1).error,
                  ERROR_INVALID_PRODUCER_ID_MAPPING);
     assert_error(judge(NULL, TRANSACTION_END, 1000, 0, true, -1).error,
@@ -197,9 +191,8 @@ static void an_unknown_id_has_no_transaction(void **state)
 }
 
 /* A coordinator that was lost may have given out any later epoch of the old id. */
-static void a_producer_id_from_before_a_recovery_is_replaced(void **state)
+TEST(a_producer_id_from_before_a_recovery_is_replaced)
 {
-    (void)state;
     struct transaction_verdict verdict;
     struct transaction_request request = {.kind = TRANSACTION_INITIALISE,
                                           .producer_id = 1000,
@@ -225,19 +218,4 @@ static void a_producer_id_from_before_a_recovery_is_replaced(void **state)
     now.producer_id = INT64_C(1) << 41;
     assert_error(judge(&now, TRANSACTION_ADD, 1000, 7, false, -1).error, ERROR_PRODUCER_FENCED);
     assert_error(judge(&now, TRANSACTION_END, 1000, 7, true, -1).error, ERROR_PRODUCER_FENCED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ends_outside_of_a_transaction),
-        cmocka_unit_test(the_last_epoch_brings_a_new_producer_id),
-        cmocka_unit_test(a_producer_recovers_with_what_it_had),
-        cmocka_unit_test(a_stale_producer_aborts_nothing),
-        cmocka_unit_test(a_fence_at_the_last_epoch),
-        cmocka_unit_test(an_abort_after_a_fence_at_the_last_epoch),
-        cmocka_unit_test(a_producer_id_from_before_a_recovery_is_replaced),
-        cmocka_unit_test(an_unknown_id_has_no_transaction),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "partition/state_log.h"
 #include "sim/settled.h"
+#include "tests/test.h"
 #include "transaction/hold.h"
 #include "transaction/state.h"
 #include "transaction/transaction_fixture.h"
@@ -103,7 +104,9 @@ static void assert_last_writes(struct node *node, const char *expected)
     assert_string_equal(history.text + strlen(history.text) - strlen(expected), expected);
 }
 
-static void the_next_transaction_begins_with_one_write(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(the_next_transaction_begins_with_one_write)
 {
     struct node *node = *state;
     struct waiter waiters[PARTITIONS];
@@ -125,7 +128,7 @@ static void the_next_transaction_begins_with_one_write(void **state)
     }
 }
 
-static void additions_behind_a_write_share_the_next(void **state)
+TEST(additions_behind_a_write_share_the_next)
 {
     struct node *node = *state;
     struct waiter waiters[PARTITIONS];
@@ -138,7 +141,7 @@ static void additions_behind_a_write_share_the_next(void **state)
     assert_last_writes(node, "Empty Ongoing Ongoing");
 }
 
-static void a_fenced_addition_joins_no_write(void **state)
+TEST(a_fenced_addition_joins_no_write)
 {
     struct node *node = *state;
     struct waiter waiters[2];
@@ -156,7 +159,7 @@ static void a_fenced_addition_joins_no_write(void **state)
 }
 
 /* In the classic flow the repeated EndTxn would commit the next transaction. */
-static void no_addition_overtakes_a_repeated_end(void **state)
+TEST(no_addition_overtakes_a_repeated_end)
 {
     struct node *node = *state;
     struct waiter repeated, addition;
@@ -170,7 +173,7 @@ static void no_addition_overtakes_a_repeated_end(void **state)
     assert_last_writes(node, "Empty Ongoing PrepareCommit CompleteCommit Ongoing");
 }
 
-static void no_addition_overtakes_a_new_instance(void **state)
+TEST(no_addition_overtakes_a_new_instance)
 {
     struct node *node = *state;
     struct waiter before, instance, behind;
@@ -186,7 +189,7 @@ static void no_addition_overtakes_a_new_instance(void **state)
     assert_last_writes(node, "CompleteCommit+Ongoing PrepareAbort CompleteAbort Empty");
 }
 
-static void the_last_epoch_hands_over_to_a_new_producer_id(void **state)
+TEST(the_last_epoch_hands_over_to_a_new_producer_id)
 {
     struct node *node = *state;
     struct waiter waiter;
@@ -206,7 +209,7 @@ static void the_last_epoch_hands_over_to_a_new_producer_id(void **state)
     assert_error(end(node, &producer, true), ERROR_NONE);
 }
 
-static void the_next_transaction_has_its_own_timeout(void **state)
+TEST(the_next_transaction_has_its_own_timeout)
 {
     struct node *node = *state;
     struct waiter waiter;
@@ -220,7 +223,7 @@ static void the_next_transaction_has_its_own_timeout(void **state)
     assert_state(node, "CompleteAbort", 1, 0);
 }
 
-static void a_hold_waits_for_the_markers_only(void **state)
+TEST(a_hold_waits_for_the_markers_only)
 {
     struct node *node = *state;
     struct waiter waiter;
@@ -267,7 +270,7 @@ static void failovers_sweep(struct node *node, void (*fail_over)(struct node *no
     assert_true(repetitions > 0);
 }
 
-static void a_power_cut_repeats_no_marker_into_the_next_transaction(void **state)
+TEST(a_power_cut_repeats_no_marker_into_the_next_transaction)
 {
     failovers_sweep(*state, node_crash);
 }
@@ -280,13 +283,13 @@ static void elect_again(struct node *node)
     node_load(node);
 }
 
-static void an_election_repeats_no_marker_into_the_next_transaction(void **state)
+TEST(an_election_repeats_no_marker_into_the_next_transaction)
 {
     failovers_sweep(*state, elect_again);
 }
 
 /* Each allocation of the write is refused once. */
-static void a_refused_write_still_completes_the_last_transaction(void **state)
+TEST(a_refused_write_still_completes_the_last_transaction)
 {
     struct node *node = *state;
     int refusals = 0;
@@ -311,22 +314,4 @@ static void a_refused_write_still_completes_the_last_transaction(void **state)
         refusals += !is_added;
     }
     assert_true(refusals > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(the_next_transaction_begins_with_one_write),
-        WITH_NODE(additions_behind_a_write_share_the_next),
-        WITH_NODE(a_fenced_addition_joins_no_write),
-        WITH_NODE(no_addition_overtakes_a_repeated_end),
-        WITH_NODE(no_addition_overtakes_a_new_instance),
-        WITH_NODE(the_last_epoch_hands_over_to_a_new_producer_id),
-        WITH_NODE(the_next_transaction_has_its_own_timeout),
-        WITH_NODE(a_hold_waits_for_the_markers_only),
-        WITH_NODE(a_power_cut_repeats_no_marker_into_the_next_transaction),
-        WITH_NODE(an_election_repeats_no_marker_into_the_next_transaction),
-        WITH_NODE(a_refused_write_still_completes_the_last_transaction),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

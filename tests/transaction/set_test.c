@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sets of partitions: sorted, each once, with their own names. */
+#include "tests/test.h"
 #include "transaction/state.h"
 #include "transaction/transaction_fixture.h"
 
-static void sets_grow_and_hold_each_once(void **state)
+TEST(sets_grow_and_hold_each_once)
 {
-    (void)state;
     char name[] = "orders";
     const struct transaction_partition first[] = {{slice_of(name), 2}, {slice_of("b"), 0}};
     const struct transaction_partition more[] = {
@@ -26,10 +26,4 @@ static void sets_grow_and_hold_each_once(void **state)
         assert_false(transaction_set_has(NULL, &others[i]));
     }
     memory_free(large);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(sets_grow_and_hold_each_once)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "transaction/transaction_fixture.h"
 
 #include "record/walk.h"
+#include "tests/test.h"
 
 /* Version 0 as a coordinator before Kafka 4.0 writes it: "copier", producer 1000, epoch 3, timeout
  * 60000, Ongoing, orders-0 and orders-2. */
@@ -18,7 +19,9 @@ static const uint8_t value_bytes[] = {
     0, 0, 0,    0,    0, 0, 0,    8,                        /* start. */
 };
 
-static void a_record_of_kafka_is_understood(void **state)
+FIXTURE(node_setup, node_teardown);
+
+TEST(a_record_of_kafka_is_understood)
 {
     struct node *node = *state;
     struct slice key = slice_from(key_bytes, sizeof key_bytes);
@@ -40,7 +43,7 @@ static void a_record_of_kafka_is_understood(void **state)
     assert_state(node, NULL, 0, 0);
 }
 
-static void damaged_records_are_passed_over(void **state)
+TEST(damaged_records_are_passed_over)
 {
     struct node *node = *state;
     struct slice key = slice_from(key_bytes, sizeof key_bytes);
@@ -53,7 +56,7 @@ static void damaged_records_are_passed_over(void **state)
     assert_state(node, NULL, 0, 0);
 }
 
-static void every_field_comes_back(void **state)
+TEST(every_field_comes_back)
 {
     struct node *node = *state;
     const struct transaction_partition partitions[] = {
@@ -99,14 +102,4 @@ static void every_field_comes_back(void **state)
     assert_int_equal(read->partitions->count, 3);
     for (int i = 0; i < 3; i++)
         assert_true(transaction_set_has(read->partitions, &partitions[i]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_NODE(a_record_of_kafka_is_understood),
-        WITH_NODE(damaged_records_are_passed_over),
-        WITH_NODE(every_field_comes_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

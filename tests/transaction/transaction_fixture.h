@@ -35,7 +35,6 @@ struct node {
 
 int node_setup(void **state);
 int node_teardown(void **state);
-#define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, node_setup, node_teardown)
 
 void node_start(struct node *node); /* Up, leading nothing. */
 void node_stop(struct node *node, bool clean);

@@ -2,9 +2,9 @@
 /* A name with two addresses, whose first accepts connections and leads nowhere. */
 #include "peer_fixture.h"
 
+#include "tests/test.h"
 #include "wire/api_heartbeat.h"
 
-#include <cmocka.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -58,9 +58,8 @@ static int connection_accept(int listener)
     return accept(listener, NULL, NULL);
 }
 
-static void a_node_goes_on_to_the_second_address(void **state)
+TEST(a_node_goes_on_to_the_second_address)
 {
-    (void)state;
     static const char *const answers[] = {"", "HTTP/1.1 503 No backend\r\n", NULL /* Silence. */};
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
         struct answerer answerer;
@@ -145,9 +144,8 @@ static void client_stop(struct client *client, int second_address_connections)
     (void)close(client->listener);
 }
 
-static void a_client_goes_on_after_a_failed_greeting(void **state)
+TEST(a_client_goes_on_after_a_failed_greeting)
 {
-    (void)state;
     static const enum error errors[] = {ERROR_NETWORK, ERROR_REQUEST_TIMED_OUT, ERROR_MALFORMED};
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         struct client client;
@@ -157,9 +155,8 @@ static void a_client_goes_on_after_a_failed_greeting(void **state)
 }
 
 /* Each refusal may count towards a lock of the account. */
-static void a_refused_login_is_not_repeated_at_the_second_address(void **state)
+TEST(a_refused_login_is_not_repeated_at_the_second_address)
 {
-    (void)state;
     struct client client;
     client_start(&client, ERROR_SASL_AUTHENTICATION_FAILED);
     wait_flag(&client.asked.over);
@@ -167,9 +164,8 @@ static void a_refused_login_is_not_repeated_at_the_second_address(void **state)
     client_stop(&client, 0);
 }
 
-static void a_client_goes_on_after_a_connection_without_a_response(void **state)
+TEST(a_client_goes_on_after_a_connection_without_a_response)
 {
-    (void)state;
     struct client client;
     client_start(&client, ERROR_NONE);
     int useless = connection_accept(client.listener);
@@ -178,15 +174,4 @@ static void a_client_goes_on_after_a_connection_without_a_response(void **state)
     assert_int_equal(asked_wait(&client.asked), ERROR_NETWORK);
     client_call(&client);
     client_stop(&client, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_goes_on_to_the_second_address),
-        cmocka_unit_test(a_client_goes_on_after_a_failed_greeting),
-        cmocka_unit_test(a_refused_login_is_not_repeated_at_the_second_address),
-        cmocka_unit_test(a_client_goes_on_after_a_connection_without_a_response),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,17 +4,16 @@
 
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_metadata.h"
 #include "wire/frame.h"
 
-#include <cmocka.h>
 #include <time.h>
 #include <unistd.h>
 
-static void a_lane_holds_up_no_other_call_and_ends_with_its_own(void **state)
+TEST(a_lane_holds_up_no_other_call_and_ends_with_its_own)
 {
-    (void)state;
     struct world world;
     struct beat waiting, other;
     world_start(&world, 0, 0);
@@ -42,9 +41,8 @@ static void a_lane_holds_up_no_other_call_and_ends_with_its_own(void **state)
     end_wait(shared);
 }
 
-static void an_idle_lane_is_closed(void **state)
+TEST(an_idle_lane_is_closed)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 0, 20);
@@ -56,9 +54,8 @@ static void an_idle_lane_is_closed(void **state)
 }
 
 /* The greetings all wait, so this also sees their bound, and that closing cancels them. */
-static void the_last_call_of_a_lane_closes_its_connection(void **state)
+TEST(the_last_call_of_a_lane_closes_its_connection)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 0, 0);
@@ -74,9 +71,8 @@ static void the_last_call_of_a_lane_closes_its_connection(void **state)
     world_stop(&world);
 }
 
-static void lanes_and_greetings_are_bounded(void **state)
+TEST(lanes_and_greetings_are_bounded)
 {
-    (void)state;
     static struct beat beats[PEER_LANES_MAX + 1];
     struct world world;
     world_start(&world, 0, 0);
@@ -93,9 +89,8 @@ static void lanes_and_greetings_are_bounded(void **state)
     (void)close(world.listener);
 }
 
-static void an_unused_lane_makes_room(void **state)
+TEST(an_unused_lane_makes_room)
 {
-    (void)state;
     int lanes[PEER_LANES_MAX + 1];
     struct world world;
     struct beat beat;
@@ -112,9 +107,8 @@ static void an_unused_lane_makes_room(void **state)
         end_wait(lanes[i]);
 }
 
-static void a_refused_login_ends_calls_and_is_tried_again_later(void **state)
+TEST(a_refused_login_ends_calls_and_is_tried_again_later)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 0, 0);
@@ -156,9 +150,8 @@ static void lifetime_wait(struct world *world)
 }
 
 /* If the broker refuses the renewal, a new connection serves the calls. */
-static void an_old_login_is_renewed_without_failing_or_reordering_calls(void **state)
+TEST(an_old_login_is_renewed_without_failing_or_reordering_calls)
 {
-    (void)state;
     for (int is_refused = 0; is_refused <= 1; is_refused++) {
         struct world world;
         struct beat beats[3];
@@ -187,9 +180,8 @@ static void an_old_login_is_renewed_without_failing_or_reordering_calls(void **s
     }
 }
 
-static void an_idle_lane_stays_and_logs_in_at_its_next_call(void **state)
+TEST(an_idle_lane_stays_and_logs_in_at_its_next_call)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     struct timespec start, end;
@@ -212,9 +204,8 @@ static void an_idle_lane_stays_and_logs_in_at_its_next_call(void **state)
     end_wait(lane);
 }
 
-static void closing_ends_a_renewal(void **state)
+TEST(closing_ends_a_renewal)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 0, 0);
@@ -232,9 +223,8 @@ static void closing_ends_a_renewal(void **state)
     end_wait(descriptor);
 }
 
-static void a_connection_closed_when_idle_costs_no_error(void **state)
+TEST(a_connection_closed_when_idle_costs_no_error)
 {
-    (void)state;
     struct world world;
     world_start(&world, 0, 0);
     int descriptor = connection_make(&world);
@@ -246,9 +236,8 @@ static void a_connection_closed_when_idle_costs_no_error(void **state)
     end_wait(descriptor);
 }
 
-static void a_silent_broker_is_noticed(void **state)
+TEST(a_silent_broker_is_noticed)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 200, 0);
@@ -270,9 +259,8 @@ static void a_silent_broker_is_noticed(void **state)
 }
 
 /* The request and then the response each take longer than the silence that is allowed. */
-static void a_slow_link_is_kept(void **state)
+TEST(a_slow_link_is_kept)
 {
-    (void)state;
     enum { STEPS = 16, STEP_BYTES = 2000, STEP_MS = 40 };
     static uint8_t name[STEPS * STEP_BYTES], bytes[sizeof name + 256];
     struct world world;
@@ -302,9 +290,8 @@ static void a_slow_link_is_kept(void **state)
     end_wait(descriptor);
 }
 
-static void a_broker_that_moves_is_followed(void **state)
+TEST(a_broker_that_moves_is_followed)
 {
-    (void)state;
     struct world world;
     struct beat beat;
     world_start(&world, 0, 0);
@@ -324,9 +311,8 @@ static void a_broker_that_moves_is_followed(void **state)
     end_wait(fresh);
 }
 
-static void another_protocol_is_named(void **state)
+TEST(another_protocol_is_named)
 {
-    (void)state;
     static const struct {
         const char *bytes;
         size_t size;
@@ -353,9 +339,8 @@ static void another_protocol_is_named(void **state)
     }
 }
 
-static void an_old_brokers_refusal_of_api_versions_is_read(void **state)
+TEST(an_old_brokers_refusal_of_api_versions_is_read)
 {
-    (void)state;
     struct world world;
     struct asked asked = {0};
     struct api_versions_request body;
@@ -379,9 +364,8 @@ static void an_old_brokers_refusal_of_api_versions_is_read(void **state)
     end_wait(descriptor);
 }
 
-static void metadata_may_have_more_elements_than_a_request(void **state)
+TEST(metadata_may_have_more_elements_than_a_request)
 {
-    (void)state;
     enum { TOPICS_AT = 16, PARTITIONS_AT = 25, REPLICAS_AT = 39 }; /* The counts in version 1. */
     static uint8_t bytes[REPLICAS_AT + 4 + 4 * READER_ELEMENTS_MAX + 4];
     struct world world;
@@ -405,9 +389,8 @@ static void metadata_may_have_more_elements_than_a_request(void **state)
 }
 
 /* The broker never answers: the call ends for lack of memory, or by its time. */
-static void refused_memory_ends_a_call_and_nothing_else(void **state)
+TEST(refused_memory_ends_a_call_and_nothing_else)
 {
-    (void)state;
     for (long countdown = 0, fired = 1; fired; countdown++) {
         struct world world;
         struct beat beat;
@@ -443,9 +426,8 @@ static int64_t real_ms(void)
     return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void a_throttle_holds_calls_and_counts_against_no_deadline(void **state)
+TEST(a_throttle_holds_calls_and_counts_against_no_deadline)
 {
-    (void)state;
     for (uint32_t lane = 0; lane < 2; lane++) {
         struct world world;
         struct beat first, held;
@@ -469,9 +451,8 @@ static void a_throttle_holds_calls_and_counts_against_no_deadline(void **state)
 }
 
 /* The throttle comes in the answer to a cancelled call, and another request is under way. */
-static void a_throttled_connection_is_not_dead(void **state)
+TEST(a_throttled_connection_is_not_dead)
 {
-    (void)state;
     struct world world;
     struct beat cancelled, behind;
     world_start(&world, 4 * SHORT_MS, 0); /* Six times that is death. */
@@ -490,9 +471,8 @@ static void a_throttled_connection_is_not_dead(void **state)
     end_wait(descriptor);
 }
 
-static void a_throttle_ends_with_its_connection(void **state)
+TEST(a_throttle_ends_with_its_connection)
 {
-    (void)state;
     struct world world;
     struct beat beat, other;
     world_start(&world, 0, 0);
@@ -511,31 +491,4 @@ static void a_throttle_ends_with_its_connection(void **state)
     world_stop(&world);
     end_wait(descriptor);
     end_wait(lane);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lane_holds_up_no_other_call_and_ends_with_its_own),
-        cmocka_unit_test(an_idle_lane_is_closed),
-        cmocka_unit_test(the_last_call_of_a_lane_closes_its_connection),
-        cmocka_unit_test(lanes_and_greetings_are_bounded),
-        cmocka_unit_test(an_unused_lane_makes_room),
-        cmocka_unit_test(a_refused_login_ends_calls_and_is_tried_again_later),
-        cmocka_unit_test(an_old_login_is_renewed_without_failing_or_reordering_calls),
-        cmocka_unit_test(an_idle_lane_stays_and_logs_in_at_its_next_call),
-        cmocka_unit_test(closing_ends_a_renewal),
-        cmocka_unit_test(a_connection_closed_when_idle_costs_no_error),
-        cmocka_unit_test(a_silent_broker_is_noticed),
-        cmocka_unit_test(a_slow_link_is_kept),
-        cmocka_unit_test(a_throttle_holds_calls_and_counts_against_no_deadline),
-        cmocka_unit_test(a_throttled_connection_is_not_dead),
-        cmocka_unit_test(a_throttle_ends_with_its_connection),
-        cmocka_unit_test(a_broker_that_moves_is_followed),
-        cmocka_unit_test(another_protocol_is_named),
-        cmocka_unit_test(an_old_brokers_refusal_of_api_versions_is_read),
-        cmocka_unit_test(metadata_may_have_more_elements_than_a_request),
-        cmocka_unit_test(refused_memory_ends_a_call_and_nothing_else),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,9 @@
 #include "peer_fixture.h"
 
 #include "base/report.h"
+#include "tests/test.h"
 
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -78,9 +78,8 @@ static void expect_refused(struct both *both, const char *words)
 }
 
 /* Both know the token: the request arrives as node 1's. */
-static void nodes_of_one_cluster_talk(void **state)
+TEST(nodes_of_one_cluster_talk)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     asker_start(&both.asker);
@@ -90,9 +89,8 @@ static void nodes_of_one_cluster_talk(void **state)
 }
 
 /* While a cluster is upgraded either side may be of a release that did not encrypt. */
-static void older_nodes_are_reached_in_clear(void **state)
+TEST(older_nodes_are_reached_in_clear)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         struct both both;
         both_init(&both);
@@ -107,9 +105,8 @@ static void older_nodes_are_reached_in_clear(void **state)
 }
 
 /* Afterwards none is, whoever begins: somebody between two nodes could claim it. */
-static void who_does_not_encrypt_is_refused_in_the_end(void **state)
+TEST(who_does_not_encrypt_is_refused_in_the_end)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.old = true;
@@ -122,9 +119,8 @@ static void who_does_not_encrypt_is_refused_in_the_end(void **state)
 }
 
 /* Tokens that differ in their last byte. */
-static void another_token_is_refused(void **state)
+TEST(another_token_is_refused)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.token.bytes[both.asker.token.size - 1]++;
@@ -132,9 +128,8 @@ static void another_token_is_refused(void **state)
 }
 
 /* The same token by mistake, and another cluster. */
-static void a_foreign_cluster_is_refused(void **state)
+TEST(a_foreign_cluster_is_refused)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.identity.cluster_id = (struct uuid){{9}};
@@ -142,9 +137,8 @@ static void a_foreign_cluster_is_refused(void **state)
 }
 
 /* Two clusters pointed at each other: other token, other id. */
-static void two_clusters_leave_each_other_alone(void **state)
+TEST(two_clusters_leave_each_other_alone)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.identity.cluster_id = (struct uuid){{9}};
@@ -153,9 +147,8 @@ static void two_clusters_leave_each_other_alone(void **state)
 }
 
 /* Another machine with the answering node's id. */
-static void a_duplicate_id_is_refused(void **state)
+TEST(a_duplicate_id_is_refused)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.identity.node_id = 2;
@@ -163,9 +156,8 @@ static void a_duplicate_id_is_refused(void **state)
 }
 
 /* Another id on a copy of the answering node's data directory. */
-static void a_copied_data_directory_is_refused(void **state)
+TEST(a_copied_data_directory_is_refused)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.identity.node_uuid = both.answerer.keeper.identity.node_uuid;
@@ -173,9 +165,8 @@ static void a_copied_data_directory_is_refused(void **state)
 }
 
 /* The id is registered with another data directory. */
-static void a_stale_data_directory_is_refused(void **state)
+TEST(a_stale_data_directory_is_refused)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.answerer.standing = PEER_STANDING_STALE;
@@ -183,9 +174,8 @@ static void a_stale_data_directory_is_refused(void **state)
 }
 
 /* This node has no token: it is in no cluster. */
-static void without_a_token_nobody_is_let_in(void **state)
+TEST(without_a_token_nobody_is_let_in)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.answerer.keeper.token = NULL;
@@ -194,9 +184,8 @@ static void without_a_token_nobody_is_let_in(void **state)
 
 /* The asking node has none. A connection would stay in the queue of a listener that never accepts.
  */
-static void without_a_token_nobody_is_asked(void **state)
+TEST(without_a_token_nobody_is_asked)
 {
-    (void)state;
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -215,9 +204,8 @@ static void without_a_token_nobody_is_asked(void **state)
 }
 
 /* Another node listens at the address of node 2: its address has changed. */
-static void another_node_at_the_address_is_not_asked(void **state)
+TEST(another_node_at_the_address_is_not_asked)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.answerer.keeper.identity.node_id = 5;
@@ -225,9 +213,8 @@ static void another_node_at_the_address_is_not_asked(void **state)
 }
 
 /* A node that has not joined is a guest at one that has, and the other way round. */
-static void a_node_without_a_cluster_is_a_guest(void **state)
+TEST(a_node_without_a_cluster_is_a_guest)
 {
-    (void)state;
     for (int i = 0; i < 2; i++) {
         struct both both;
         both_init(&both);
@@ -242,9 +229,8 @@ static void a_node_without_a_cluster_is_a_guest(void **state)
 }
 
 /* Identities told later are those of later connections. */
-static void a_guest_that_was_given_an_id_comes_back_as_a_node(void **state)
+TEST(a_guest_that_was_given_an_id_comes_back_as_a_node)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     struct peer_identity given = both.asker.identity;
@@ -264,9 +250,8 @@ static void a_guest_that_was_given_an_id_comes_back_as_a_node(void **state)
 }
 
 /* Asked by host and port, before any id is known. */
-static void a_host_and_port_can_be_asked(void **state)
+TEST(a_host_and_port_can_be_asked)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     asker_start(&both.asker);
@@ -294,9 +279,8 @@ static void a_host_and_port_can_be_asked(void **state)
 
 /* What accepts connections and never answers is given up after the attempt's time, and whoever
  * listens there is not told the token. */
-static void a_silent_listener_is_given_up(void **state)
+TEST(a_silent_listener_is_given_up)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     struct wire wire;
@@ -317,9 +301,8 @@ static void a_silent_listener_is_given_up(void **state)
 
 /* The answer to the handshake is cut at every byte, and every byte of it is changed: the call ends,
  * and no request is sent to what is not proved. */
-static void no_damaged_handshake_is_taken(void **state)
+TEST(no_damaged_handshake_is_taken)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     struct wire wire;
@@ -418,9 +401,8 @@ static void connecting_wait(struct connecting *connecting)
 
 /* The socket leaves both sides whole: the first byte behind the proof is Raft's, in both
  * directions. */
-static void a_raft_socket_is_handed_over_whole(void **state)
+TEST(a_raft_socket_is_handed_over_whole)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     asker_start(&both.asker);
@@ -443,9 +425,8 @@ static void a_raft_socket_is_handed_over_whole(void **state)
 }
 
 /* Cancelled while nothing answers; ended by closing; ended because nobody listens. */
-static void raft_connects_end_once_in_every_way(void **state)
+TEST(raft_connects_end_once_in_every_way)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     struct wire wire;
@@ -469,9 +450,8 @@ static void raft_connects_end_once_in_every_way(void **state)
 }
 
 /* Raft remembers the address a node had once; where it is now counts. */
-static void raft_goes_where_the_node_is_known_to_be(void **state)
+TEST(raft_goes_where_the_node_is_known_to_be)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     asker_start(&both.asker);
@@ -486,9 +466,8 @@ static void raft_goes_where_the_node_is_known_to_be(void **state)
 }
 
 /* Raft is for members: not for a guest. */
-static void a_guest_gets_no_raft_socket(void **state)
+TEST(a_guest_gets_no_raft_socket)
 {
-    (void)state;
     struct both both;
     both_init(&both);
     both.asker.identity.cluster_id = UUID_ZERO;
@@ -549,9 +528,8 @@ static void expect_no_flood_keeps_nodes_out(struct both *both)
 }
 
 /* A flood of clients, from anywhere or from a node's own machine, does not end replication. */
-static void clients_cannot_keep_nodes_out(void **state)
+TEST(clients_cannot_keep_nodes_out)
 {
-    (void)state;
     struct both both;
     answerer_init(&both.answerer);
     both.answerer.connections_max = ROOM;
@@ -559,33 +537,4 @@ static void clients_cannot_keep_nodes_out(void **state)
     answerer_init(&both.answerer);
     both.answerer.connections_per_ip_max = ROOM;
     expect_no_flood_keeps_nodes_out(&both);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nodes_of_one_cluster_talk),
-        cmocka_unit_test(older_nodes_are_reached_in_clear),
-        cmocka_unit_test(who_does_not_encrypt_is_refused_in_the_end),
-        cmocka_unit_test(another_token_is_refused),
-        cmocka_unit_test(a_foreign_cluster_is_refused),
-        cmocka_unit_test(two_clusters_leave_each_other_alone),
-        cmocka_unit_test(a_duplicate_id_is_refused),
-        cmocka_unit_test(a_copied_data_directory_is_refused),
-        cmocka_unit_test(a_stale_data_directory_is_refused),
-        cmocka_unit_test(without_a_token_nobody_is_let_in),
-        cmocka_unit_test(without_a_token_nobody_is_asked),
-        cmocka_unit_test(another_node_at_the_address_is_not_asked),
-        cmocka_unit_test(a_node_without_a_cluster_is_a_guest),
-        cmocka_unit_test(a_guest_that_was_given_an_id_comes_back_as_a_node),
-        cmocka_unit_test(a_host_and_port_can_be_asked),
-        cmocka_unit_test(a_silent_listener_is_given_up),
-        cmocka_unit_test(no_damaged_handshake_is_taken),
-        cmocka_unit_test(a_raft_socket_is_handed_over_whole),
-        cmocka_unit_test(raft_connects_end_once_in_every_way),
-        cmocka_unit_test(raft_goes_where_the_node_is_known_to_be),
-        cmocka_unit_test(a_guest_gets_no_raft_socket),
-        cmocka_unit_test(clients_cannot_keep_nodes_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Calls over real connections: their order, and every way they end. */
 #include "peer_fixture.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct both {
     struct answerer answerer;
@@ -32,9 +31,8 @@ static enum error stat_outcome(struct both *both, enum call_channel channel)
 
 /* A thousand started together are all answered, each with its own answer, over one connection; on
  * the channel of replicas in their order. */
-static void calls_are_answered_in_their_order(void **state)
+TEST(calls_are_answered_in_their_order)
 {
-    (void)state;
     enum { COUNT = 1000 };
     static struct asked asked[COUNT];
     for (int channel = 0; channel < CALL_CHANNELS; channel++) {
@@ -53,9 +51,8 @@ static void calls_are_answered_in_their_order(void **state)
 
 /* A channel has a connection of its own: what waits on one holds nothing back on another, and but
  * on the one of replicas not even there. */
-static void only_replicas_wait_for_what_is_before_them(void **state)
+TEST(only_replicas_wait_for_what_is_before_them)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     for (int channel = 0; channel < CALL_CHANNELS; channel++) {
@@ -81,9 +78,8 @@ static void only_replicas_wait_for_what_is_before_them(void **state)
 }
 
 /* More than a client may have under way: a node's connection takes them. */
-static void a_node_may_wait_for_much(void **state)
+TEST(a_node_may_wait_for_much)
 {
-    (void)state;
     enum { COUNT = 500 };
     static struct asked asked[COUNT];
     struct both both;
@@ -100,9 +96,8 @@ static void a_node_may_wait_for_much(void **state)
 
 /* Nobody answers in time: the connection is taken for dead and made anew; what else was on its way
  * may have been carried out. */
-static void a_call_without_an_answer_times_out(void **state)
+TEST(a_call_without_an_answer_times_out)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     struct asked slow;
@@ -120,9 +115,8 @@ static void a_call_without_an_answer_times_out(void **state)
 
 /* One call times out while others are answered: the connection stays, and the late answer is thrown
  * away. */
-static void a_late_answer_is_thrown_away(void **state)
+TEST(a_late_answer_is_thrown_away)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     /* Connects first, or the call's time may end before it is sent. */
@@ -140,9 +134,8 @@ static void a_late_answer_is_thrown_away(void **state)
 }
 
 /* A cancelled call ends at once; its connection goes on without it. */
-static void a_cancelled_call_ends_at_once(void **state)
+TEST(a_cancelled_call_ends_at_once)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     struct asked asked;
@@ -161,9 +154,8 @@ static void a_cancelled_call_ends_at_once(void **state)
 }
 
 /* Cancelled at whatever point it has reached: ends once, as itself or interrupted. */
-static void calls_can_be_cancelled_at_any_time(void **state)
+TEST(calls_can_be_cancelled_at_any_time)
 {
-    (void)state;
     enum { COUNT = 2000 };
     static struct asked asked[COUNT];
     struct both both;
@@ -182,9 +174,8 @@ static void calls_can_be_cancelled_at_any_time(void **state)
 }
 
 /* Nobody listens: certainly not sent, and whoever cares is told that the process is gone. */
-static void a_node_that_is_not_there_is_told_at_once(void **state)
+TEST(a_node_that_is_not_there_is_told_at_once)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     answerer_stop(&both.answerer);
@@ -199,9 +190,8 @@ static void a_node_that_is_not_there_is_told_at_once(void **state)
 }
 
 /* The catalog knows no such node, yet. */
-static void an_unknown_node_is_not_asked(void **state)
+TEST(an_unknown_node_is_not_asked)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     atomic_store(&both.asker.port, 0);
@@ -213,9 +203,8 @@ static void an_unknown_node_is_not_asked(void **state)
 
 /* The node dies with calls on their way: they may have been carried out; that it is dead is known
  * without another call; it is found again when it is back. */
-static void a_node_that_dies_is_noticed_and_found_again(void **state)
+TEST(a_node_that_dies_is_noticed_and_found_again)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     both.answerer.dies = true;
@@ -238,9 +227,8 @@ static void a_node_that_dies_is_noticed_and_found_again(void **state)
 }
 
 /* Attempts come later and later: a dead node is not hammered. */
-static void attempts_keep_a_distance(void **state)
+TEST(attempts_keep_a_distance)
 {
-    (void)state;
     struct both both;
     both_start(&both);
     answerer_stop(&both.answerer);
@@ -303,9 +291,8 @@ static bool counts_as_close(enum ending ending, bool has_proxy)
 }
 
 /* A proxy may keep the other side open, and the node there its lease (invariant 16). */
-static void only_the_end_of_the_node_itself_counts_as_a_close(void **state)
+TEST(only_the_end_of_the_node_itself_counts_as_a_close)
 {
-    (void)state;
     assert_true(counts_as_close(ANSWERER_ENDS, false));
     assert_true(counts_as_close(ASKER_ENDS, false));
     assert_false(counts_as_close(ANSWERER_ENDS, true));
@@ -328,9 +315,8 @@ static int32_t peer_at_address(struct asker *asker, const struct answerer *answe
 }
 
 /* That node may become the controller, which does not tell a guest that it was removed. */
-static void a_member_stays_no_guest_of_a_node_that_has_joined(void **state)
+TEST(a_member_stays_no_guest_of_a_node_that_has_joined)
 {
-    (void)state;
     struct answerer answerer;
     struct asker asker;
     struct wire wire = {0};
@@ -352,24 +338,4 @@ static void a_member_stays_no_guest_of_a_node_that_has_joined(void **state)
     asker_stop(&asker);
     wire_stop(&wire);
     answerer_stop(&answerer);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(calls_are_answered_in_their_order),
-        cmocka_unit_test(only_replicas_wait_for_what_is_before_them),
-        cmocka_unit_test(a_node_may_wait_for_much),
-        cmocka_unit_test(a_call_without_an_answer_times_out),
-        cmocka_unit_test(a_late_answer_is_thrown_away),
-        cmocka_unit_test(a_cancelled_call_ends_at_once),
-        cmocka_unit_test(calls_can_be_cancelled_at_any_time),
-        cmocka_unit_test(a_node_that_is_not_there_is_told_at_once),
-        cmocka_unit_test(an_unknown_node_is_not_asked),
-        cmocka_unit_test(a_node_that_dies_is_noticed_and_found_again),
-        cmocka_unit_test(attempts_keep_a_distance),
-        cmocka_unit_test(only_the_end_of_the_node_itself_counts_as_a_close),
-        cmocka_unit_test(a_member_stays_no_guest_of_a_node_that_has_joined),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,9 @@
 #include "peer_fixture.h"
 
 #include "base/host_names.h"
+#include "tests/test.h"
 #include "wire/api_heartbeat.h"
 
-#include <cmocka.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -62,9 +62,8 @@ static void node_expect(const char *host, uint16_t port, enum error error, int r
     assert_int_equal(refused, refusals);
 }
 
-static void a_node_is_reached_whatever_its_name_does(void **state)
+TEST(a_node_is_reached_whatever_its_name_does)
 {
-    (void)state;
     static const char *const faults[][2] = {{"hangs.test", NAME_HANGS},
                                             {"fails.test", NAME_FAILS},
                                             {"gone.test", NAME_IS_GONE},
@@ -83,9 +82,8 @@ static void a_node_is_reached_whatever_its_name_does(void **state)
     answerer_stop(&answerer);
 }
 
-static void only_a_refusal_at_the_current_address_counts(void **state)
+TEST(only_a_refusal_at_the_current_address_counts)
 {
-    (void)state;
     static const char *const faults[] = {NAME_FAILS, NAME_IS_GONE, NAME_HANGS};
     struct answerer answerer;
     answerer_init(&answerer);
@@ -100,9 +98,8 @@ static void only_a_refusal_at_the_current_address_counts(void **state)
     }
 }
 
-static void a_late_answer_serves_the_next_dial(void **state)
+TEST(a_late_answer_serves_the_next_dial)
 {
-    (void)state;
     struct answerer answerer;
     struct asker asker;
     struct asked asked;
@@ -125,9 +122,8 @@ static void a_late_answer_serves_the_next_dial(void **state)
 }
 
 /* The old address accepts connections and never answers. */
-static void a_node_follows_its_name(void **state)
+TEST(a_node_follows_its_name)
 {
-    (void)state;
     struct answerer answerer;
     struct asker asker;
     struct asked asked;
@@ -184,9 +180,8 @@ static void client_expect(const char *host, uint16_t port, bool greets, bool is_
     assert_int_equal(client.greetings_of_gone_name, is_gone ? client.greetings : 0);
 }
 
-static void a_client_greets_no_address_that_the_name_has_left(void **state)
+TEST(a_client_greets_no_address_that_the_name_has_left)
 {
-    (void)state;
     static const struct {
         const char *answer;
         bool greets, is_gone;
@@ -206,16 +201,4 @@ static void a_client_greets_no_address_that_the_name_has_left(void **state)
     name_set("client.test", NAME_HANGS);
     client_expect("client.test", answerer.port, true, false);
     answerer_stop(&answerer);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_is_reached_whatever_its_name_does),
-        cmocka_unit_test(only_a_refusal_at_the_current_address_counts),
-        cmocka_unit_test(a_late_answer_serves_the_next_dial),
-        cmocka_unit_test(a_node_follows_its_name),
-        cmocka_unit_test(a_client_greets_no_address_that_the_name_has_left),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,7 @@
 #include "peer_fixture.h"
 
 #include "base/memory.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct three {
     struct answerer answerer;
@@ -28,9 +27,8 @@ static void three_stop(struct three *three)
 }
 
 /* Nothing was ever asked. */
-static void peers_without_calls_close(void **state)
+TEST(peers_without_calls_close)
 {
-    (void)state;
     struct asker asker;
     asker_init(&asker, 1);
     asker_start(&asker);
@@ -39,9 +37,8 @@ static void peers_without_calls_close(void **state)
 
 /* Calls in the mailbox, in a handshake that stalls, waiting for an attempt, on their way, and one
  * that is being answered: all end once, with CLOSING or what came before it. */
-static void closing_ends_every_call(void **state)
+TEST(closing_ends_every_call)
 {
-    (void)state;
     enum { COUNT = 8 };
     for (int stall_at = -1; stall_at < 400; stall_at += 20) {
         struct three three;
@@ -68,9 +65,8 @@ static void closing_ends_every_call(void **state)
 }
 
 /* Called while closing, at whatever moment: ends with CLOSING. */
-static void calls_started_while_closing_end(void **state)
+TEST(calls_started_while_closing_end)
 {
-    (void)state;
     enum { COUNT = 50 };
     for (int tries = 0; tries < 50; tries++) {
         struct asked asked[COUNT];
@@ -93,9 +89,8 @@ static void calls_started_while_closing_end(void **state)
 
 /* Every allocation of a connection and a call on either side refused once: the call ends, with an
  * error or its answer, the next one is answered, nothing leaks (ASan). */
-static void refused_memory_ends_calls_and_nothing_else(void **state)
+TEST(refused_memory_ends_calls_and_nothing_else)
 {
-    (void)state;
     int clean = 0;
     for (long countdown = 0; clean < 3; countdown++) {
         struct three three;
@@ -117,15 +112,4 @@ static void refused_memory_ends_calls_and_nothing_else(void **state)
         three_stop(&three);
         assert_true(countdown < 1000);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(peers_without_calls_close),
-        cmocka_unit_test(closing_ends_every_call),
-        cmocka_unit_test(calls_started_while_closing_end),
-        cmocka_unit_test(refused_memory_ends_calls_and_nothing_else),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "peer_fixture.h"
 
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <malloc.h>
 
 struct three {
@@ -59,9 +59,8 @@ static long handshake_size(struct three *three)
 }
 
 /* Small after large and large after small, every byte right. */
-static void answers_of_all_sizes_are_whole(void **state)
+TEST(answers_of_all_sizes_are_whole)
 {
-    (void)state;
     struct three three;
     three_start(&three);
     static const int32_t sizes[] = {0,         1,       1000,     16365,   16366,   17000,   0,
@@ -73,9 +72,8 @@ static void answers_of_all_sizes_are_whole(void **state)
 }
 
 /* Asked for all at once, they come mixed in what the socket gives. */
-static void many_answers_at_once_are_whole(void **state)
+TEST(many_answers_at_once_are_whole)
 {
-    (void)state;
     enum { COUNT = 300 };
     static struct asked asked[COUNT];
     struct three three;
@@ -89,9 +87,8 @@ static void many_answers_at_once_are_whole(void **state)
 
 /* The connection ends at every byte of an answer: the call may have been carried out, the next one
  * is answered. */
-static void half_an_answer_is_none(void **state)
+TEST(half_an_answer_is_none)
 {
-    (void)state;
     struct three three;
     three_start(&three);
     long handshake = handshake_size(&three);
@@ -113,9 +110,8 @@ static void half_an_answer_is_none(void **state)
 
 /* Sizes no answer has, an answer nobody asked for, one that does not decode. In clear: TLS lets
  * nobody change an answer. */
-static void what_no_node_answers_ends_the_connection(void **state)
+TEST(what_no_node_answers_ends_the_connection)
 {
-    (void)state;
     static const struct {
         const char *bytes;
         size_t size;
@@ -155,9 +151,8 @@ static void what_no_node_answers_ends_the_connection(void **state)
 
 /* Reliability 5: an answer says it has 200 MiB and sends a little of them: no memory is taken for
  * what has not come. */
-static void a_claimed_size_takes_no_memory(void **state)
+TEST(a_claimed_size_takes_no_memory)
 {
-    (void)state;
     struct three three;
     three_begin(&three, true);
     long handshake = handshake_size(&three);
@@ -177,16 +172,4 @@ static void a_claimed_size_takes_no_memory(void **state)
     struct mallinfo2 after = mallinfo2();
     assert_true(after.arena + after.hblkhd < before.arena + before.hblkhd + (8 << 20));
     three_stop(&three);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_of_all_sizes_are_whole),
-        cmocka_unit_test(many_answers_at_once_are_whole),
-        cmocka_unit_test(half_an_answer_is_none),
-        cmocka_unit_test(what_no_node_answers_ends_the_connection),
-        cmocka_unit_test(a_claimed_size_takes_no_memory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "client_fixture.h"
 
 #include "base/byteorder.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <linux/filter.h>
 #include <poll.h>
 #include <unistd.h>
@@ -45,9 +45,8 @@ static void link_cut(int descriptor)
 }
 
 /* Three links wait at the same time, to keep the test short. */
-static void only_a_dead_link_ends_the_wait(void **state)
+TEST(only_a_dead_link_ends_the_wait)
 {
-    (void)state;
     static struct throttled sound, cut, unthrottled;
     static uint8_t request[2 * REQUEST_BYTES];
     throttled_start(&sound);
@@ -74,12 +73,4 @@ static void only_a_dead_link_ends_the_wait(void **state)
     (void)close(sound.descriptor);
     (void)close(cut.descriptor);
     (void)close(unthrottled.descriptor);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_dead_link_ends_the_wait),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of APIs. */
+#include "tests/test.h"
 #include "wire/api.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
 /* A key finds its own row and nothing else does. */
-static void a_key_finds_its_own_row(void **state)
+TEST(a_key_finds_its_own_row)
 {
-    (void)state;
     int found = 0;
     for (int key = INT16_MIN; key <= INT16_MAX; key++) {
         const struct api *api = api_find((int16_t)key);
@@ -26,9 +25,8 @@ static void a_key_finds_its_own_row(void **state)
 }
 
 /* Versions and header versions at the edges. */
-static void versions_decide_the_headers(void **state)
+TEST(versions_decide_the_headers)
 {
-    (void)state;
     const struct api *produce = api_find(API_PRODUCE);
     assert_false(api_supports(produce, 2));
     assert_true(api_supports(produce, 3));
@@ -46,13 +44,4 @@ static void versions_decide_the_headers(void **state)
     const struct api *handshake = api_find(API_SASL_HANDSHAKE); /* Never flexible. */
     assert_int_equal(api_request_header_version(handshake, 1), 1);
     assert_int_equal(api_response_header_version(handshake, 1), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_finds_its_own_row),
-        cmocka_unit_test(versions_decide_the_headers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

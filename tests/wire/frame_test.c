@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Headers and whole frames: the versions of headers, and hostile frames with the answer owed. */
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_fetch.h"
 #include "wire/api_metadata.h"
 #include "wire/api_produce.h"
 #include "wire/frame.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -40,9 +40,8 @@ static void assert_refused(const uint8_t *bytes, size_t size, enum error expecte
     assert_refused((const uint8_t[]){__VA_ARGS__}, sizeof((const uint8_t[]){__VA_ARGS__}), expected)
 
 /* Bytes as kcat and the Java client send them. */
-static void headers_of_both_versions_are_decoded(void **state)
+TEST(headers_of_both_versions_are_decoded)
 {
-    (void)state;
     /* ApiVersions 0, header version 1. */
     const uint8_t old[] = {0, 18, 0, 0, 0, 0, 0, 9, 0, 2, 'm', 'e'};
     /* ApiVersions 3, header version 2: the client id still has a 2-byte length, then tags. */
@@ -69,9 +68,8 @@ static void headers_of_both_versions_are_decoded(void **state)
 }
 
 /* A null client id is a client without a name, not damage. */
-static void a_null_client_id_is_accepted(void **state)
+TEST(a_null_client_id_is_accepted)
 {
-    (void)state;
     const uint8_t bytes[] = {0, 18, 0, 0, 0, 0, 0, 9, 0xff, 0xff};
     struct reader reader;
     struct frame_request request;
@@ -81,9 +79,8 @@ static void a_null_client_id_is_accepted(void **state)
 }
 
 /* Any bytes are a client id (entry 14). */
-static void a_client_id_may_be_any_bytes(void **state)
+TEST(a_client_id_may_be_any_bytes)
 {
-    (void)state;
     const uint8_t bytes[] = {0, 18, 0, 0, 0, 0, 0, 9, 0, 3, 0xff, 0x1b, 0x80};
     struct reader reader;
     struct frame_request request;
@@ -93,9 +90,8 @@ static void a_client_id_may_be_any_bytes(void **state)
 }
 
 /* The header tells enough to answer an ApiVersions of the future, with its own header version. */
-static void a_future_version_is_known_but_not_supported(void **state)
+TEST(a_future_version_is_known_but_not_supported)
 {
-    (void)state;
     const uint8_t bytes[] = {0, 18, 0, 99, 0, 0, 0, 5, 0, 0, 0, 'x', 'y'};
     struct reader reader;
     struct frame_request request;
@@ -107,9 +103,8 @@ static void a_future_version_is_known_but_not_supported(void **state)
 }
 
 /* Entries 9 to 13 of the hostile inputs. */
-static void hostile_headers_are_refused(void **state)
+TEST(hostile_headers_are_refused)
 {
-    (void)state;
     ASSERT_REFUSED(ERROR_MALFORMED, 0, 18, 0);                                 /* Cut. */
     ASSERT_REFUSED(ERROR_INVALID_REQUEST, 0x03, 0xe7, 0, 0, 0, 0, 0, 1, 0, 0); /* Key 999. */
     ASSERT_REFUSED(ERROR_INVALID_REQUEST, 0xff, 0xff, 0, 0, 0, 0, 0, 1, 0, 0); /* Key -1. */
@@ -122,17 +117,15 @@ static void hostile_headers_are_refused(void **state)
 }
 
 /* Entry 18: a header that promises 20 million tags, before any authentication. */
-static void millions_of_header_tags_are_refused(void **state)
+TEST(millions_of_header_tags_are_refused)
 {
-    (void)state;
     ASSERT_REFUSED(ERROR_MALFORMED, 0, 18, 0, 3, 0, 0, 0, 1, 0xff, 0xff, 0x80, 0xda, 0xc4, 0x09, 0,
                    0, 1, 0, 2, 0);
 }
 
 /* Entries 15, 16, 19 and 20 in a body. */
-static void hostile_bodies_are_refused(void **state)
+TEST(hostile_bodies_are_refused)
 {
-    (void)state;
     /* Metadata 1: 2^31 - 1 topics; Metadata 12: 2^32 - 2 topics. */
     ASSERT_REFUSED(ERROR_MALFORMED, 0, 3, 0, 1, 0, 0, 0, 1, 0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 1,
                    'a');
@@ -148,9 +141,8 @@ static void hostile_bodies_are_refused(void **state)
 }
 
 /* Entry 23, as Kafka does: Metadata 13 for all topics as librdkafka 2.16 sends it. */
-static void bytes_behind_a_body_are_ignored(void **state)
+TEST(bytes_behind_a_body_are_ignored)
 {
-    (void)state;
     const uint8_t bytes[] = {0, 3, 0, 13, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0};
     struct arena arena;
     arena_init(&arena, ARENA_BYTES);
@@ -163,9 +155,8 @@ static void bytes_behind_a_body_are_ignored(void **state)
 }
 
 /* Entry 17: nested arrays that each fit what is left stop at the arena's or the element limit. */
-static void multiplying_arrays_stop_at_a_budget(void **state)
+TEST(multiplying_arrays_stop_at_a_budget)
 {
-    (void)state;
     enum { FRAME_BYTES = 4 << 20 };
     uint8_t *bytes = memory_allocate(FRAME_BYTES);
     assert_non_null(bytes);
@@ -191,9 +182,8 @@ static void multiplying_arrays_stop_at_a_budget(void **state)
 }
 
 /* The answer to ApiVersions has header version 0 in every version: no tag byte (KIP-511). */
-static void api_versions_is_answered_with_header_0(void **state)
+TEST(api_versions_is_answered_with_header_0)
 {
-    (void)state;
     const struct api *api = api_find(API_API_VERSIONS);
     struct api_versions_response response;
     api_versions_response_init(&response);
@@ -213,9 +203,8 @@ static void api_versions_is_answered_with_header_0(void **state)
 }
 
 /* Every other flexible answer has header version 1: an empty tag section behind the id. */
-static void flexible_answers_have_a_tag_section_in_the_header(void **state)
+TEST(flexible_answers_have_a_tag_section_in_the_header)
 {
-    (void)state;
     struct produce_response response;
     produce_response_init(&response);
     struct outgoing outgoing;
@@ -232,9 +221,8 @@ static void flexible_answers_have_a_tag_section_in_the_header(void **state)
 }
 
 /* What we send another node, its decoder reads, in every version of every api. */
-static void every_request_and_response_frame_comes_back(void **state)
+TEST(every_request_and_response_frame_comes_back)
 {
-    (void)state;
     int apis = 0;
     for (int16_t key = 0; key < API_KEY_END; key++) {
         const struct api *api = api_find(key);
@@ -276,9 +264,8 @@ static void every_request_and_response_frame_comes_back(void **state)
 }
 
 /* Records are a slice of the frame, not a copy. */
-static void produced_records_stay_in_the_frame(void **state)
+TEST(produced_records_stay_in_the_frame)
 {
-    (void)state;
     const uint8_t bytes[] = {0,    0,    0,    3,    0,   0,   0,    1,    0, 0, /* Produce 3 */
                              0xff, 0xff, 0xff, 0xff, 0,   0,   0x75, 0x30,       /* acks -1, 30 s */
                              0,    0,    0,    1,    0,   1,   't',              /* One topic */
@@ -340,9 +327,8 @@ static enum error encode_fetch(struct storage_file *file, int16_t version, int *
 }
 
 /* Headers in memory, records from the file, nothing copied; the size covers both. */
-static void a_fetch_answer_is_headers_and_file_ranges(void **state)
+TEST(a_fetch_answer_is_headers_and_file_ranges)
 {
-    (void)state;
     struct storage_file file;
     int released[PARTITIONS];
     for (int16_t version = 4; version <= 18; version++) {
@@ -366,9 +352,8 @@ static void a_fetch_answer_is_headers_and_file_ranges(void **state)
 }
 
 /* With the Nth allocation refused, the segments are let go of all the same. */
-static void a_refused_fetch_answer_lets_go_of_the_files(void **state)
+TEST(a_refused_fetch_answer_lets_go_of_the_files)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         assert_true(countdown < 20);
         struct storage_file file;
@@ -388,9 +373,8 @@ static void a_refused_fetch_answer_lets_go_of_the_files(void **state)
 }
 
 /* Metadata: null topics are all of them, no topics are none, and the two stay apart. */
-static void null_and_no_topics_are_told_apart(void **state)
+TEST(null_and_no_topics_are_told_apart)
 {
-    (void)state;
     const uint8_t all[] = {0, 3, 0, 1, 0, 0, 0, 1, 0, 0, 0xff, 0xff, 0xff, 0xff};
     const uint8_t none[] = {0, 3, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0};
     struct arena arena;
@@ -403,27 +387,4 @@ static void null_and_no_topics_are_told_apart(void **state)
     assert_non_null(((struct metadata_request *)body)->topics);
     assert_int_equal(((struct metadata_request *)body)->topics_count, 0);
     arena_done(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(headers_of_both_versions_are_decoded),
-        cmocka_unit_test(a_null_client_id_is_accepted),
-        cmocka_unit_test(a_client_id_may_be_any_bytes),
-        cmocka_unit_test(a_future_version_is_known_but_not_supported),
-        cmocka_unit_test(hostile_headers_are_refused),
-        cmocka_unit_test(millions_of_header_tags_are_refused),
-        cmocka_unit_test(hostile_bodies_are_refused),
-        cmocka_unit_test(bytes_behind_a_body_are_ignored),
-        cmocka_unit_test(multiplying_arrays_stop_at_a_budget),
-        cmocka_unit_test(api_versions_is_answered_with_header_0),
-        cmocka_unit_test(flexible_answers_have_a_tag_section_in_the_header),
-        cmocka_unit_test(every_request_and_response_frame_comes_back),
-        cmocka_unit_test(produced_records_stay_in_the_frame),
-        cmocka_unit_test(a_fetch_answer_is_headers_and_file_ranges),
-        cmocka_unit_test(a_refused_fetch_answer_lets_go_of_the_files),
-        cmocka_unit_test(null_and_no_topics_are_told_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "tests/rounds.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -108,9 +108,8 @@ static void round_trip(const struct sample_message *kind, int16_t version, struc
 }
 
 /* encode, decode, encode gives the same bytes, and decode consumes them all. */
-static void every_message_survives_a_round_trip(void **state)
+TEST(every_message_survives_a_round_trip)
 {
-    (void)state;
     assert_true(sample_messages_count > 70);
     for_each_sample(SEEDS, round_trip);
 }
@@ -127,9 +126,8 @@ static void cut_everywhere(const struct sample_message *kind, int16_t version, s
 }
 
 /* A message is never complete before its last byte. */
-static void every_prefix_is_refused(void **state)
+TEST(every_prefix_is_refused)
 {
-    (void)state;
     for_each_sample(3, cut_everywhere);
 }
 
@@ -154,9 +152,8 @@ static void damage_everywhere(const struct sample_message *kind, int16_t version
 }
 
 /* Any one byte changed to any other: decodes to something encodable, or fails cleanly. */
-static void every_damaged_byte_is_survived(void **state)
+TEST(every_damaged_byte_is_survived)
 {
-    (void)state;
     for_each_sample(1, damage_everywhere);
 }
 
@@ -193,16 +190,14 @@ static void refuse_everywhere(const struct sample_message *kind, int16_t version
 }
 
 /* With the Nth allocation refused, decoding or encoding says so and leaks nothing. */
-static void every_refused_allocation_is_reported(void **state)
+TEST(every_refused_allocation_is_reported)
 {
-    (void)state;
     for_each_sample(2, refuse_everywhere);
 }
 
 /* A message that is all zero bits can be encoded: nulls that are not allowed become empty. */
-static void a_zeroed_message_is_valid_in_every_version(void **state)
+TEST(a_zeroed_message_is_valid_in_every_version)
 {
-    (void)state;
     for (size_t i = 0; i < sample_messages_count; i++) {
         const struct sample_message *kind = &sample_messages[i];
         for (int16_t version = kind->version_min; version <= kind->version_max; version++) {
@@ -213,16 +208,4 @@ static void a_zeroed_message_is_valid_in_every_version(void **state)
             arena_done(&arena);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_message_survives_a_round_trip),
-        cmocka_unit_test(every_prefix_is_refused),
-        cmocka_unit_test(every_damaged_byte_is_survived),
-        cmocka_unit_test(every_refused_allocation_is_reported),
-        cmocka_unit_test(a_zeroed_message_is_valid_in_every_version),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

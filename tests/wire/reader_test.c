@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The bounded reader: sticky failure, limits, and hostile lengths, counts, varints and tags. */
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/message.h"
 #include "wire/reader.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -19,9 +19,8 @@ static struct reader reader_of(const uint8_t *bytes, size_t size)
 }
 
 /* After the first failure everything reads as zero, null, empty or false, and the cause stays. */
-static void the_first_failure_sticks(void **state)
+TEST(the_first_failure_sticks)
 {
-    (void)state;
     struct reader reader = READER_OF(0, 1, 2);
     assert_int_equal(read_int32(&reader), 0);
     assert_int_equal(reader.failure, ERROR_MALFORMED);
@@ -37,9 +36,8 @@ static void the_first_failure_sticks(void **state)
 }
 
 /* Integers are big-endian; a double is its IEEE bits. */
-static void numbers_are_big_endian(void **state)
+TEST(numbers_are_big_endian)
 {
-    (void)state;
     struct reader reader = READER_OF(0xff, 0xfe, 1, 2, 3, 4, 0x80, 0, 0x40, 4, 0, 0, 0, 0, 0, 0, 2);
     assert_int_equal(read_int16(&reader), -2);
     assert_int_equal(read_int32(&reader), 0x01020304);
@@ -51,9 +49,8 @@ static void numbers_are_big_endian(void **state)
 }
 
 /* Five bytes and 32 bits are the most; ten bytes, a cut one and a 33rd bit are refused. */
-static void an_overlong_varint_is_refused(void **state)
+TEST(an_overlong_varint_is_refused)
 {
-    (void)state;
     struct reader most = READER_OF(0xff, 0xff, 0xff, 0xff, 0x0f);
     assert_int_equal(read_uvarint(&most), UINT32_MAX);
     assert_true(reader_good(&most));
@@ -69,9 +66,8 @@ static void an_overlong_varint_is_refused(void **state)
 }
 
 /* Null is -1, or 0 when compact, and only where it is allowed. */
-static void null_is_refused_where_it_is_not_allowed(void **state)
+TEST(null_is_refused_where_it_is_not_allowed)
 {
-    (void)state;
     struct reader string = READER_OF(0xff, 0xff);
     assert_true(slice_is_null(read_string(&string, false, true)));
     assert_true(reader_good(&string));
@@ -99,9 +95,8 @@ static void null_is_refused_where_it_is_not_allowed(void **state)
 }
 
 /* -2, more than is left, and a string beyond 32767 bytes (which int16 shows as negative). */
-static void lengths_that_lie_are_refused(void **state)
+TEST(lengths_that_lie_are_refused)
 {
-    (void)state;
     struct reader negative = READER_OF(0xff, 0xfe, 'a');
     (void)read_string(&negative, false, true);
     assert_int_equal(negative.failure, ERROR_MALFORMED);
@@ -121,9 +116,8 @@ static void lengths_that_lie_are_refused(void **state)
 }
 
 /* Slices point into the frame; an empty one is not null. */
-static void strings_are_slices_of_the_frame(void **state)
+TEST(strings_are_slices_of_the_frame)
 {
-    (void)state;
     const uint8_t bytes[] = {0, 2, 'h', 'i', 0, 0};
     struct reader reader = reader_of(bytes, sizeof bytes);
     struct slice hi = read_string(&reader, false, false);
@@ -135,9 +129,8 @@ static void strings_are_slices_of_the_frame(void **state)
 }
 
 /* Counts are compared with the bytes left before anything is allocated. */
-static void a_hostile_count_allocates_nothing(void **state)
+TEST(a_hostile_count_allocates_nothing)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     uint32_t count;
@@ -159,9 +152,8 @@ static void a_hostile_count_allocates_nothing(void **state)
 }
 
 /* All arrays of a request share one budget of elements. */
-static void the_element_budget_spans_arrays(void **state)
+TEST(the_element_budget_spans_arrays)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     struct reader reader = READER_OF(0, 0, 0, 3, 0, 0, 0, 3, 0, 0, 0, 0);
@@ -177,9 +169,8 @@ static void the_element_budget_spans_arrays(void **state)
 }
 
 /* Null, empty and full arrays are told apart. */
-static void null_and_empty_arrays_differ(void **state)
+TEST(null_and_empty_arrays_differ)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     struct reader reader = READER_OF(0, 1, 2, 9);
@@ -194,9 +185,8 @@ static void null_and_empty_arrays_differ(void **state)
 }
 
 /* The arena's limit is the client's fault, a refused heap is ours. */
-static void the_arena_limit_and_the_heap_are_told_apart(void **state)
+TEST(the_arena_limit_and_the_heap_are_told_apart)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 100);
     uint32_t count;
@@ -213,9 +203,8 @@ static void the_arena_limit_and_the_heap_are_told_apart(void **state)
 }
 
 /* A negative marker is null, any other means present. */
-static void a_nullable_struct_has_a_marker(void **state)
+TEST(a_nullable_struct_has_a_marker)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1000);
     struct reader reader = READER_OF(0xff, 1);
@@ -236,9 +225,8 @@ static enum error skip_tags(const uint8_t *bytes, size_t size, size_t *ret_left)
 }
 
 /* Unknown tags are skipped up to their sizes; what follows is still there. */
-static void unknown_tags_are_skipped(void **state)
+TEST(unknown_tags_are_skipped)
 {
-    (void)state;
     const uint8_t bytes[] = {2, 0, 1, 0xaa, 9, 2, 0xbb, 0xcc, 0x55};
     size_t left;
     assert_int_equal(skip_tags(bytes, sizeof bytes, &left), ERROR_NONE);
@@ -246,9 +234,8 @@ static void unknown_tags_are_skipped(void **state)
 }
 
 /* Too many, duplicate, descending, oversized and cut tags. */
-static void hostile_tags_are_refused(void **state)
+TEST(hostile_tags_are_refused)
 {
-    (void)state;
     size_t left;
     const uint8_t millions[] = {0x80, 0xda, 0xc4, 0x09, 0, 0}; /* 20,000,000 tags. */
     assert_int_equal(skip_tags(millions, sizeof millions, &left), ERROR_MALFORMED);
@@ -271,9 +258,8 @@ static void hostile_tags_are_refused(void **state)
 }
 
 /* A known tag whose contents do not fill its size, or would run over it. */
-static void a_tag_with_a_wrong_size_is_refused(void **state)
+TEST(a_tag_with_a_wrong_size_is_refused)
 {
-    (void)state;
     struct reader shorter = READER_OF(1, 0, 5, 0, 0, 0, 1, 0);
     struct tags tags;
     read_tags(&shorter, &tags);
@@ -288,25 +274,4 @@ static void a_tag_with_a_wrong_size_is_refused(void **state)
     assert_int_equal(read_int32(&longer), 0);
     assert_false(read_tag(&longer, &tags));
     assert_int_equal(longer.failure, ERROR_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_failure_sticks),
-        cmocka_unit_test(numbers_are_big_endian),
-        cmocka_unit_test(an_overlong_varint_is_refused),
-        cmocka_unit_test(null_is_refused_where_it_is_not_allowed),
-        cmocka_unit_test(lengths_that_lie_are_refused),
-        cmocka_unit_test(strings_are_slices_of_the_frame),
-        cmocka_unit_test(a_hostile_count_allocates_nothing),
-        cmocka_unit_test(the_element_budget_spans_arrays),
-        cmocka_unit_test(null_and_empty_arrays_differ),
-        cmocka_unit_test(the_arena_limit_and_the_heap_are_told_apart),
-        cmocka_unit_test(a_nullable_struct_has_a_marker),
-        cmocka_unit_test(unknown_tags_are_skipped),
-        cmocka_unit_test(hostile_tags_are_refused),
-        cmocka_unit_test(a_tag_with_a_wrong_size_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,10 +2,10 @@
 /* The writer: chunks, borrowed bytes, file ranges, and every holder released exactly once. */
 #include "base/arena.h"
 #include "base/memory.h"
+#include "tests/test.h"
 #include "wire/message.h"
 #include "wire/writer.h"
 
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -43,9 +43,8 @@ static void assert_released_once(const struct releases *releases)
 }
 
 /* Memory, then the ranges in order, then memory; the prefix counts every byte. */
-static void file_ranges_keep_their_place(void **state)
+TEST(file_ranges_keep_their_place)
 {
-    (void)state;
     struct storage_file file;
     struct records_part parts[PARTS];
     struct releases releases;
@@ -84,9 +83,8 @@ static void file_ranges_keep_their_place(void **state)
 }
 
 /* Bytes with an owner are not copied, and the owner is held until they are sent. */
-static void owned_bytes_are_borrowed(void **state)
+TEST(owned_bytes_are_borrowed)
 {
-    (void)state;
     struct buffer *buffer = buffer_new(100);
     memset(buffer->data, 'r', 100);
     struct records records = {.data = slice_from(buffer->data, 100), .owner = buffer};
@@ -104,9 +102,8 @@ static void owned_bytes_are_borrowed(void **state)
 }
 
 /* Strings of every size land whole in whatever blocks there are. */
-static void long_contents_span_blocks(void **state)
+TEST(long_contents_span_blocks)
 {
-    (void)state;
     enum { TIMES = 400, LONGEST = 700 };
     uint8_t pattern[LONGEST];
     for (size_t i = 0; i < LONGEST; i++)
@@ -138,9 +135,8 @@ static void long_contents_span_blocks(void **state)
 }
 
 /* A measuring writer counts what a real one would write. */
-static void measuring_counts_without_keeping(void **state)
+TEST(measuring_counts_without_keeping)
 {
-    (void)state;
     struct writer writer;
     writer_init_measuring(&writer);
     assert_int_equal(writer_measured(&writer), 0);
@@ -160,9 +156,8 @@ static struct slice finish(struct writer *writer, struct arena *arena)
 }
 
 /* Null where it is allowed, empty where it is not. */
-static void a_null_that_is_not_allowed_is_written_as_empty(void **state)
+TEST(a_null_that_is_not_allowed_is_written_as_empty)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 1 << 20);
     struct writer writer;
@@ -188,9 +183,8 @@ static void a_null_that_is_not_allowed_is_written_as_empty(void **state)
 }
 
 /* A string or a frame that its length cannot hold fails the whole answer, releasing holders. */
-static void what_a_length_cannot_hold_is_refused(void **state)
+TEST(what_a_length_cannot_hold_is_refused)
 {
-    (void)state;
     static const uint8_t long_text[40000];
     struct writer writer;
     struct outgoing outgoing;
@@ -219,9 +213,8 @@ static void what_a_length_cannot_hold_is_refused(void **state)
 }
 
 /* Empty ranges are released at once and leave no chunk. */
-static void an_empty_range_leaves_no_chunk(void **state)
+TEST(an_empty_range_leaves_no_chunk)
 {
-    (void)state;
     struct storage_file file;
     struct records_part parts[PARTS];
     struct releases releases;
@@ -241,9 +234,8 @@ static void an_empty_range_leaves_no_chunk(void **state)
 }
 
 /* With the Nth allocation refused nothing leaks and every holder is still released once. */
-static void a_refused_allocation_releases_every_holder(void **state)
+TEST(a_refused_allocation_releases_every_holder)
 {
-    (void)state;
     for (long countdown = 0;; countdown++) {
         assert_true(countdown < 50);
         struct storage_file file;
@@ -276,9 +268,8 @@ static void a_refused_allocation_releases_every_holder(void **state)
 }
 
 /* Many answers of many partitions: chunk headers run out of block after block. */
-static void hundreds_of_ranges_fit_one_answer(void **state)
+TEST(hundreds_of_ranges_fit_one_answer)
 {
-    (void)state;
     enum { TIMES = 500 };
     struct storage_file file;
     int released = 0;
@@ -304,20 +295,4 @@ static void hundreds_of_ranges_fit_one_answer(void **state)
     assert_int_equal(bytes, outgoing.size_bytes);
     outgoing_done(&outgoing);
     assert_int_equal(released, TIMES);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(file_ranges_keep_their_place),
-        cmocka_unit_test(owned_bytes_are_borrowed),
-        cmocka_unit_test(long_contents_span_blocks),
-        cmocka_unit_test(measuring_counts_without_keeping),
-        cmocka_unit_test(a_null_that_is_not_allowed_is_written_as_empty),
-        cmocka_unit_test(what_a_length_cannot_hold_is_refused),
-        cmocka_unit_test(an_empty_range_leaves_no_chunk),
-        cmocka_unit_test(a_refused_allocation_releases_every_holder),
-        cmocka_unit_test(hundreds_of_ranges_fit_one_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

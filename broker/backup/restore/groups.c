@@ -429,12 +429,9 @@ struct failure groups_failure(const struct restorer *restorer)
 {
     if (restorer->groups == NULL)
         return (struct failure){0};
-    list_for_each(link, &restorer->groups->readers)
-    {
-        const struct groups_reader *reader = container_of(link, struct groups_reader, link);
+    list_each(const struct groups_reader, reader, &restorer->groups->readers, link)
         if (reader->failure.code != ERROR_NONE)
             return reader->failure;
-    }
     return (struct failure){0};
 }
 

@@ -555,6 +555,6 @@ void restore_cancel(struct backup *backup, struct restore_order *order)
 
 void orders_stop(struct restorer *restorer)
 {
-    list_for_each(link, &restorer->orders)
-        procedure_cancel(&container_of(link, struct restore_order, link)->procedure);
+    list_each(struct restore_order, order, &restorer->orders, link)
+        procedure_cancel(&order->procedure);
 }

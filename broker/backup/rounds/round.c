@@ -89,9 +89,7 @@ static enum error stage_await(struct procedure *self, struct rounds *rounds, enu
     client_gather_init(&round->gather, rounds->broker, SLICE_NULL);
     if (plan_stage(rounds) != ERROR_NONE)
         return round_fail(rounds, ERROR_OUT_OF_MEMORY, NULL);
-    list_for_each(link, &round->gather.requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
+    list_each(struct client_request, request, &round->gather.requests, link) {
         const struct backup_round_request *body = request->body;
         client_gather_send(request,
                            body->step == STEP_SAVE ? SAVE_MS_MAX : body->max_wait_ms + ANSWER_MS);

@@ -29,8 +29,8 @@ static void save_end(struct rounds *rounds, struct rounds_save *save, const stru
 
 void saves_refuse(struct rounds *rounds, const struct failure *failure)
 {
-    list_for_each_safe(link, &rounds->telling.saves)
-        save_end(rounds, container_of(link, struct rounds_save, task.link), failure);
+    list_each_safe(struct rounds_save, save, &rounds->telling.saves, task.link)
+        save_end(rounds, save, failure);
 }
 
 static bool awaits_reading(const struct rounds *rounds, const struct rounds_save *save)
@@ -45,42 +45,32 @@ static bool awaits_check(const struct rounds *rounds, const struct rounds_save *
 
 bool saves_want_round(struct rounds *rounds)
 {
-    list_for_each(link, &rounds->telling.saves)
-    {
-        if (!awaits_check(rounds, container_of(link, struct rounds_save, task.link)))
+    list_each(struct rounds_save, save, &rounds->telling.saves, task.link)
+        if (!awaits_check(rounds, save))
             return true;
-    }
     return false;
 }
 
 bool saves_want_reading(struct rounds *rounds)
 {
-    list_for_each(link, &rounds->telling.saves)
-    {
-        if (awaits_reading(rounds, container_of(link, struct rounds_save, task.link)))
+    list_each(struct rounds_save, save, &rounds->telling.saves, task.link)
+        if (awaits_reading(rounds, save))
             return true;
-    }
     return false;
 }
 
 void saves_prolong(struct rounds *rounds)
 {
-    list_for_each(link, &rounds->telling.saves)
-    {
-        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+    list_each(struct rounds_save, save, &rounds->telling.saves, task.link)
         if (rounds->watch.checks_begun < save->first_check + SAVE_CHECKS_MAX)
             save->progress_ms = rounds_now_ms(rounds);
-    }
 }
 
 void saves_refuse_checked(struct rounds *rounds, const struct failure *failure)
 {
-    list_for_each_safe(link, &rounds->telling.saves)
-    {
-        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+    list_each_safe(struct rounds_save, save, &rounds->telling.saves, task.link)
         if (save->first_check <= rounds->watch.checks_begun)
             save_end(rounds, save, failure);
-    }
 }
 
 void rounds_save_start(struct backup *backup, struct rounds_save *save)
@@ -125,9 +115,7 @@ static void saves_progress(struct rounds *rounds, int64_t sent_bytes, int64_t le
                        ? 0
                        : sent_bytes - telling->sent_bytes;
     telling->sent_bytes = sent_bytes;
-    list_for_each(link, &telling->saves)
-    {
-        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+    list_each(struct rounds_save, save, &telling->saves, task.link) {
         if (more > 0 && left_bytes > 0 && left_bytes < save->left_bytes)
             save->progress_ms = rounds_now_ms(rounds);
         save->saved_bytes += more;
@@ -147,21 +135,16 @@ static void saves_expire(struct rounds *rounds)
     if (failure.code == ERROR_NONE)
         (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
                               "the bucket or a node has not answered for half a minute");
-    list_for_each_safe(link, &rounds->telling.saves)
-    {
-        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+    list_each_safe(struct rounds_save, save, &rounds->telling.saves, task.link)
         if (rounds_now_ms(rounds) - save->progress_ms > SAVE_PATIENCE_MS)
             save_end(rounds, save, &failure);
-    }
 }
 
 void status_settle(struct rounds *rounds, const struct failure *failure, bool is_final)
 {
     rounds->backup->service.status.round = failure == NULL ? (struct failure){0} : *failure;
     rounds->telling.is_due = true;
-    list_for_each_safe(link, &rounds->telling.saves)
-    {
-        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+    list_each_safe(struct rounds_save, save, &rounds->telling.saves, task.link) {
         if (failure == NULL && save->first_round <= rounds->rounds_begun &&
             !awaits_check(rounds, save)) {
             save->name = rounds->opening.base->name;
@@ -211,9 +194,7 @@ static void settings_judge(struct rounds *rounds, bool is_all)
 {
     struct telling *telling = &rounds->telling;
     struct failure found = {0};
-    list_for_each(link, &telling->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &telling->gather.requests, link) {
         const struct backup_round_response *response = request->response;
         if (response != NULL && response->is_final && found.code == ERROR_NONE)
             (void)failure_because(&found, ERROR_INVALID_CONFIG,
@@ -233,10 +214,8 @@ static void answers_take(struct rounds *rounds)
 {
     int64_t sent_bytes = 0, left_bytes = 0;
     bool is_all = true;
-    list_for_each(link, &rounds->telling.gather.requests)
-    {
-        const struct backup_round_response *response =
-            container_of(link, struct client_request, link)->response;
+    list_each(struct client_request, request, &rounds->telling.gather.requests, link) {
+        const struct backup_round_response *response = request->response;
         is_all &= response != NULL;
         sent_bytes += response == NULL ? 0 : response->sent_bytes;
         left_bytes += response == NULL ? 0 : response->left_bytes;

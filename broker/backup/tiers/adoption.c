@@ -240,12 +240,11 @@ void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *
 
 void adoptions_stop(struct tiers *tiers)
 {
-    list_for_each_safe(link, &tiers->adoptions_waiting)
-    {
-        struct procedure *procedure = container_of(link, struct job, link)->procedure;
+    list_each_safe(struct job, other, &tiers->adoptions_waiting, link) {
+        struct procedure *procedure = other->procedure;
         if (!procedure_is_running(procedure))
             follower_ended(procedure);
     }
-    list_for_each(link, &tiers->adoptions_running)
-        procedure_cancel(container_of(link, struct job, link)->procedure);
+    list_each(struct job, job, &tiers->adoptions_running, link)
+        procedure_cancel(job->procedure);
 }

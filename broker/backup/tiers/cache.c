@@ -84,11 +84,6 @@ static int64_t bytes_of(const struct entry *entry)
     return entry->download.piece.object_bytes;
 }
 
-static struct entry *entry_of(struct list *link)
-{
-    return container_of(link, struct entry, link);
-}
-
 static void key_of(const struct log_piece *piece, char ret_key[BUCKET_KEY_BYTES])
 {
     object_key(OBJECT_PIECE, &piece->generation, &piece->id, ret_key);
@@ -215,9 +210,7 @@ static void entry_fail(struct entry *entry)
 /* Otherwise each of them would wait for the timeouts of all before it. */
 static void queued_fail(struct cache *cache, enum error error)
 {
-    list_for_each_safe(link, &cache->queued)
-    {
-        struct entry *entry = entry_of(link);
+    list_each_safe(struct entry, entry, &cache->queued, link) {
         char key[BUCKET_KEY_BYTES];
         key_of(&entry->download.piece, key);
         (void)failure_because(&entry->download.failure, error,
@@ -297,9 +290,7 @@ static int64_t limit_of(const struct cache *cache)
 static void shrink(struct cache *cache, enum claim claim, int64_t bytes_max, uint32_t count_max)
 {
     int64_t now = now_ms(cache);
-    list_for_each_safe(link, &cache->held)
-    {
-        struct entry *entry = entry_of(link);
+    list_each_safe(struct entry, entry, &cache->held, link) {
         if (cache->held_bytes <= bytes_max && cache->held_count <= count_max)
             return;
         if (!is_kept(entry, claim, now) && !piece_file_is_pinned(entry->download.file))
@@ -325,11 +316,10 @@ static bool room_make(struct cache *cache, enum claim claim, int64_t bytes)
 {
     int64_t now = now_ms(cache), limit = limit_of(cache), kept_bytes = 0;
     uint32_t kept_count = 0, share = claim == CLAIM_AHEAD ? 2 : 1;
-    list_for_each(link, &cache->held)
-    {
-        if (!is_kept(entry_of(link), claim, now))
+    list_each(struct entry, other, &cache->held, link) {
+        if (!is_kept(other, claim, now))
             continue;
-        kept_bytes += bytes_of(entry_of(link));
+        kept_bytes += bytes_of(other);
         kept_count++;
     }
     bool fits = kept_bytes + bytes <= limit / share && kept_count < FILES_MAX / share;
@@ -360,9 +350,7 @@ static void pump(struct task *task)
 {
     struct cache *cache = container_of(task, struct cache, pump);
     list_init(&task->link);
-    list_for_each_safe(link, &cache->queued)
-    {
-        struct entry *entry = entry_of(link);
+    list_each_safe(struct entry, entry, &cache->queued, link) {
         enum claim claim = now_ms(cache) - entry->state_ms < TURN_MS ? CLAIM_READER : CLAIM_OVERDUE;
         if (!may_start(cache, bytes_of(entry)) || !room_make(cache, claim, bytes_of(entry)))
             return;
@@ -377,13 +365,10 @@ static void pump(struct task *task)
 static bool oldest_review(struct cache *cache)
 {
     struct entry *oldest = NULL;
-    list_for_each(link, &cache->held)
-    {
-        struct entry *entry = entry_of(link);
+    list_each(struct entry, entry, &cache->held, link)
         if (entry->state == ENTRY_READY &&
             (oldest == NULL || entry->reviewed_ms < oldest->reviewed_ms))
             oldest = entry;
-    }
     if (oldest == NULL || now_ms(cache) - oldest->reviewed_ms < REVIEW_MS)
         return false;
     oldest->reviewed_ms = now_ms(cache);
@@ -422,9 +407,7 @@ static void tick(struct timer *timer)
  * the more is read ahead: `head` must not download ten pieces. */
 static void note_order(struct entry *entry)
 {
-    list_for_each(link, &entry->cache->held)
-    {
-        struct entry *before = entry_of(link);
+    list_each(struct entry, before, &entry->cache->held, link) {
         if (!uuid_equals(&before->next_id, &entry->download.piece.id))
             continue;
         before->is_passed = true;

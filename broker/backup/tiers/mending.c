@@ -515,11 +515,9 @@ static void job_start(struct tiers *tiers, struct partition *partition, const st
 {
     struct backup *backup = tiers->backup;
     uint32_t count = 0;
-    list_for_each(link, &tiers->mendings)
-    {
-        if (container_of(link, struct mending, link)->partition == partition || ++count == JOBS_MAX)
+    list_each(struct mending, other, &tiers->mendings, link)
+        if (other->partition == partition || ++count == JOBS_MAX)
             return;
-    }
     struct mending *job = uuid_is_zero(&backup->generation) ? NULL : memory_allocate(sizeof *job);
     if (job == NULL)
         return;
@@ -594,6 +592,6 @@ void mendings_stop(struct tiers *tiers)
 {
     struct executor *executor = tiers->backup->broker->executor;
     executor_timer_stop(executor, &tiers->mending_timer);
-    list_for_each(link, &tiers->mendings)
-        procedure_cancel(&container_of(link, struct mending, link)->procedure);
+    list_each(struct mending, other, &tiers->mendings, link)
+        procedure_cancel(&other->procedure);
 }

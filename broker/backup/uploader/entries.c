@@ -195,9 +195,7 @@ static void jobs_start(struct uploader *uploader)
 static void turn_due(struct timer *timer)
 {
     struct uploader *uploader = container_of(timer, struct uploader, turn_timer);
-    list_for_each(link, &uploader->jobs)
-    {
-        struct upload_job *job = container_of(link, struct upload_job, link);
+    list_each(struct upload_job, job, &uploader->jobs, link) {
         job->has_had_turn = false;
         procedure_signal(&job->procedure);
     }

@@ -62,11 +62,9 @@ static enum error list_await(struct procedure *self, struct search *search)
                                                LOAD_REQUEST_MS);
     if (error != ERROR_NONE)
         return error;
-    list_for_each(link, &list->gather.requests)
-    {
+    list_each(struct client_request, request, &list->gather.requests, link)
         if (error == ERROR_NONE)
-            error = container_of(link, struct client_request, link)->error;
-    }
+            error = request->error;
     return list->leaderless > 0 ? ERROR_COORDINATOR_NOT_AVAILABLE : error;
 }
 

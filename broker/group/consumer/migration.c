@@ -40,10 +40,8 @@ static enum error decode_member(const struct group_member *member, struct arena 
 static enum error decode_members(const struct group *base, struct group_call *call,
                                  struct arena *arena, struct decoded_member *decoded)
 {
-    list_for_each(link, &base->members)
-    {
-        enum error error =
-            decode_member(container_of(link, struct group_member, link), arena, decoded);
+    list_each(struct group_member, member, &base->members, link) {
+        enum error error = decode_member(member, arena, decoded);
         if (error == ERROR_MALFORMED)
             return refuse_upgrade(base, call, "the embedded consumer protocol is malformed");
         if (error != ERROR_NONE)
@@ -235,9 +233,7 @@ static enum error release_members(const struct epoch_group *group)
 static bool fits_one_record(const struct group *base)
 {
     size_t bytes = 0;
-    list_for_each(link, &base->members)
-    {
-        const struct group_member *member = container_of(link, struct group_member, link);
+    list_each(const struct group_member, member, &base->members, link) {
         const struct group_protocol *protocol =
             member_protocol(member, slice_of(base->protocol_name));
         bytes += CLASSIC_MEMBER_OVERHEAD_BYTES + strlen(member->id) + strlen(member->client_id) +
@@ -270,8 +266,8 @@ enum error consumer_group_downgrade_if_due(struct epoch_group *group)
     struct group_write *write = group_sequence_tail(base);
     if (write == NULL || group_write_metadata(write, false) != ERROR_NONE)
         return ERROR_OUT_OF_MEMORY;
-    list_for_each(link, &base->members)
-        member_session_restart(container_of(link, struct group_member, link));
+    list_each(struct group_member, member, &base->members, link)
+        member_session_restart(member);
     group_rebalance_prepare(base);
     return ERROR_NONE;
 }

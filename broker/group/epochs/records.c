@@ -95,9 +95,7 @@ static enum error write_if_marked(struct epoch_group *group, enum epoch_record r
 {
     if (record < EPOCH_RECORD_MEMBER)
         return group->changed & 1U << record ? write_value(group, NULL, record) : ERROR_NONE;
-    list_for_each(link, &group->changed_members)
-    {
-        const struct epoch_member *member = container_of(link, struct epoch_member, changed_link);
+    list_each(const struct epoch_member, member, &group->changed_members, changed_link) {
         enum error error =
             member->changed & 1U << record ? write_value(group, member, record) : ERROR_NONE;
         if (error != ERROR_NONE)

@@ -138,10 +138,8 @@ enum error streams_member_leaves(struct epoch_member *core)
 
 static bool process_holds(const struct streams_process *process, const struct unit *unit)
 {
-    list_for_each(link, &process->members)
-    {
-        const struct epoch_member *sibling =
-            &container_of(link, struct streams_member, process_link)->core;
+    list_each(struct streams_member, member, &process->members, process_link) {
+        const struct epoch_member *sibling = &member->core;
         if (units_find(&sibling->assigned, unit) != NULL ||
             units_find(&sibling->revoking, unit) != NULL)
             return true;

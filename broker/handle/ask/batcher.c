@@ -173,8 +173,7 @@ static enum error request_make(struct sent_items *sent)
 static void request_send(struct node_queue *queue)
 {
     uint32_t count = 0;
-    list_for_each(link, &queue->items)
-    {
+    list_each(const struct batcher_item, item, &queue->items, link) {
         if (++count == queue->kind->items_max)
             break;
     }
@@ -225,12 +224,9 @@ static struct list *queues_of(struct batcher *batcher)
 static struct node_queue *queue_provide(struct batcher *batcher, int32_t node_id)
 {
     struct list *queues = queues_of(batcher);
-    list_for_each(link, queues)
-    {
-        struct node_queue *queue = container_of(link, struct node_queue, link);
+    list_each(struct node_queue, queue, queues, link)
         if (queue->node_id == node_id && queue->kind == batcher->kind)
             return queue;
-    }
     struct node_queue *queue = memory_allocate(sizeof *queue);
     if (queue == NULL)
         return NULL;
@@ -246,11 +242,9 @@ static struct node_queue *queue_provide(struct batcher *batcher, int32_t node_id
 
 static void queues_cancel(struct list *queues)
 {
-    list_for_each(link, queues)
-    {
-        list_for_each(sent, &container_of(link, struct node_queue, link)->requests)
-            client_request_cancel(container_of(sent, struct client_request, link));
-    }
+    list_each(struct node_queue, queue, queues, link)
+        list_each(struct client_request, request, &queue->requests, link)
+            client_request_cancel(request);
 }
 
 /* ---- routing ---- */
@@ -291,10 +285,8 @@ static void turn_run(struct batcher *batcher)
         if (error != ERROR_NONE)
             batcher_attempt_end(item, error);
     }
-    list_for_each_safe(link, queues_of(batcher))
-    {
-        queue_send(container_of(link, struct node_queue, link));
-    }
+    list_each_safe(struct node_queue, queue, queues_of(batcher), link)
+        queue_send(queue);
     if (!list_empty(&batcher->due))
         executor_next_turn(executor, &batcher->turn_timer);
     finish_if_complete(batcher);

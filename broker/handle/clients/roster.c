@@ -137,10 +137,8 @@ static void use_free(struct roster *roster, struct use *use)
 
 static void entry_free(struct roster *roster, struct entry *entry)
 {
-    list_for_each_safe(link, &entry->uses)
-    {
-        use_free(roster, container_of(link, struct use, of_entry));
-    }
+    list_each_safe(struct use, other, &entry->uses, of_entry)
+        use_free(roster, other);
     struct entry **link = entry->bucket;
     while (*link != entry)
         link = &(*link)->next;
@@ -160,9 +158,7 @@ static void loss_note(struct roster *roster, int64_t active_ms)
 /* These two forget what has expired, and then the oldest until `room` more would fit. */
 static void entries_trim(struct roster *roster, int64_t now_ms, uint32_t room)
 {
-    list_for_each_safe(link, &roster->gone)
-    {
-        struct entry *entry = container_of(link, struct entry, by_age);
+    list_each_safe(struct entry, entry, &roster->gone, by_age) {
         if (now_ms - entry->seen_ms < ROSTER_KEEP_MS &&
             roster->entry_count + room <= ROSTER_CLIENTS_MAX)
             break;
@@ -173,9 +169,7 @@ static void entries_trim(struct roster *roster, int64_t now_ms, uint32_t room)
 
 static void uses_trim(struct roster *roster, int64_t now_ms, uint32_t room)
 {
-    list_for_each_safe(link, &roster->uses)
-    {
-        struct use *use = container_of(link, struct use, by_age);
+    list_each_safe(struct use, use, &roster->uses, by_age) {
         if (now_ms - use->rate.last_ms < ROSTER_KEEP_MS &&
             roster->use_count + room <= ROSTER_USES_MAX)
             break;
@@ -523,9 +517,7 @@ static void entry_describe(struct description *description, const struct entry *
         description->failed = true;
         return;
     }
-    list_for_each(link, &entry->uses)
-    {
-        const struct use *use = container_of(link, struct use, of_entry);
+    list_each(const struct use, use, &entry->uses, of_entry) {
         ret_client->uses[ret_client->uses_count++] = (struct text_stat_response_use){
             .action = (int8_t)use->action,
             .kind = (int8_t)use->subject.kind,

@@ -27,11 +27,8 @@ void view_happened(struct cluster_view *view, struct cluster_happening *happenin
     va_end(arguments);
     happening->text = text;
     cluster_events_add(&view->events, executor_wall_clock_ms(view->executor), text);
-    list_for_each_safe(link, &view->observers)
-    {
-        struct cluster_observer *observer = container_of(link, struct cluster_observer, link);
+    list_each_safe(struct cluster_observer, observer, &view->observers, link)
         observer->happened(observer, happening);
-    }
 }
 
 void cluster_view_note(struct cluster_view *view, const char *format, ...)

@@ -198,9 +198,7 @@ static bool is_throttled(const struct filling *filling, const struct replica_ent
 /* Those of `news` that fit; the others stay. */
 static bool fill_all(struct filling *filling, struct list *news)
 {
-    list_for_each_safe(link, news)
-    {
-        struct replica_entry *entry = container_of(link, struct replica_entry, link);
+    list_each_safe(struct replica_entry, entry, news, link) {
         if ((filling->left <= 0 && filling->any_records) || filling->acts == ACTS_MAX ||
             filling->used == ANSWERS_MAX)
             return true;

@@ -224,9 +224,7 @@ void replica_entry_spend(const struct replica_entry *entry, size_t bytes)
 static void held_due(struct timer *timer)
 {
     struct replica_sessions *sessions = container_of(timer, struct replica_sessions, held_timer);
-    list_for_each(link, &sessions->list)
-    {
-        struct replica_session *session = container_of(link, struct replica_session, link);
+    list_each(struct replica_session, session, &sessions->list, link) {
         while (!list_empty(&session->held))
             entry_urge(container_of(session->held.next, struct replica_entry, link));
     }
@@ -240,8 +238,8 @@ static void lane_end(struct replica_session *session)
         replica_fetch_answer(session->parked);
     executor_timer_stop(session->sessions->executor, &session->soft_timer);
     list_remove(&session->task.link);
-    list_for_each_safe(link, &session->all)
-        entry_free(container_of(link, struct replica_entry, all_link));
+    list_each_safe(struct replica_entry, entry, &session->all, all_link)
+        entry_free(entry);
     list_remove(&session->link);
     list_remove(&session->lanes);
     memory_free(session);
@@ -249,8 +247,8 @@ static void lane_end(struct replica_session *session)
 
 static void session_end(struct replica_session *session)
 {
-    list_for_each_safe(link, &session->lanes)
-        lane_end(container_of(link, struct replica_session, lanes));
+    list_each_safe(struct replica_session, other, &session->lanes, lanes)
+        lane_end(other);
     lane_end(session);
 }
 
@@ -273,12 +271,9 @@ static void session_soft_due(struct timer *timer)
 static struct replica_session *session_of(struct replica_sessions *sessions, int32_t node_id,
                                           int32_t lane)
 {
-    list_for_each(link, &sessions->list)
-    {
-        struct replica_session *session = container_of(link, struct replica_session, link);
+    list_each(struct replica_session, session, &sessions->list, link)
         if (session->node_id == node_id && session->lane == lane)
             return session;
-    }
     return NULL;
 }
 
@@ -456,10 +451,8 @@ static void forget(struct replica_session *session, const struct replica_fetch_r
 static bool entry_claim(struct replica_session *session, const struct partition_key *key,
                         int64_t sequence)
 {
-    list_for_each(link, &session->lanes)
-    {
-        struct replica_entry *entry =
-            entry_find(container_of(link, struct replica_session, lanes), key);
+    list_each(struct replica_session, other, &session->lanes, lanes) {
+        struct replica_entry *entry = entry_find(other, key);
         if (entry != NULL && entry->sequence > sequence)
             return false;
         if (entry != NULL)
@@ -494,9 +487,8 @@ static void producers_max_take(struct replica_session *session, uint32_t most)
     if (most == session->producers_max)
         return;
     session->producers_max = most;
-    list_for_each(link, &session->all)
-    {
-        struct partition *partition = container_of(link, struct replica_entry, all_link)->partition;
+    list_each(struct replica_entry, entry, &session->all, all_link) {
+        struct partition *partition = entry->partition;
         if (partition != NULL)
             partition_follower_producers_max(partition, session->node_id, most);
     }

@@ -38,8 +38,8 @@ static bool collect_from_request(struct fetch *fetch)
 
 static void fetch_release(struct fetch *fetch)
 {
-    list_for_each_safe(link, &fetch->own.parts)
-        fetch_part_remove(container_of(link, struct fetch_part, link));
+    list_each_safe(struct fetch_part, part, &fetch->own.parts, link)
+        fetch_part_remove(part);
     fetch_set_end_request(fetch->set);
     fetch_session_unref(fetch->session);
 }
@@ -127,9 +127,7 @@ static bool fetch_ready(struct fetch *fetch)
         return true;
     int64_t bytes = 0, guessed = 0;
     fetch_set_check_basis(fetch->set);
-    list_for_each_safe(link, &fetch->set->due)
-    {
-        struct fetch_part *part = fetch_part_due_at(link);
+    list_each_safe(struct fetch_part, part, &fetch->set->due, due_link) {
         int64_t before = bytes;
         if (part_ready(fetch, part, min_bytes, &bytes) || bytes >= min_bytes)
             return true;

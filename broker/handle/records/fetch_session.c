@@ -86,8 +86,8 @@ void fetch_sessions_free(struct fetch_sessions *sessions)
 {
     if (sessions == NULL)
         return;
-    list_for_each_safe(link, &sessions->recent)
-        session_uncache(container_of(link, struct fetch_session, recent));
+    list_each_safe(struct fetch_session, session, &sessions->recent, recent)
+        session_uncache(session);
     memory_free(sessions);
 }
 

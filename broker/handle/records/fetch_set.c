@@ -95,9 +95,7 @@ void fetch_set_make_due(struct fetch_set *set)
 {
     list_init(&set->due);
     set->due_count = 0;
-    list_for_each(link, &set->parts)
-    {
-        struct fetch_part *part = container_of(link, struct fetch_part, link);
+    list_each(struct fetch_part, part, &set->parts, link) {
         list_init(&part->due_link);
         due_add(part);
     }
@@ -115,9 +113,7 @@ void fetch_set_prefetch(const struct fetch_set *set)
 {
     struct partition_prefetch group;
     partition_prefetch_begin(&group, PREFETCH_TO_READ);
-    list_for_each(link, &set->due)
-    {
-        const struct fetch_part *part = fetch_part_due_at(link);
+    list_each(const struct fetch_part, part, &set->due, due_link) {
         const struct partition *partition = part->partition;
         if (partition == NULL)
             partition = part_partition(part);
@@ -149,14 +145,13 @@ void fetch_set_check_basis(struct fetch_set *set)
         return;
     set->basis = now;
     fetch_set_make_due(set);
-    list_for_each(link, &set->due) part_release(fetch_part_due_at(link));
+    list_each(struct fetch_part, part, &set->due, due_link)
+        part_release(part);
 }
 
 void fetch_set_end_request(struct fetch_set *set)
 {
-    list_for_each(link, &set->due)
-    {
-        struct fetch_part *part = fetch_part_due_at(link);
+    list_each(struct fetch_part, part, &set->due, due_link) {
         if (part->partition != NULL && partition_deleted(part->partition))
             part_release(part);
         part->error = ERROR_NONE;

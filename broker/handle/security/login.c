@@ -64,13 +64,10 @@ void logins_check(struct broker *broker, struct slice user)
     }
     if (broker->logins.next == NULL)
         return;
-    list_for_each(link, &broker->logins)
-    {
-        struct login *login = container_of(link, struct login, link);
+    list_each(struct login, login, &broker->logins, link)
         if (!can_log_in[login->watched_mechanism] && slice_equals_text(user, login->watched_user) &&
             !atomic_exchange(&login->is_revoked, true))
             login->revoked(login->context);
-    }
 }
 
 bool login_enabled(const struct config_set *config, const char *listener,

@@ -64,9 +64,7 @@ static void findings_sweep(struct rehearsal *rehearsal, int64_t now_ms)
 {
     bool have_changed = rehearsal->swept_changes != rehearsal->changes;
     rehearsal->swept_changes = rehearsal->changes;
-    list_for_each_safe(link, &rehearsal->by_age)
-    {
-        struct finding *finding = container_of(link, struct finding, by_age);
+    list_each_safe(struct finding, finding, &rehearsal->by_age, by_age) {
         struct requester user = {0};
         bool is_old = now_ms - finding->at_ms >= REHEARSAL_KEEP_MS;
         if (!is_old && !have_changed)
@@ -87,11 +85,10 @@ static void room_make(struct rehearsal *rehearsal, size_t bytes, int64_t now_ms)
 {
     if (!has_room(rehearsal, bytes))
         findings_sweep(rehearsal, now_ms);
-    list_for_each_safe(link, &rehearsal->by_age)
-    {
+    list_each_safe(struct finding, other, &rehearsal->by_age, by_age) {
         if (has_room(rehearsal, bytes))
             break;
-        finding_free(rehearsal, container_of(link, struct finding, by_age));
+        finding_free(rehearsal, other);
         rehearsal->short_until_ms = now_ms + ROSTER_KEEP_MS;
     }
 }
@@ -144,10 +141,8 @@ void rehearsal_stop(struct broker *broker)
     if (rehearsal == NULL)
         return;
     roster_set_rehearsal(broker->roster, NULL);
-    list_for_each_safe(link, &rehearsal->by_age)
-    {
-        finding_free(rehearsal, container_of(link, struct finding, by_age));
-    }
+    list_each_safe(struct finding, other, &rehearsal->by_age, by_age)
+        finding_free(rehearsal, other);
     catalog_unwatch(broker->catalog, &rehearsal->watcher);
     access_free(rehearsal->rules);
     memory_free(rehearsal);
@@ -280,9 +275,7 @@ bool rehearsal_describe(const struct broker *broker, struct arena *arena,
         return false;
     response->lacks_clients |=
         now_ms < rehearsal->short_until_ms && rehearsal_generation(broker) != 0;
-    list_for_each(link, &rehearsal->by_age)
-    {
-        const struct finding *finding = container_of(link, struct finding, by_age);
+    list_each(const struct finding, finding, &rehearsal->by_age, by_age) {
         uint32_t holds;
         struct text_stat_response_client *client =
             &response->clients[roster_place(broker->roster, finding->key.roster_id, &holds)];

@@ -282,9 +282,7 @@ static bool parts_open(struct share_fetch *fetch, struct share_session *session)
     broker_share_settings(fetch->exchange.request->broker, session->group_id, &settings);
     fetch->parts_end = &fetch->parts;
     fetch->live_count = HASH_COUNT(session->entries);
-    list_for_each(link, &session->order)
-    {
-        struct share_entry *entry = container_of(link, struct share_entry, link);
+    list_each(struct share_entry, entry, &session->order, link) {
         share_waiter_end(&entry->rest);
         fetch->live_count--;
         if (!entry->is_forgotten && part_add(fetch, entry) == NULL)

@@ -240,6 +240,6 @@ enum error state_calls_start(struct state_service *service, struct state_call *c
 
 void state_calls_stop(struct share_state *state)
 {
-    list_for_each(link, &state->calls)
-        batcher_cancel(&container_of(link, struct running_call, link)->batcher);
+    list_each(struct running_call, call, &state->calls, link)
+        batcher_cancel(&call->batcher);
 }

@@ -65,12 +65,9 @@ static void answered(struct call *call)
     int64_t index = heard ? response->applied_index : 0;
     catch_up->calling = false;
     call_done(call);
-    list_for_each(link, &catch_up->waiting)
-    {
-        struct waiting *waiting = waiting_of(link);
+    list_each(struct waiting, waiting, &catch_up->waiting, link)
         if (waiting->asked && waiting->index < 0)
             waiting->index = index;
-    }
     if (!catch_up->stopped)
         look_in(catch_up, 0);
 }
@@ -84,7 +81,8 @@ static bool ask(struct catch_up *catch_up)
     catch_up->asked_ms = now_ms(catch_up);
     if (controller_id < 0 || controller_id == broker->node_id)
         return false;
-    list_for_each(link, &catch_up->waiting) waiting_of(link)->asked = true;
+    list_each(struct waiting, other, &catch_up->waiting, link)
+        other->asked = true;
     node_heartbeat_request_init(&catch_up->question);
     catch_up->question.node_id = broker->node_id;
     catch_up->question.node_epoch = -1;
@@ -129,10 +127,9 @@ static void look(struct timer *timer)
 {
     struct catch_up *catch_up = container_of(timer, struct catch_up, timer);
     bool unasked = false;
-    list_for_each_safe(link, &catch_up->waiting)
-    {
-        struct waiting *waiting = waiting_of(link);
-        if (is_over(catch_up, waiting) && !has_produce_before(catch_up, link, waiting->request))
+    list_each_safe(struct waiting, waiting, &catch_up->waiting, link) {
+        if (is_over(catch_up, waiting) &&
+            !has_produce_before(catch_up, &waiting->link, waiting->request))
             release(waiting);
         else
             unasked = unasked || !waiting->asked;
@@ -154,9 +151,8 @@ static void look(struct timer *timer)
 static void applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct catch_up *catch_up = container_of(watcher, struct catch_up, watcher);
-    list_for_each(link, &catch_up->waiting)
-    {
-        int64_t awaited = waiting_of(link)->index;
+    list_each(struct waiting, other, &catch_up->waiting, link) {
+        int64_t awaited = other->index;
         if (awaited >= 0 && awaited <= index) {
             look_in(catch_up, 0);
             return;
@@ -167,10 +163,9 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
 static void cancelled(struct request *request)
 {
     struct catch_up *catch_up = request->broker->catch_up;
-    list_for_each_safe(link, &catch_up->waiting)
-    {
-        if (waiting_of(link)->request == request) {
-            release(waiting_of(link));
+    list_each_safe(struct waiting, other, &catch_up->waiting, link) {
+        if (other->request == request) {
+            release(other);
             return;
         }
     }
@@ -236,7 +231,8 @@ void catch_up_stop(struct catch_up *catch_up)
     catch_up->stopped = true;
     catalog_unwatch(catch_up->broker->catalog, &catch_up->watcher);
     executor_timer_stop(catch_up->broker->executor, &catch_up->timer);
-    list_for_each_safe(link, &catch_up->waiting) release(waiting_of(link));
+    list_each_safe(struct waiting, other, &catch_up->waiting, link)
+        release(other);
     if (catch_up->calling)
         call_cancel(&catch_up->call);
 }

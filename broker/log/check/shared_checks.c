@@ -70,13 +70,10 @@ struct running_check *shared_checks_find(const struct segment *segment,
 {
     if (segment->shared_checks == NULL)
         return NULL;
-    list_for_each(link, &segment->shared_checks->running)
-    {
-        struct running_check *check = container_of(link, struct running_check, link);
+    list_each(struct running_check, check, &segment->shared_checks->running, link)
         if (check->stamp == wanted->stamp && check->position <= wanted->position &&
             wanted->position < check->limit && (check->is_urgent || !wanted->is_urgent))
             return check;
-    }
     return NULL;
 }
 

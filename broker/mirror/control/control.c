@@ -50,9 +50,7 @@ static void tick(struct timer *timer)
             (void)mirror_job_provide(control, definition.name);
     }
     mirror_orders_advance(control);
-    list_for_each_safe(link, &control->jobs)
-    {
-        struct mirror_job *job = container_of(link, struct mirror_job, link);
+    list_each_safe(struct mirror_job, job, &control->jobs, link) {
         is_busy = is_busy || mirror_order_due(job) != NULL;
         mirror_job_advance(job);
     }

@@ -251,12 +251,9 @@ static void routine_run(struct procedure *self)
 
 struct mirror_job *mirror_job_find(struct mirror_control *control, const char *name)
 {
-    list_for_each(link, &control->jobs)
-    {
-        struct mirror_job *job = container_of(link, struct mirror_job, link);
+    list_each(struct mirror_job, job, &control->jobs, link)
         if (strcmp(job->definition.name, name) == 0)
             return job;
-    }
     return NULL;
 }
 

@@ -44,11 +44,6 @@ bool mirror_verb_is_order(struct slice verb)
 
 /* ---- the list ---- */
 
-static struct mirror_order *order_of(struct list *link)
-{
-    return container_of(link, struct mirror_order, link);
-}
-
 static void order_free(struct mirror_order *order)
 {
     list_remove(&order->link);
@@ -113,13 +108,10 @@ static bool overrules(const struct mirror_order *newer, const struct mirror_orde
 
 static void overrule(struct mirror_control *control, const struct mirror_order *newer)
 {
-    list_for_each(link, &control->orders)
-    {
-        struct mirror_order *older = order_of(link);
+    list_each(struct mirror_order, older, &control->orders, link)
         if (!older->is_ended && strcmp(older->name, newer->name) == 0 && overrules(newer, older))
             order_abandon(older, ERROR_POLICY_VIOLATION,
                           "a later order for this mirror has cancelled this one");
-    }
 }
 
 struct mirror_order *mirror_order_get(struct mirror_control *control,
@@ -127,9 +119,7 @@ struct mirror_order *mirror_order_get(struct mirror_control *control,
 {
     struct mirror_order *spare = NULL;
     uint32_t count = 0;
-    list_for_each(link, &control->orders)
-    {
-        struct mirror_order *known = order_of(link);
+    list_each(struct mirror_order, known, &control->orders, link) {
         if (known->body.order_id == body->order_id && known->error != ERROR_NOT_CONTROLLER &&
             slice_equals(known->body.verb, body->verb) &&
             slice_equals(known->body.name, body->name))
@@ -163,11 +153,9 @@ struct mirror_order *mirror_order_due(const struct mirror_job *job)
     struct mirror_order *newest = NULL;
     if (job->order != NULL && job->order->is_storing && !job->order->is_ended)
         return job->order;
-    list_for_each(link, &job->control->orders)
-    {
-        if (!order_of(link)->is_ended && strcmp(order_of(link)->name, job->definition.name) == 0)
-            newest = order_of(link);
-    }
+    list_each(struct mirror_order, order, &job->control->orders, link)
+        if (!order->is_ended && strcmp(order->name, job->definition.name) == 0)
+            newest = order;
     return newest;
 }
 
@@ -185,9 +173,7 @@ bool mirror_order_has_client(const struct mirror_job *job)
 void mirror_orders_advance(struct mirror_control *control)
 {
     bool leads = mirror_control_leads(control);
-    list_for_each_safe(link, &control->orders)
-    {
-        struct mirror_order *order = order_of(link);
+    list_each_safe(struct mirror_order, order, &control->orders, link) {
         bool is_left = !order->is_storing && unasked_ms(control, order) > CLIENT_GONE_MS;
         if (!order->is_ended && (!leads || is_left || !mirror_job_provide(control, order->name)))
             order_abandon(order, ERROR_NOT_CONTROLLER, "the controller has dropped the order");

@@ -263,18 +263,13 @@ static void round_run(struct procedure *self)
     struct client_gather *gather = &rounds->gather;
     (void)mirror_nodes_gather(control->broker, gather);
     gather->answered = node_answered;
-    list_for_each(link, &gather->requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
+    list_each(struct client_request, request, &gather->requests, link)
         if (mirror_control_leads(control) &&
             mirror_summaries_write(control, &request->arena, request->body))
             client_gather_send(request, ANSWER_MS);
-    }
     (void)client_gather_await(self, gather);
     rounds->applied_index = catalog_applied_index(control->broker->catalog);
-    list_for_each(link, &gather->requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &gather->requests, link) {
         const struct mirror_progress_response *response = request->response;
         if (response != NULL && request->error == ERROR_NONE &&
             response->applied_index < rounds->applied_index)

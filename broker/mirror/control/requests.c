@@ -73,9 +73,7 @@ static void refuse_for_level(const struct mirror_control *control, struct reques
 static bool is_fresh(const struct waiter *waiter)
 {
     const struct mirror_control *control = waiter->control;
-    list_for_each(link, &control->jobs)
-    {
-        const struct mirror_job *job = container_of(link, struct mirror_job, link);
+    list_each(const struct mirror_job, job, &control->jobs, link) {
         bool is_asked = waiter->name[0] == '\0' || strcmp(waiter->name, job->definition.name) == 0;
         if (is_asked && (control->rounds.ended < waiter->round ||
                          (!job->has_looked && !job->definition.is_paused)))
@@ -156,9 +154,7 @@ static void waiter_cancel(struct request *request)
 
 void mirror_requests_advance(struct mirror_control *control)
 {
-    list_for_each_safe(link, &control->waiters)
-    {
-        struct waiter *waiter = container_of(link, struct waiter, link);
+    list_each_safe(struct waiter, waiter, &control->waiters, link) {
         if (!waiter->is_passed_on)
             waiter_advance(waiter);
         else if (control->mirrors->is_stopped)

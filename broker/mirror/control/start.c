@@ -45,10 +45,8 @@ static bool settings_take(struct mirror_job *job)
 static bool definition_store_await(struct mirror_job *job, bool stays_switched)
 {
     uint32_t count = 0;
-    list_for_each(link, &job->control->jobs)
-    {
-        count += container_of(link, struct mirror_job, link)->note != NULL;
-    }
+    list_each(struct mirror_job, mirror_job, &job->control->jobs, link)
+        count += mirror_job->note != NULL;
     if (job->note == NULL && count >= MIRRORS_MAX)
         return mirror_order_refuse(job, ERROR_POLICY_VIOLATION, "a cluster has at most %d mirrors",
                                    MIRRORS_MAX);
@@ -213,9 +211,7 @@ static bool probes_send_await(struct mirror_job *job, struct client_gather *prob
 {
     if (!mirror_nodes_gather(job->broker, probes))
         return mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
-    list_for_each(link, &probes->requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
+    list_each(struct client_request, request, &probes->requests, link) {
         struct mirror_progress_request *body = request->body;
         body->client = slice_of(job->definition.client);
         body->cluster_id = slice_of(job->source->cluster_id);
@@ -235,9 +231,7 @@ static bool nodes_connect_await(struct mirror_job *job)
         struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
         int32_t connecting = -1;
         text_done(lines.text);
-        list_for_each(link, &probes.requests)
-        {
-            const struct client_request *request = container_of(link, struct client_request, link);
+        list_each(const struct client_request, request, &probes.requests, link) {
             const struct mirror_progress_response *response = request->response;
             if (request->error != ERROR_NONE)
                 continue;

@@ -59,9 +59,7 @@ static void outdated_dismiss(struct puller *puller)
     uint64_t view = fetch_view(source, puller->node_id);
     bool have_topics_changed = puller->topics_version != catalog_topics_version(source->catalog);
     puller->topics_version = catalog_topics_version(source->catalog);
-    list_for_each_safe(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each_safe(struct copying, copying, &puller->copyings, puller_link) {
         if (copying->replica.view != view)
             route_fail(copying, ERROR_NETWORK);
         else if (have_topics_changed &&
@@ -119,11 +117,9 @@ static void offsets_take(struct puller *puller)
                 offset_take(copying, found->offset);
         }
     }
-    list_for_each_safe(link, &puller->copyings)
-    {
-        if (copying_of_link(link)->is_out_of_range || copying_of_link(link)->is_asked)
-            route_fail(copying_of_link(link), ERROR_MALFORMED);
-    }
+    list_each_safe(struct copying, other, &puller->copyings, puller_link)
+        if (other->is_out_of_range || other->is_asked)
+            route_fail(other, ERROR_MALFORMED);
     puller_finish(puller, ERROR_NONE, 0, response->throttle_time_ms);
 }
 
@@ -288,9 +284,7 @@ static void session_take(struct puller *puller, const struct fetch_response *res
     puller->session_epoch = response->session_id == 0 ? 0 : puller->session_epoch % INT32_MAX + 1;
     if (response->responses_count == 0 && response->throttle_time_ms > 0)
         return;
-    list_for_each(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each(struct copying, copying, &puller->copyings, puller_link) {
         if (!copying->is_answered || !copying_is_verified(copying))
             continue;
         copying->heard_ms = now_ms;
@@ -305,12 +299,9 @@ static void session_take(struct puller *puller, const struct fetch_response *res
 static void hints_expire(struct puller *puller)
 {
     int64_t now_ms = copier_now_ms(puller->copier);
-    list_for_each_safe(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each_safe(struct copying, copying, &puller->copyings, puller_link)
         if (copying_reads_follower(copying) && now_ms >= copying->replica.until_ms)
             route_move(copying, copying->route.node_id);
-    }
 }
 
 static void parts_deliver(struct work *work)

@@ -62,9 +62,7 @@ static bool feed_read(struct mirror_copier *copier, struct mirror_feed *feed)
 static struct mirror_feed *feed_take(struct mirror_copier *copier,
                                      const char name[MIRROR_NAME_BYTES])
 {
-    list_for_each(link, &copier->feeds)
-    {
-        struct mirror_feed *feed = container_of(link, struct mirror_feed, link);
+    list_each(struct mirror_feed, feed, &copier->feeds, link) {
         if (strcmp(feed->name, name) == 0) {
             feed->users++;
             return feed;
@@ -98,9 +96,7 @@ static void change(struct copying *copying)
 
 static void feeds_follow(struct mirror_copier *copier)
 {
-    list_for_each(link, &copier->feeds)
-    {
-        struct mirror_feed *feed = container_of(link, struct mirror_feed, link);
+    list_each(struct mirror_feed, feed, &copier->feeds, link) {
         if (!feed_read(copier, feed))
             continue;
         for (struct copying *copying = copier->copyings; copying != NULL;

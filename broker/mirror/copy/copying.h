@@ -238,11 +238,6 @@ static inline int64_t copier_now_ms(const struct mirror_copier *copier)
     return executor_monotonic_ms(copier->broker->executor);
 }
 
-static inline struct copying *copying_of_link(struct list *link)
-{
-    return container_of(link, struct copying, puller_link);
-}
-
 static inline bool copying_is_verified(const struct copying *copying)
 {
     return copying->comparison.state == COMPARISON_AGREED;

@@ -68,11 +68,10 @@ void puller_finish(struct puller *puller, enum error error, int64_t bytes, int32
     rate_charge(puller, bytes);
     puller->state = PULLER_RESTS;
     puller->is_session_stale = puller->is_session_stale || error != ERROR_NONE;
-    list_for_each_safe(link, &puller->copyings)
-    {
-        copying_of_link(link)->is_asked = false;
+    list_each_safe(struct copying, copying, &puller->copyings, puller_link) {
+        copying->is_asked = false;
         if (error != ERROR_NONE)
-            route_fail(copying_of_link(link), error);
+            route_fail(copying, error);
     }
     call_done(&puller->call);
     arena_done(&puller->arena);
@@ -95,14 +94,13 @@ static enum pull_kind kind_choose(const struct puller *puller, int64_t now_ms)
 {
     enum pull_kind kind = PULL_SESSION;
     bool may_feed = puller->kind == PULL_SESSION && now_ms - puller->starved_ms >= STARVED_MS;
-    list_for_each(link, &puller->copyings)
-    {
-        if (is_part_of(copying_of_link(link), PULL_OFFSETS, now_ms))
+    list_each(struct copying, copying, &puller->copyings, puller_link) {
+        if (is_part_of(copying, PULL_OFFSETS, now_ms))
             return PULL_OFFSETS;
-        if (may_feed && is_part_of(copying_of_link(link), PULL_STARVED, now_ms))
+        if (may_feed && is_part_of(copying, PULL_STARVED, now_ms))
             kind = PULL_STARVED;
         else if (kind == PULL_SESSION && puller->kind != PULL_OUTCOME &&
-                 is_part_of(copying_of_link(link), PULL_OUTCOME, now_ms))
+                 is_part_of(copying, PULL_OUTCOME, now_ms))
             kind = PULL_OUTCOME;
     }
     return kind;
@@ -151,9 +149,7 @@ static bool fetch_make(struct puller *puller, uint32_t count)
     body->topics = arena_allocate_array(&puller->arena, count + 1, sizeof *body->topics);
     if (partition == NULL || body->topics == NULL)
         return false;
-    list_for_each(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each(struct copying, copying, &puller->copyings, puller_link) {
         if (!is_named(puller, copying))
             continue;
         if (topic == NULL || !uuid_equals(&topic->topic_id, &copying->source_id)) {
@@ -185,9 +181,7 @@ static bool offsets_make(struct puller *puller, uint32_t count)
     body->topics = arena_allocate_array(&puller->arena, count, sizeof *body->topics);
     if (partition == NULL || body->topics == NULL)
         return false;
-    list_for_each(link, &puller->copyings)
-    {
-        const struct copying *copying = copying_of_link(link);
+    list_each(const struct copying, copying, &puller->copyings, puller_link) {
         if (!copying->is_asked)
             continue;
         struct list_offsets_request_list_offsets_topic *topic = &body->topics[body->topics_count++];
@@ -212,9 +206,7 @@ static void request_send(struct puller *puller)
     if (puller->is_session_stale) /* The broker replaces the session. */
         puller->session_epoch = 0;
     puller->is_session_stale = false;
-    list_for_each(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each(struct copying, copying, &puller->copyings, puller_link) {
         copying->is_asked = is_part_of(copying, puller->kind, puller->sent_ms);
         count += is_named(puller, copying);
     }
@@ -242,9 +234,7 @@ static void silence_check(struct puller *puller)
 {
     struct broker *source = puller->source->broker;
     bool is_silent = copier_now_ms(puller->copier) - puller->sent_ms >= SILENT_MS;
-    list_for_each_safe(link, &puller->copyings)
-    {
-        struct copying *copying = copying_of_link(link);
+    list_each_safe(struct copying, copying, &puller->copyings, puller_link) {
         struct client_target target = client_to_leader(copying->source_id, copying->name.index);
         struct client_route route;
         client_target_doubt(source, &target, ERROR_REQUEST_TIMED_OUT);
@@ -298,9 +288,8 @@ static void puller_due(struct timer *timer)
 static enum error puller_find(const struct copying *copying, struct puller **ret_puller)
 {
     struct mirror_copier *copier = copying->copier;
-    list_for_each(link, &copier->pullers)
-    {
-        struct puller *puller = *ret_puller = container_of(link, struct puller, link);
+    list_each(struct puller, other, &copier->pullers, link) {
+        struct puller *puller = *ret_puller = other;
         if (puller->feed == copying->feed && puller->source == copying->source &&
             puller->node_id == copying->replica.node_id)
             return ERROR_NONE;
@@ -368,9 +357,7 @@ void puller_leave(struct copying *copying)
 
 void pullers_stop(struct mirror_copier *copier)
 {
-    list_for_each(link, &copier->pullers)
-    {
-        struct puller *puller = container_of(link, struct puller, link);
+    list_each(struct puller, puller, &copier->pullers, link) {
         if (puller->state == PULLER_CALLS)
             call_cancel(&puller->call);
         puller_schedule(puller);

@@ -143,9 +143,7 @@ void pass_gaps_fill_await(struct pass_run *run)
     if (!pass_coordinators_ask_await(run, &count) ||
         (work->groups = pass_array(run, &run->arena, count, sizeof *work->groups)) == NULL)
         return;
-    list_for_each(link, &run->gather.requests)
-    {
-        const struct client_request *request = pass_request_of(link);
+    list_each(const struct client_request, request, &run->gather.requests, link) {
         const struct mirror_offsets_response *response = request->response;
         if (request->error != ERROR_NONE)
             continue;

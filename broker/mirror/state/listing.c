@@ -41,9 +41,8 @@ static struct pass_group *group_among(struct pass_group *groups, uint32_t count,
 
 static bool is_asked(struct pass_run *run, int32_t node_id)
 {
-    list_for_each(link, &run->gather.requests)
-    {
-        const struct client_target *target = &pass_request_of(link)->target;
+    list_each(struct client_request, request, &run->gather.requests, link) {
+        const struct client_target *target = &request->target;
         if (target->kind == CLIENT_TO_NODE && target->node_id == node_id)
             return true;
     }
@@ -105,18 +104,14 @@ bool pass_coordinators_ask_await(struct pass_run *run, size_t *ret_count)
         if (!pass_answers_await(run))
             return false;
         bool has_failed = false;
-        list_for_each(link, &run->gather.requests)
-        {
-            has_failed |= pass_request_of(link)->error != ERROR_NONE;
-        }
+        list_each(struct client_request, client_request, &run->gather.requests, link)
+            has_failed |= client_request->error != ERROR_NONE;
         retry = has_failed ? pass_retry_await(run) : PASS_GO_ON;
     } while (retry == PASS_RETRY);
     if (retry == PASS_STOP)
         return false;
     *ret_count = 0;
-    list_for_each(link, &run->gather.requests)
-    {
-        const struct client_request *request = pass_request_of(link);
+    list_each(const struct client_request, request, &run->gather.requests, link) {
         if (request->error == ERROR_NONE)
             *ret_count += ((const struct mirror_offsets_response *)request->response)->groups_count;
         else
@@ -138,11 +133,9 @@ static bool holders_list_await(struct pass_run *run)
         return false;
     memcpy(groups, work->groups, listed_count * sizeof *groups);
     work->groups = work->batch_end = groups;
-    list_for_each(link, &run->gather.requests)
-    {
-        if (pass_request_of(link)->error == ERROR_NONE)
-            holders_add(run, pass_request_of(link)->response, listed_count);
-    }
+    list_each(struct client_request, request, &run->gather.requests, link)
+        if (request->error == ERROR_NONE)
+            holders_add(run, request->response, listed_count);
     qsort(groups, work->group_count, sizeof *groups, by_coordinator);
     return !pass_is_over(run);
 }
@@ -280,9 +273,7 @@ static bool listing_take(struct pass_run *run)
 {
     struct group_work *work = run->work;
     size_t count = 0;
-    list_for_each(link, &run->gather.requests)
-    {
-        const struct client_request *request = pass_request_of(link);
+    list_each(const struct client_request, request, &run->gather.requests, link) {
         if (request->error != ERROR_NONE)
             pass_fail(run, request->error, "broker %d of the source does not list its groups: %s",
                       request->target.node_id, error_text(request->error));
@@ -292,12 +283,9 @@ static bool listing_take(struct pass_run *run)
     work->groups = pass_array(run, &run->arena, count, sizeof *work->groups);
     if (work->groups == NULL)
         return false;
-    list_for_each(link, &run->gather.requests)
-    {
-        const struct client_request *request = pass_request_of(link);
+    list_each(const struct client_request, request, &run->gather.requests, link)
         if (request->error == ERROR_NONE && request->api->key == API_LIST_GROUPS)
             listed_add(run, request);
-    }
     qsort(work->groups, work->group_count, sizeof *work->groups, by_id);
     return !pass_is_over(run);
 }

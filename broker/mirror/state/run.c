@@ -128,10 +128,9 @@ static enum error next_change_await(struct procedure *self, void *context, size_
 
 bool pass_changes_await(struct pass_run *run)
 {
-    size_t count = 0;
     if (run->notes_under_way > 0)
         (void)operation_await(&run->pass->procedure, NULL, NULL);
-    list_for_each(link, &run->changes) count++;
+    size_t count = list_length(&run->changes);
     return pass_check(
         run, each_await(&run->pass->procedure, count, PROPOSALS_AT_ONCE, next_change_await, run));
 }

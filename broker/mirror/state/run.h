@@ -63,11 +63,6 @@ struct client_request *pass_request(struct pass_run *run, struct broker *broker,
 void pass_send(struct pass_run *run, struct client_request *request);
 bool pass_answers_await(struct pass_run *run);
 
-static inline struct client_request *pass_request_of(struct list *link)
-{
-    return container_of(link, struct client_request, link);
-}
-
 /* Fills in the answers, as far as they come in time. */
 bool pass_stats_await(struct pass_run *run, struct client_stats *stats);
 /* Refreshes the source's catalog. A failure ends the pass. */

@@ -158,10 +158,9 @@ static bool source_ask_await(struct pass_run *run)
                                        .permission_type = ACL_ANY,
                                        .asks_ranges = true};
     ((struct describe_user_scram_credentials_request *)work->users->body)->users = NULL;
-    list_for_each(link, &run->gather.requests)
-    {
-        pass_request_of(link)->error_of = answer_error;
-        pass_send(run, pass_request_of(link));
+    list_each(struct client_request, request, &run->gather.requests, link) {
+        request->error_of = answer_error;
+        pass_send(run, request);
     }
     return pass_answers_await(run);
 }

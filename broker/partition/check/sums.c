@@ -58,9 +58,7 @@ static struct sums_session *session_enter(struct partition *partition, int32_t a
                                           const struct sums_question *question)
 {
     struct list *sessions = &partition->table->scrub.sessions;
-    list_for_each_safe(link, sessions)
-    {
-        struct sums_session *known = container_of(link, struct sums_session, link);
+    list_each_safe(struct sums_session, known, sessions, link) {
         if (known->asker != asker || ((known->id ^ question->session) & 1) != 0)
             continue;
         if (known->id == question->session && is_about(known, partition))
@@ -84,19 +82,16 @@ static struct sums_session *session_enter(struct partition *partition, int32_t a
 
 bool sums_hold_cleaning(const struct partition *partition)
 {
-    list_for_each(link, &partition->table->scrub.sessions)
-    {
-        const struct sums_session *session = container_of(link, struct sums_session, link);
+    list_each(const struct sums_session, session, &partition->table->scrub.sessions, link)
         if (session->holds_cleaning && is_about(session, partition))
             return true;
-    }
     return false;
 }
 
 void sums_stop(struct partition_table *table)
 {
-    list_for_each_safe(link, &table->scrub.sessions)
-        session_close(container_of(link, struct sums_session, link));
+    list_each_safe(struct sums_session, session, &table->scrub.sessions, link)
+        session_close(session);
 }
 
 /* NONE: the log is open, sound, and has only grown or expired during the session. */

@@ -182,9 +182,7 @@ struct erasure {
 /* A live file has old records only behind the end of its present turn. */
 static void oldest_find(struct journal_ring *ring, struct list *files, struct erasure *oldest)
 {
-    list_for_each(link, files)
-    {
-        struct journal_file *file = journal_file_at(link);
+    list_each(struct journal_file, file, files, link) {
         bool is_spare = files == &ring->spare;
         if (file != ring_active(ring) && journal_file_oldest_ms(file) <= oldest->written_ms &&
             file->used_bytes > (is_spare ? JOURNAL_BLOCK_BYTES : file->turn_bytes))
@@ -330,10 +328,8 @@ void care_done(struct partition_table *table)
 {
     struct journal *journal = &table->journal;
     executor_timer_stop(table->options.executor, &journal->care.timer);
-    list_for_each_safe(link, &journal->chore.files)
-    {
-        journal_file_free(journal_file_at(link));
-    }
+    list_each_safe(struct journal_file, file, &journal->chore.files, link)
+        journal_file_free(file);
     if (journal->ring.mark.file_count == 0)
         return;
     load_note(table);

@@ -24,9 +24,7 @@ static uint32_t files_check(const struct journal_ring *ring, const struct list *
                             struct tally *tally)
 {
     uint32_t count = 0, pins = 0;
-    list_for_each(link, files)
-    {
-        const struct journal_file *file = journal_file_at(link);
+    list_each(const struct journal_file, file, files, link) {
         ASSERT(file->index < ring->mark.file_count && !tally->is_listed[file->index]);
         ASSERT(file->turn_bytes >= JOURNAL_BLOCK_BYTES && file->turn_bytes <= file->used_bytes);
         ASSERT(file->used_bytes <= ring->file_bytes);
@@ -46,10 +44,9 @@ static void order_check(const struct journal *journal)
     const struct list *lists[] = {&ring->retired, &ring->live};
     uint64_t sequence = 1;
     for (int i = 0; i < 2; i++) {
-        list_for_each(link, lists[i])
-        {
-            ASSERT(journal_file_at(link)->first_sequence >= sequence);
-            sequence = journal_file_at(link)->first_sequence;
+        list_each(struct journal_file, file, lists[i], link) {
+            ASSERT(file->first_sequence >= sequence);
+            sequence = file->first_sequence;
         }
     }
     ASSERT(sequence <= journal->record.sequence + 1);
@@ -62,9 +59,7 @@ static void reuse_check(const struct journal *journal)
 {
     const struct journal_file *erasing = journal->chore.erasing;
     bool erases_spare = false;
-    list_for_each(link, &journal->ring.spare)
-    {
-        const struct journal_file *file = journal_file_at(link);
+    list_each(const struct journal_file, file, &journal->ring.spare, link) {
         bool has_records = file->first_sequence > 0 && file->turn_bytes > JOURNAL_BLOCK_BYTES;
         ASSERT(!has_records || file->first_sequence < journal->record.live_from);
         erases_spare = erases_spare || file == erasing;

@@ -108,16 +108,11 @@ static enum error shrink_run(struct journal_chore *chore)
 {
     enum error error = mark_store(chore);
     /* A full disk has no room for the new meta.properties until a file has given up its blocks. */
-    list_for_each(link, &chore->files)
-    {
-        struct journal_file *file = journal_file_at(link);
+    list_each(struct journal_file, file, &chore->files, link)
         if ((error == ERROR_DISK_FULL || error == ERROR_DISK_QUOTA) &&
             journal_file_empty(file->file, chore->mark.id, file->index) == ERROR_NONE)
             error = mark_store(chore);
-    }
-    list_for_each_safe(link, &chore->files)
-    {
-        struct journal_file *file = journal_file_at(link);
+    list_each_safe(struct journal_file, file, &chore->files, link) {
         if (error == ERROR_NONE)
             error = journal_file_remove(table_of(chore)->journal.ring.storage, file->index);
         if (error == ERROR_NONE)
@@ -256,12 +251,11 @@ void chore_erase(struct partition_table *table, struct journal_file *file, uint3
 void chore_shrink(struct partition_table *table, uint32_t count)
 {
     struct journal *journal = &table->journal;
-    list_for_each_safe(link, &journal->ring.spare)
-    {
-        if (journal_file_at(link)->index < count)
+    list_each_safe(struct journal_file, file, &journal->ring.spare, link) {
+        if (file->index < count)
             continue;
-        list_remove(link);
-        list_push(&journal->chore.files, link);
+        list_remove(&file->link);
+        list_push(&journal->chore.files, &file->link);
         journal->ring.mark.file_count--;
     }
     ASSERT(journal->ring.mark.file_count == count);

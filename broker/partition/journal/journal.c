@@ -60,10 +60,8 @@ static void record_run(struct work *work)
     struct journal *journal = container_of(work, struct journal, work);
     for (uint32_t i = 0; i < journal->written->part_count; i++)
         journal_record_join(&journal->record, &journal->written->parts[i].copy);
-    list_for_each(link, &journal->members)
-    {
-        journal_record_add(&journal->record, &member_at(link)->journal.entry);
-    }
+    list_each(struct partition, other, &journal->members, journal.link)
+        journal_record_add(&journal->record, &other->journal.entry);
     journal->error = ERROR_NONE;
     if (journal->record.sequence == journal->head.sequence + 1)
         journal->error = journal_head_store(journal->ring.storage, journal->record.id,
@@ -95,11 +93,9 @@ static void members_done(struct list *members, enum error error)
 {
     struct partition_prefetch group;
     partition_prefetch_begin(&group, PREFETCH_TO_READ);
-    list_for_each(link, members)
-    {
-        if (!partition_prefetch_add(&group, member_at(link)))
+    list_each(struct partition, other, members, journal.link)
+        if (!partition_prefetch_add(&group, other))
             break;
-    }
     partition_prefetch_finish(&group);
     for (struct list *link; (link = list_take(members)) != NULL;)
         member_done(member_at(link), error);
@@ -207,10 +203,8 @@ static void member_add(struct list *members, struct partition *partition)
 static void part_run(struct work *work)
 {
     struct draft_part *part = container_of(work, struct draft_part, work);
-    list_for_each(link, &part->members)
-    {
-        journal_part_add(&part->copy, &member_at(link)->journal.entry);
-    }
+    list_each(struct partition, other, &part->members, journal.link)
+        journal_part_add(&part->copy, &other->journal.entry);
 }
 
 static void part_done(struct work *work)
@@ -234,9 +228,8 @@ static bool part_is_worthwhile(struct journal *journal)
     if (journal->next->part_count == DRAFT_PARTS_MAX || is_paused(journal) ||
         ring_active(&journal->ring) == NULL)
         return false;
-    list_for_each(link, &journal->wanted)
-    {
-        bytes += member_at(link)->journal.appended_bytes - member_at(link)->journal.durable_bytes;
+    list_each(struct partition, other, &journal->wanted, journal.link) {
+        bytes += other->journal.appended_bytes - other->journal.durable_bytes;
         if (++count == PART_ENTRIES_MIN + journal->next->part_count ||
             bytes >= draft_room(journal) / PARTS_PER_RECORD)
             return true;

@@ -58,10 +58,9 @@ void ring_done(struct partition_table *table)
     struct journal_kept *kept = log_directory_kept_journal(table->options.directory);
     struct list *lists[] = {&ring->live, &ring->retired, &ring->spare};
     for (int i = 0; i < 3; i++) {
-        list_for_each_safe(link, lists[i])
-        {
-            kept->used_bytes[journal_file_at(link)->index] = journal_file_at(link)->used_bytes;
-            journal_file_free(journal_file_at(link));
+        list_each_safe(struct journal_file, file, lists[i], link) {
+            kept->used_bytes[file->index] = file->used_bytes;
+            journal_file_free(file);
         }
     }
 }
@@ -94,11 +93,9 @@ uint32_t ring_files_needed(const struct journal_ring *ring)
     const struct list *lists[] = {&ring->live, &ring->retired};
     uint32_t count = has_no_block(ring) ? ring->mark.file_count : ring->files_limit;
     for (int i = 0; i < 2; i++) {
-        list_for_each(link, lists[i])
-        {
-            if (journal_file_at(link)->index >= count)
-                count = journal_file_at(link)->index + 1;
-        }
+        list_each(struct journal_file, file, lists[i], link)
+            if (file->index >= count)
+                count = file->index + 1;
     }
     return count;
 }
@@ -152,9 +149,7 @@ static size_t room_left(const struct journal_ring *ring)
 static struct journal_file *spare_choose(struct journal *journal, bool prefers_used)
 {
     struct journal_file *lowest = NULL;
-    list_for_each(link, &journal->ring.spare)
-    {
-        struct journal_file *file = journal_file_at(link);
+    list_each(struct journal_file, file, &journal->ring.spare, link) {
         if (file == journal->chore.erasing ||
             (file->index >= journal->ring.files_limit && !has_no_block(&journal->ring)))
             continue;

@@ -222,8 +222,8 @@ static enum error round_await(struct procedure *self, struct pipe_worker *worker
 
 static void batches_wake(struct pipe_worker *worker)
 {
-    list_for_each(link, &worker->partitions)
-        pipe_batches_wake(container_of(link, struct pipe_partition, link));
+    list_each(struct pipe_partition, partition, &worker->partitions, link)
+        pipe_batches_wake(partition);
 }
 
 static void follower_run(struct procedure *self)

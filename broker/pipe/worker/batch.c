@@ -36,7 +36,8 @@ static bool is_oldest(const struct pipe_batch *batch)
 void pipe_batches_wake(struct pipe_partition *partition)
 {
     procedure_signal(&partition->feeder);
-    list_for_each(link, &partition->batches) procedure_signal(&batch_of(link)->procedure);
+    list_each(struct pipe_batch, batch, &partition->batches, link)
+        procedure_signal(&batch->procedure);
 }
 
 void pipe_batch_advance(struct pipe_batch *batch, enum batch_stage stage)

@@ -41,12 +41,9 @@ static bool reader_choose(struct pipe_worker *worker, struct pipe_reader *ret_re
         return worker->first_assigned == 0;
     if (!worker->failure.has_offset)
         return worker->first_assigned >= 0;
-    list_for_each(link, &worker->partitions)
-    {
-        const struct pipe_partition *partition = container_of(link, struct pipe_partition, link);
+    list_each(const struct pipe_partition, partition, &worker->partitions, link)
         if (partition->index == ret_reader->partition)
             return partition->is_assigned;
-    }
     return false;
 }
 

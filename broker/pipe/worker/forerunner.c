@@ -213,11 +213,9 @@ static enum error all_check_await(struct procedure *self, struct search *search)
     if (error == ERROR_NONE && list->leaderless > 0)
         error = ERROR_COORDINATOR_NOT_AVAILABLE;
     if (error == ERROR_NONE) {
-        list_for_each(link, &list->gather.requests)
-        {
+        list_each(struct client_request, request, &list->gather.requests, link)
             if (error == ERROR_NONE)
-                error = container_of(link, struct client_request, link)->error;
-        }
+                error = request->error;
     }
     if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
         error = ERROR_NONE;

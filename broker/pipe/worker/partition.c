@@ -132,9 +132,8 @@ static void partition_ended(struct procedure *self)
 static struct pipe_partition *partition_get(struct pipe_worker *worker, int32_t index)
 {
     struct pipe_partition *partition;
-    list_for_each(link, &worker->partitions)
-    {
-        partition = container_of(link, struct pipe_partition, link);
+    list_each(struct pipe_partition, other, &worker->partitions, link) {
+        partition = other;
         if (partition->index == index)
             return partition;
     }
@@ -179,12 +178,9 @@ void pipe_partition_stop(struct pipe_partition *partition)
     const struct pipe_options *options = partition->worker->options;
     bool has_effects = options->each || (options->is_sink && options->dry_run == 0);
     procedure_cancel(&partition->feeder);
-    list_for_each(link, &partition->batches)
-    {
-        struct pipe_batch *batch = container_of(link, struct pipe_batch, link);
+    list_each(struct pipe_batch, batch, &partition->batches, link)
         if (batch->stage != BATCH_RUN && !batch->is_committing && !has_effects)
             procedure_cancel(&batch->procedure);
-    }
 }
 
 void pipe_partition_free(struct pipe_partition *partition)

@@ -29,11 +29,6 @@ enum {
     JOIN_PATIENCE_MS = 30000
 };
 
-static struct pipe_partition *partition_of(struct list *link)
-{
-    return container_of(link, struct pipe_partition, link);
-}
-
 void pipe_worker_stop(struct pipe_worker *worker)
 {
     if (worker->is_stopping)
@@ -43,7 +38,8 @@ void pipe_worker_stop(struct pipe_worker *worker)
         return;
     if (list_empty(&worker->partitions))
         procedure_cancel(&worker->procedure);
-    list_for_each(link, &worker->partitions) pipe_partition_stop(partition_of(link));
+    list_each(struct pipe_partition, partition, &worker->partitions, link)
+        pipe_partition_stop(partition);
     procedure_cancel(&worker->follower);
     procedure_set_deadline(&worker->procedure, GRACE_MS);
     procedure_signal(&worker->procedure);
@@ -140,13 +136,12 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
         if (worker->first_assigned < 0 || indexes[i] < worker->first_assigned)
             worker->first_assigned = indexes[i];
     }
-    list_for_each(link, &worker->partitions)
-    {
+    list_each(struct pipe_partition, partition, &worker->partitions, link) {
         uint32_t at = 0;
-        while (at < count && indexes[at] != partition_of(link)->index)
+        while (at < count && indexes[at] != partition->index)
             at++;
         if (at == count || !continues)
-            pipe_partition_revoke(partition_of(link));
+            pipe_partition_revoke(partition);
     }
     pipe_topics_check(worker);
     for (uint32_t i = 0; i < count && !worker->is_stopping; i++) {
@@ -182,9 +177,7 @@ static bool partitions_survey(struct pipe_worker *worker)
     bool is_known = client_member_is_settled(&worker->member), is_behind = false;
     int64_t lag = 0;
     worker->counts.partitions = 0;
-    list_for_each(link, &worker->partitions)
-    {
-        const struct pipe_partition *partition = partition_of(link);
+    list_each(const struct pipe_partition, partition, &worker->partitions, link) {
         if (!partition->is_assigned)
             continue;
         is_known &= partition->is_ready;
@@ -361,7 +354,8 @@ static void worker_run(struct procedure *self)
                  (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s",
                  worker->options->reset_command);
     pipe_optional_judge(worker);
-    list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
+    list_each_safe(struct pipe_partition, partition, &worker->partitions, link)
+        pipe_partition_free(partition);
     pipe_tables_free(worker);
     text_done(&worker->outputs_list);
     text_done(&worker->tables_list);

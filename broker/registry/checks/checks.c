@@ -561,8 +561,10 @@ void schema_checks_stop(struct write_checks *seam)
     struct schema_checks *checks = checks_of(seam);
     checks->is_stopped = true;
     executor_timer_stop(checks->broker->executor, &checks->refresh_timer);
-    list_for_each(link, &checks->waiting) job_limit(container_of(link, struct write_job, link));
-    list_for_each(link, &checks->refreshing) job_limit(container_of(link, struct write_job, link));
+    list_each(struct write_job, write_job, &checks->waiting, link)
+        job_limit(write_job);
+    list_each(struct write_job, job, &checks->refreshing, link)
+        job_limit(job);
 }
 
 bool schema_checks_idle(const struct write_checks *seam)

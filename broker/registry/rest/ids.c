@@ -117,10 +117,7 @@ static void list_uses(struct rest_call *call, bool with_numbers)
     const struct registry_schema *schema = schema_of(call, &named);
     if (schema == NULL)
         return;
-    list_for_each(link, &schema->versions)
-    {
-        const struct registry_version *version =
-            container_of(link, struct registry_version, of_schema);
+    list_each(const struct registry_version, version, &schema->versions, of_schema) {
         if (!is_listed(call, version) ||
             !registry_allows(&call->user, RIGHT_READ, version->subject->name) ||
             (!with_numbers && !is_last_in_subject(call, version)) || !rest_element_begins(call))

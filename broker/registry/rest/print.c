@@ -68,9 +68,8 @@ static void references_print(struct text *text, const struct registry_schema *sc
 static const struct registry_version *version_for_id(const struct registry_schema *schema)
 {
     const struct registry_version *version = NULL;
-    list_for_each(link, &schema->versions)
-    {
-        version = container_of(link, struct registry_version, of_schema);
+    list_each(struct registry_version, other, &schema->versions, of_schema) {
+        version = other;
         if (!version->is_deleted)
             break;
     }

@@ -157,10 +157,8 @@ void all_reader_keep(struct all_reader *reader)
     ledger_begin(ledger);
     if (!reader->layout.is_kept) {
         ledger_put(ledger, layout, SLICE_EMPTY);
-        list_for_each(link, &reader->layout.borders)
-        {
-            ledger_add(ledger, layout, border_bytes(border_of(link)));
-        }
+        list_each(struct border, border, &reader->layout.borders, link)
+            ledger_add(ledger, layout, border_bytes(border));
     }
     if (!reader->are_excerpts_kept) {
         ledger_put(ledger, excerpts, SLICE_EMPTY);

@@ -33,13 +33,10 @@ struct inode *all_inode_choose(struct node_op *op)
 
 static bool has_reader(const struct node_op *op, const struct inode *inode)
 {
-    list_for_each(link, &op->op.tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &op->op.tree->open_files, link)
         if (file->inode == inode && file->ops == &all_file_ops &&
             all_file_of(file)->all_reader != NULL)
             return true;
-    }
     return false;
 }
 

@@ -29,9 +29,7 @@ static struct all_reader *reader_of(const struct node_op *op)
     struct all_reader *found = NULL;
     if (op->op.inode->open_files == 0)
         return NULL;
-    list_for_each(link, &op->op.tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &op->op.tree->open_files, link) {
         if (file->inode != op->op.inode || file->ops != &all_file_ops)
             continue;
         struct all_reader *reader = all_file_of(file)->all_reader;

@@ -104,9 +104,7 @@ static struct open_file *file_of_caller(struct tree *tree, const struct inode *i
 {
     struct open_file *any = NULL, *own = NULL, *parents = NULL;
     uint32_t count = 0;
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link) {
         if (inode_shared(file->inode) != inode_shared(inode) || !file->is_writable)
             continue;
         if (file->opener == thread && (own == NULL || is_preferred(file, own, inode)))

@@ -19,13 +19,10 @@ const struct border *layout_before(const struct all_layout *layout, uint64_t pos
 const struct border *layout_ahead(const struct all_layout *layout, const struct border *at,
                                   bool must_be_end)
 {
-    list_for_each(link, &layout->borders)
-    {
-        const struct border *border = border_of(link);
+    list_each(const struct border, border, &layout->borders, link)
         if (border != layout_start(layout) && (border->is_end || !must_be_end) &&
             !border_reaches(at, border))
             return border;
-    }
     return NULL;
 }
 
@@ -71,9 +68,7 @@ void layout_pass(struct all_layout *layout, uint64_t from, struct border *border
 {
     struct border *next = NULL;
     layout->is_kept = false;
-    list_for_each_safe(link, &layout->borders)
-    {
-        struct border *other = border_of(link);
+    list_each_safe(struct border, other, &layout->borders, link) {
         bool is_before = other->position <= from && border_reaches(border, other);
         if (is_before || other == layout_start(layout))
             continue;
@@ -136,9 +131,7 @@ void layout_thin(struct all_layout *layout, uint64_t near, const struct border *
     size_t most = LAYOUT_BYTES / border_bytes(layout_last(layout)).size, count = 0, unseen = 0;
     most = most < BORDERS_LEAST ? BORDERS_LEAST : most > BORDERS_MOST ? BORDERS_MOST : most;
     struct border *cheapest = NULL, *middle = NULL;
-    list_for_each(link, &layout->borders)
-    {
-        struct border *border = border_of(link);
+    list_each(struct border, border, &layout->borders, link) {
         count++;
         if (border == layout_start(layout) || border == layout_last(layout) ||
             (border->is_end &&

@@ -8,11 +8,10 @@
 const struct border *window_before(const struct all_window *window, uint64_t position)
 {
     const struct border *found = NULL;
-    list_for_each(link, &window->borders)
-    {
-        if (border_of(link)->position > position)
+    list_each(struct border, other, &window->borders, link) {
+        if (other->position > position)
             break;
-        found = border_of(link);
+        found = other;
     }
     return found;
 }
@@ -24,12 +23,11 @@ void window_shed(struct all_window *window, uint64_t position)
         memmove(window->bytes, window->bytes + window->size - kept, kept);
         window->size = kept;
     }
-    list_for_each_safe(link, &window->borders)
-    {
-        if (link->next == &window->borders || border_of(link)->position >= position)
+    list_each_safe(struct border, border, &window->borders, link) {
+        if (border->link.next == &window->borders || border->position >= position)
             break;
-        list_remove(link);
-        memory_free(border_of(link));
+        list_remove(&border->link);
+        memory_free(border);
     }
 }
 

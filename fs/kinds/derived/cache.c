@@ -132,9 +132,7 @@ static void file_shelve(struct derived_file *file)
 
 static void closes_finish(struct derived_cache *cache)
 {
-    list_for_each_safe(link, &cache->opened)
-    {
-        struct derived_file *file = file_of(link);
+    list_each_safe(struct derived_file, file, &cache->opened, link) {
         if (atomic_load(&file->holds) > 0)
             continue;
         if (time(NULL) - file->used_at > TOUCH_SECONDS && futimens(file->descriptor, NULL) == 0)
@@ -189,9 +187,7 @@ static void give_way(struct derived_cache *cache)
     unused_remove(&cache->notes, NOTE_UNUSED_SECONDS);
     if (room_make(cache, share < cache->limit ? share : cache->limit, 0))
         return;
-    list_for_each_safe(link, &cache->opened)
-    {
-        struct derived_file *file = file_of(link);
+    list_each_safe(struct derived_file, file, &cache->opened, link) {
         if (cache->used <= share)
             break;
         atomic_store(&file->is_lost, true);
@@ -331,9 +327,7 @@ static enum error file_hold(struct derived_file *file, int flags, struct derived
 
 struct derived_cache *derived_cache_ref(struct broker *broker, const struct mount_options *options)
 {
-    list_for_each(link, &caches)
-    {
-        struct derived_cache *cache = container_of(link, struct derived_cache, link);
+    list_each(struct derived_cache, cache, &caches, link) {
         if (cache->broker == broker) {
             cache->references++;
             return cache;

@@ -13,9 +13,7 @@ enum { RETRY_MS = 200 };
 static enum error gap_describe(struct tree *tree, const struct client_group_list *list,
                                struct text *reason)
 {
-    list_for_each(link, &list->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &list->gather.requests, link) {
         if (request->error == ERROR_NONE)
             continue;
         if (tree_can(tree)->is_cut_off(tree->broker)) {

@@ -15,11 +15,9 @@ struct made_group {
 
 static struct made_group *made_find(const struct tree *tree, struct slice id)
 {
-    list_for_each(link, &tree->kinds->made_groups)
-    {
-        if (slice_equals(container_of(link, struct made_group, link)->id, id))
-            return container_of(link, struct made_group, link);
-    }
+    list_each(struct made_group, group, &tree->kinds->made_groups, link)
+        if (slice_equals(group->id, id))
+            return group;
     return NULL;
 }
 
@@ -32,9 +30,7 @@ static void made_forget(struct made_group *made)
 bool made_group_add(struct node_op *op, struct slice id)
 {
     struct list *groups = &op->op.tree->kinds->made_groups;
-    uint32_t count = 0;
-    list_for_each(link, groups) count++;
-    if (count == MADE_GROUPS_MAX) {
+    if (list_length(groups) == MADE_GROUPS_MAX) {
         node_op_fail(op, ERROR_TOO_MANY_OPEN_FILES,
                      "a mount keeps at most %d groups that have neither offsets nor members: use "
                      "or remove some",
@@ -72,9 +68,7 @@ void made_group_answer(struct tree *tree, struct client_request *request)
 
 void made_groups_list(struct node_op *op, const struct client_group_list *listed)
 {
-    list_for_each_safe(link, &op->op.tree->kinds->made_groups)
-    {
-        struct made_group *made = container_of(link, struct made_group, link);
+    list_each_safe(struct made_group, made, &op->op.tree->kinds->made_groups, link) {
         if (client_group_list_has(listed, made->id))
             made_forget(made);
         else

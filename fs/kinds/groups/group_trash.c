@@ -58,11 +58,9 @@ static enum error response_error(struct client_request *request)
 static struct client_request *node_request(struct client_gather *gather, int32_t node_id,
                                            uint32_t partition_count)
 {
-    list_for_each(link, &gather->requests)
-    {
-        if (container_of(link, struct client_request, link)->target.node_id == node_id)
-            return container_of(link, struct client_request, link);
-    }
+    list_each(struct client_request, other, &gather->requests, link)
+        if (other->target.node_id == node_id)
+            return other;
     struct client_request *request = client_gather_add(gather, API_RESTORE_TOPIC, 0);
     if (request == NULL)
         return NULL;
@@ -110,16 +108,13 @@ static enum error round_await(struct node_op *op, struct client_gather *gather, 
         client_gather_init(gather, op->op.tree->broker, node_op_user(op));
         return error;
     }
-    list_for_each(link, &gather->requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
+    list_each(struct client_request, request, &gather->requests, link) {
         ((struct restore_topic_request *)request->body)->deleted_ms = deleted_ms;
         client_gather_send(request, group_read_wait_ms(op->op.tree));
     }
     (void)client_gather_await(&op->procedure, gather);
-    list_for_each(link, &gather->requests)
-    {
-        enum error own = container_of(link, struct client_request, link)->error;
+    list_each(struct client_request, other, &gather->requests, link) {
+        enum error own = other->error;
         if (error == ERROR_NONE && own != ERROR_UNSUPPORTED_VERSION)
             error = own;
     }
@@ -130,9 +125,7 @@ static enum error round_await(struct node_op *op, struct client_gather *gather, 
 static const deleted_group *entries_visit(struct client_gather *gather, void *context,
                                           bool (*visit)(void *context, const deleted_group *entry))
 {
-    list_for_each(link, &gather->requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &gather->requests, link) {
         const struct restore_topic_response *response = request->response;
         for (uint32_t i = 0; request->error == ERROR_NONE && i < response->groups_count; i++)
             if (visit(context, &response->groups[i]))

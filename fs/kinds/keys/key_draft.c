@@ -9,11 +9,6 @@
 
 enum { DRAFTS_MAX = 64 };
 
-static struct key_draft *draft_at(struct list *link)
-{
-    return container_of(link, struct key_draft, link);
-}
-
 /* A copy or a shell's redirection must never end in a draft, where it would be lost in silence.
  * They open to write only, and mkstemp(3) opens to read too. */
 bool key_draft_is_wanted(const char *name, int flags)
@@ -33,11 +28,10 @@ bool key_draft_is_wanted(const char *name, int flags)
 
 struct key_draft *key_draft_find(struct tree *tree, const struct inode *directory, const char *name)
 {
-    list_for_each(link, &tree->kinds->key_drafts)
-    {
-        const struct inode *inode = draft_at(link)->inode;
+    list_each(struct key_draft, draft, &tree->kinds->key_drafts, link) {
+        const struct inode *inode = draft->inode;
         if (inode->parent == directory && strcmp(inode->file_name, name) == 0)
-            return draft_at(link);
+            return draft;
     }
     return NULL;
 }
@@ -56,11 +50,10 @@ static bool room_make(struct tree *tree)
 {
     struct key_draft *closed = NULL;
     uint32_t count = 0;
-    list_for_each(link, &tree->kinds->key_drafts)
-    {
+    list_each(struct key_draft, draft, &tree->kinds->key_drafts, link) {
         count++;
-        if (closed == NULL && draft_at(link)->inode->open_files == 0)
-            closed = draft_at(link);
+        if (closed == NULL && draft->inode->open_files == 0)
+            closed = draft;
     }
     if (count >= DRAFTS_MAX && closed != NULL)
         key_draft_drop(tree, closed);
@@ -95,7 +88,8 @@ void key_draft_make(struct node_op *op)
 
 void key_drafts_close(struct tree *tree)
 {
-    list_for_each_safe(link, &tree->kinds->key_drafts) key_draft_drop(tree, draft_at(link));
+    list_each_safe(struct key_draft, draft, &tree->kinds->key_drafts, link)
+        key_draft_drop(tree, draft);
 }
 
 static bool draft_alive(struct tree *tree, const struct inode *inode)

@@ -48,10 +48,8 @@ static void gaps_judge(struct settings_wait *wait)
 {
     struct key_index *index = container_of(wait, struct key_index, settings);
     bool lists = false;
-    list_for_each(link, &index->asking)
-    {
-        lists |= container_of(link, struct key_query, link)->name[0] == '\0';
-    }
+    list_each(struct key_query, query, &index->asking, link)
+        lists |= query->name[0] == '\0';
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_reach *reach = &index->store.reaches[i];
         if (has_doubt(index, i) && gap_may_hide_tombstone(index, i))
@@ -152,8 +150,8 @@ static void turn_poll(struct timer *timer)
     struct key_index *index = container_of(timer, struct key_index, timer);
     uint32_t others = 0;
     index->is_building = false;
-    list_for_each(link, &index->tree->kinds->key_indexes) others +=
-        container_of(link, struct key_index, link)->is_building;
+    list_each(struct key_index, key_index, &index->tree->kinds->key_indexes, link)
+        others += key_index->is_building;
     index->is_building = others < BUILDS_MAX;
     if (index->is_building)
         scan_next(index);

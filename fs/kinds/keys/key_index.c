@@ -176,9 +176,7 @@ static void answer_run(struct work *work)
     store->failure = (struct failure){0};
     if (index->error == ERROR_NONE)
         index->error = key_own_offer(index);
-    list_for_each(link, &index->asking)
-    {
-        struct key_query *query = query_at(link);
+    list_each(struct key_query, query, &index->asking, link) {
         key_found_done(&query->found);
         listing_done(&query->listing);
         if (index->error == ERROR_NONE)
@@ -228,11 +226,10 @@ static void round_start(struct key_index *index)
     executor_timer_stop(tree_executor(index->tree), &index->timer);
     list_move(&index->waiting, &index->asking);
     index->store.is_stopped = true;
-    list_for_each(link, &index->asking)
-    {
-        needs_ends |= query_at(link)->age == KEYS_OF_NOW;
-        index->must_clear |= query_at(link)->age == KEYS_REBUILT;
-        if (!query_at(link)->is_withdrawn)
+    list_each(struct key_query, query, &index->asking, link) {
+        needs_ends |= query->age == KEYS_OF_NOW;
+        index->must_clear |= query->age == KEYS_REBUILT;
+        if (!query->is_withdrawn)
             index->store.is_stopped = false;
     }
     for (uint32_t i = 0; i < index->part_count; i++) {
@@ -260,11 +257,9 @@ static void round_start(struct key_index *index)
 static void round_review(struct task *task)
 {
     struct key_index *index = container_of(task, struct key_index, review);
-    list_for_each(link, &index->asking)
-    {
-        if (!query_at(link)->is_withdrawn)
+    list_each(struct key_query, query, &index->asking, link)
+        if (!query->is_withdrawn)
             return;
-    }
     index->store.is_stopped = true;
     scan_stop(&index->scan);
     if (index->step != STEP_WAITING)
@@ -283,12 +278,11 @@ static struct key_index *index_get(struct tree *tree, struct inode *directory)
     struct list *indexes = &tree->kinds->key_indexes;
     struct key_index *index, *oldest = NULL;
     uint32_t idle_count = 0;
-    list_for_each(link, indexes)
-    {
-        index = container_of(link, struct key_index, link);
+    list_each(struct key_index, other, indexes, link) {
+        index = other;
         if (index->directory == directory) {
-            list_remove(link);
-            list_push(indexes, link);
+            list_remove(&other->link);
+            list_push(indexes, &other->link);
             return index;
         }
         if (index->step == STEP_IDLE && idle_count++ == 0)
@@ -337,9 +331,7 @@ void key_query_withdraw(struct key_query *query)
 
 void key_indexes_close(struct tree *tree)
 {
-    list_for_each_safe(link, &tree->kinds->key_indexes)
-    {
-        struct key_index *index = container_of(link, struct key_index, link);
+    list_each_safe(struct key_index, index, &tree->kinds->key_indexes, link) {
         if (index->step == STEP_IDLE) /* The others are freed at the end of their round. */
             index_free(index);
     }

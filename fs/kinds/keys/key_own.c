@@ -11,13 +11,10 @@ struct own_batch {
 };
 
 /* NULL: it belongs to another index. */
-static struct recent_partition *partition_at(const struct key_index *index, struct list *link)
+static bool is_indexed(const struct key_index *index, const struct recent_partition *partition)
 {
-    struct recent_partition *partition = container_of(link, struct recent_partition, link);
     return uuid_equals(&partition->topic_id, &index->directory->topic_id) &&
-                   (uint32_t)partition->index < index->part_count
-               ? partition
-               : NULL;
+           (uint32_t)partition->index < index->part_count;
 }
 
 static enum error batches_hold(struct key_index *index, struct recent_partition *partition)
@@ -31,10 +28,8 @@ static enum error batches_hold(struct key_index *index, struct recent_partition 
         return ERROR_OUT_OF_MEMORY;
     index->own = own;
     index->parts[partition->index].needed_offset = partition->dropped_to;
-    list_for_each(link, &partition->batches)
-    {
-        own[index->own_count++] = (struct own_batch){
-            buffer_ref(container_of(link, struct recent_batch, link)->bytes), partition->index};
+    list_each(struct recent_batch, batch, &partition->batches, link) {
+        own[index->own_count++] = (struct own_batch){buffer_ref(batch->bytes), partition->index};
     }
     return ERROR_NONE;
 }
@@ -43,10 +38,9 @@ enum error key_own_hold(struct key_index *index)
 {
     struct recent *recent = &index->tree->kinds->recent;
     enum error error = ERROR_NONE;
-    list_for_each_safe(link, &recent->partitions)
-    {
-        struct recent_partition *partition = partition_at(index, link);
-        if (error == ERROR_NONE && partition != NULL && recent_trim(recent, partition, 0))
+    list_each_safe(struct recent_partition, partition, &recent->partitions, link) {
+        if (error == ERROR_NONE && is_indexed(index, partition) &&
+            recent_trim(recent, partition, 0))
             error = batches_hold(index, partition);
     }
     return error;
@@ -60,12 +54,12 @@ void key_own_release(struct key_index *index)
     memory_free(index->own);
     index->own = NULL;
     key_rows_done(&index->store.ahead);
-    list_for_each_safe(link, &recent->partitions)
-    {
-        struct recent_partition *partition = partition_at(index, link);
-        if (partition != NULL && index->parts[partition->index].is_cut)
+    list_each_safe(struct recent_partition, partition, &recent->partitions, link) {
+        if (!is_indexed(index, partition))
+            continue;
+        if (index->parts[partition->index].is_cut)
             (void)recent_trim(recent, partition, INT64_MAX);
-        else if (partition != NULL && index->is_current)
+        else if (index->is_current)
             (void)recent_trim(recent, partition, index->store.reaches[partition->index].offset);
     }
 }

@@ -115,9 +115,7 @@ static const struct inode *created_find(const struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     pid_t thread = request_thread(tree, op->op.fuse);
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link) {
         if (thread != 0 && file->opener == thread && file->inode->class == &key_class &&
             file->inode->parent == op->op.inode && key_file_is_changed(file) &&
             strcmp(file->inode->file_name, op->name) == 0)

@@ -235,9 +235,7 @@ enum error append_tails_resume(struct tree *tree)
 
 void append_tails_send(struct tree *tree)
 {
-    list_for_each_safe(link, &tree->parked)
-    {
-        struct op *op = container_of(link, struct op, link);
+    list_each_safe(struct op, op, &tree->parked, link) {
         struct append_op *tail = container_of(op, struct append_op, op);
         if (op->reply == tail_reply && tail->pending == 0 && tail->fetch.job == NULL)
             append_send(tail);

@@ -50,9 +50,7 @@ uint64_t file_end_settle(struct tree *tree, const struct inode *inode, struct ma
     uint64_t base = inode_text_base(inode);
     /* Removed records still count, or `tail -f` would see a truncation. */
     uint64_t size = end.position = marks_reach(marks, base, end.position);
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link) {
         if (file->inode != inode || file->ops != &partition_file_ops)
             continue;
         partition_file_of(file)->is_counted = true;

@@ -255,12 +255,9 @@ static bool name_is_read(struct known_set *set, const struct inode *inode)
 {
     if (set->follows_closed || set->follows_deposed || inode->parent->held_files == 0)
         return false;
-    list_for_each(link, &set->tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &set->tree->open_files, link)
         if (file->process != 0 && file->inode->identity == inode->identity)
             return true;
-    }
     return false;
 }
 
@@ -365,13 +362,10 @@ void known_note_holders(struct known_set *set, const struct known *known)
 {
     struct known_topic *topic = known->topic;
     struct list *files = known->index < 0 ? &topic->files : &topic->partitions[known->index]->files;
-    list_for_each(link, files)
-    {
-        struct known *other = container_of(link, struct known, link);
+    list_each(struct known, other, files, link)
         if (other->inode != NULL && (other->inode->holder != 0 || !set->follows_closed) &&
             other->inode->open_files == 0 && other->inode->identity == known->inode->identity)
             use_note(set, other);
-    }
 }
 
 /* ---- life ---- */
@@ -427,13 +421,10 @@ void known_set_start(struct known_set *set)
     catalog_watch(tree->broker->catalog, &set->watcher);
     set->is_resuming = true;
     for (size_t i = 0; i < tree->inodes.bucket_count; i++) {
-        list_for_each(link, &tree->inodes.buckets[i])
-        {
-            struct inode *inode = container_of(link, struct inode, bucket);
+        list_each(struct inode, inode, &tree->inodes.buckets[i], bucket)
             if (inode->is_former && known_takes(inode) &&
                 (!inode->class->is_selection || held_inode_shown(tree, inode)->open_files > 0))
                 inode_resume(set, inode, true);
-        }
     }
     if (tree->kept != NULL && set->follows_closed)
         ledger_left_each(kept_ledger(tree->kept), KEPT_KNOWN, saved_resume, set);

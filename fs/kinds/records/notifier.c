@@ -84,12 +84,9 @@ static bool ends_before(const struct known *known, int64_t offset)
 /* A touch that is under way covers the new records too, since its event is still to come. */
 static void files_enqueue(struct notifier *notifier, struct list *files, int64_t offset)
 {
-    list_for_each(link, files)
-    {
-        struct known *known = container_of(link, struct known, link);
+    list_each(struct known, known, files, link)
         if (list_empty(&known->queued) && !ends_before(known, offset))
             enqueue(notifier, known, 0);
-    }
 }
 
 static void unseen_enqueue(struct notifier *notifier, struct known_partition *partition)
@@ -116,9 +113,7 @@ static void logs_due(struct timer *timer)
     struct list *logs = known_logs(&notifier->set);
     if (logs == NULL)
         return;
-    list_for_each(link, logs)
-    {
-        struct known *known = container_of(link, struct known, link);
+    list_each(struct known, known, logs, link) {
         if (!known->is_read)
             continue;
         uint64_t size = known->inode->class->size(notifier->set.tree, known->inode);
@@ -213,9 +208,7 @@ static int unseen_send(struct notifier *notifier, struct known_partition *partit
     int cost = 0;
     char name[DIGITS_BYTES];
     (void)snprintf(name, sizeof name, "%d", partition->watch.index);
-    list_for_each(link, &partition->topic->directories)
-    {
-        const struct known *directory = container_of(link, struct known, link);
+    list_each(const struct known, directory, &partition->topic->directories, link) {
         if (known_named(&notifier->set, directory->number, name) == NULL) {
             path_send(notifier, directory->inode, name);
             cost++;
@@ -242,9 +235,7 @@ static void quick_due(struct timer *timer)
 
 static void overdue_enqueue(struct notifier *notifier)
 {
-    list_for_each_safe(link, &notifier->sent)
-    {
-        struct known *known = container_of(link, struct known, queued);
+    list_each_safe(struct known, known, &notifier->sent, queued) {
         if (now_ms(notifier->set.tree) - known->sent_ms < RESEND_MS)
             break;
         if (++known->attempts < ATTEMPTS_MAX)

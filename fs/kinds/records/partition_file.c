@@ -53,12 +53,9 @@ bool partition_file_is_read(struct tree *tree, const struct inode *inode)
 {
     if (inode->open_files == 0)
         return false;
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (file->inode == inode && file->keeps_positions)
             return true;
-    }
     return false;
 }
 

@@ -85,13 +85,10 @@ static bool only_appends(const struct open_file *file, const struct inode *inode
 
 bool is_by_appender(const struct node_op *op)
 {
-    list_for_each(link, &op->op.tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &op->op.tree->open_files, link)
         if (only_appends(file, op->op.inode, op->thread) && !file->is_looked_up_again &&
             (op->file == NULL || op->file == file))
             return true;
-    }
     return false;
 }
 
@@ -102,12 +99,9 @@ static void appenders_note_look_up(const struct node_op *op)
     if (op->op.fuse == NULL || op->found->open_files == 0 || !inode_is_counted(tree, op->found))
         return;
     pid_t thread = request_thread(tree, op->op.fuse);
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link)
         if (only_appends(file, op->found, thread))
             file->is_looked_up_again = true;
-    }
 }
 
 static void size_look(struct node_op *op, struct inode *inode, bool may_be_old,

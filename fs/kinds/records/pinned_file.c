@@ -37,9 +37,7 @@ static struct open_file *follower_find(struct tree *tree, const struct inode *in
 {
     if (inode->class->is_selection)
         return NULL; /* Each reader has its own places. */
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link) {
         const struct inode *other = file->inode;
         if (other->class != inode->class || other->identity != inode->identity ||
             !uuid_equals(&other->topic_id, &inode->topic_id) || !partition_file_of(file)->pins)

@@ -43,9 +43,7 @@ static void sweep_due(struct timer *timer)
 {
     struct read_memory *memory = container_of(timer, struct read_memory, sweep);
     size_t held_bytes = memory->held_bytes;
-    list_for_each_safe(link, &memory->holding)
-    {
-        struct holder *reader = container_of(link, struct holder, link);
+    list_each_safe(struct holder, reader, &memory->holding, link) {
         struct partition_file *state = container_of(reader, struct partition_file, holder);
         if (pthread_mutex_trylock(&state->reading) != 0)
             continue;
@@ -83,9 +81,7 @@ size_t read_memory_held_bytes(struct open_file *file)
 
 static void room_make(struct read_memory *memory, const struct holder *newest)
 {
-    list_for_each_safe(link, &memory->holding)
-    {
-        struct holder *reader = container_of(link, struct holder, link);
+    list_each_safe(struct holder, reader, &memory->holding, link) {
         if (memory->held_bytes <= SOURCE_HELD_BYTES_MAX || reader == newest)
             return;
         reader_rest(memory, reader, true); /* It had more than it could read. */

@@ -15,11 +15,6 @@ static struct recent_partition *partition_at(struct list *link)
     return container_of(link, struct recent_partition, link);
 }
 
-static struct recent_batch *batch_at(struct list *link)
-{
-    return container_of(link, struct recent_batch, link);
-}
-
 static size_t cost_of(const struct recent_batch *batch)
 {
     return sizeof *batch + sizeof *batch->bytes + batch->bytes->capacity;
@@ -56,11 +51,10 @@ bool recent_trim(struct recent *recent, struct recent_partition *partition, int6
     if (executor_monotonic_ms(tree_executor(tree)) - partition->written_ms > KEEP_MS ||
         partition->setback_epoch != setback_epoch_of(tree, &partition->topic_id, partition->index))
         offset = INT64_MAX;
-    list_for_each_safe(link, &partition->batches)
-    {
-        if (batch_at(link)->end_offset > offset)
+    list_each_safe(struct recent_batch, batch, &partition->batches, link) {
+        if (batch->end_offset > offset)
             return true;
-        batch_drop(recent, batch_at(link));
+        batch_drop(recent, batch);
     }
     if (partition->dropped_to > offset)
         return true;
@@ -71,14 +65,12 @@ bool recent_trim(struct recent *recent, struct recent_partition *partition, int6
 
 static void shrink(struct recent *recent, size_t bytes_max)
 {
-    list_for_each(each, &recent->partitions)
-    {
-        list_for_each_safe(link, &partition_at(each)->batches)
-        {
+    list_each(struct recent_partition, partition, &recent->partitions, link) {
+        list_each_safe(struct recent_batch, batch, &partition->batches, link) {
             if (recent->bytes <= bytes_max)
                 return;
-            dropped_note(partition_at(each), batch_at(link)->end_offset);
-            batch_drop(recent, batch_at(link));
+            dropped_note(partition, batch->end_offset);
+            batch_drop(recent, batch);
         }
     }
 }
@@ -155,13 +147,12 @@ void recent_move(struct recent *from, struct recent *to)
         if (!recent_trim(from, moved, 0))
             continue;
         struct recent_partition *older = partition_take(to, &moved->topic_id, moved->index);
-        list_for_each_safe(batch, &moved->batches)
-        {
-            from->bytes -= cost_of(batch_at(batch));
-            to->bytes += cost_of(batch_at(batch));
+        list_each_safe(struct recent_batch, other, &moved->batches, link) {
+            from->bytes -= cost_of(other);
+            to->bytes += cost_of(other);
             if (older != NULL) {
-                list_remove(batch);
-                list_push(&older->batches, batch);
+                list_remove(&other->link);
+                list_push(&older->batches, &other->link);
             }
         }
         if (older != NULL) {

@@ -19,12 +19,9 @@ bool size_has_doubting_reader(struct tree *tree, const struct inode *inode)
 {
     if (inode->open_files == 0)
         return false;
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link)
         if (file->inode == inode && is_in_doubt(file))
             return true;
-    }
     return false;
 }
 
@@ -55,9 +52,7 @@ bool size_may_be_last_count(const struct node_op *op)
     if (op->file == NULL && size_is_ignored_by(op->program))
         return true;
     const struct open_file *own = op->file != NULL ? op->file : held_file_find(op, op->op.inode);
-    list_for_each(link, &tree->open_files)
-    {
-        const struct open_file *file = container_of(link, struct open_file, link);
+    list_each(const struct open_file, file, &tree->open_files, link) {
         bool may_be_own = own != NULL ? file == own : file->inode == op->op.inode;
         if (may_be_own && file->ops == &partition_file_ops && file->keeps_positions &&
             partition_file_of(file)->has_program && !partition_file_of(file)->is_counted)
@@ -93,12 +88,9 @@ void size_note_proved(struct tree *tree, struct inode *inode)
 {
     if (inode->open_files == 0)
         return;
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link)
         if (file->inode == inode && is_in_doubt(file))
             source_cursor_prove(&partition_file_of(file)->cursor);
-    }
 }
 
 void size_reach_past_page(struct stat *stat)

@@ -27,12 +27,9 @@ static void wait_fail(struct stable_wait *wait, int32_t partition, enum error er
 static void leaders_answered(struct client_gather *gather)
 {
     struct stable_wait *wait = container_of(gather, struct stable_wait, gather);
-    list_for_each(link, &gather->requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &gather->requests, link)
         if (request->error != ERROR_NONE && !wait->op->complete)
             wait_fail(wait, request->target.partition, request->error);
-    }
     if (!wait->op->complete)
         wait->done(wait, ERROR_NONE, NULL);
     client_gather_done(gather);

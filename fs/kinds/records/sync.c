@@ -55,12 +55,9 @@ static bool covers(const struct sync_op *sync, const struct inode *written)
 
 static bool has_late_line(const struct sync_op *sync)
 {
-    list_for_each(link, &sync->op.tree->after_close)
-    {
-        const struct op *line = container_of(link, struct op, after_close);
+    list_each(const struct op, line, &sync->op.tree->after_close, after_close)
         if (line->started_ns <= sync->op.started_ns && covers(sync, line->inode))
             return true;
-    }
     return false;
 }
 

@@ -42,16 +42,12 @@ bool touch_must_wait(struct tree *tree, struct list *seeks, const struct inode *
     if ((records->paged_ms != 0 && now_ms(tree) - records->paged_ms < quiet_ms) ||
         growth_is_telling(inode))
         return true;
-    list_for_each(link, seeks)
-    {
-        if (container_of(link, struct held_seek, link)->file.inode == inode)
+    list_each(struct held_seek, seek, seeks, link)
+        if (seek->file.inode == inode)
             return true;
-    }
-    list_for_each(link, &tree->parked)
-    {
-        if (container_of(link, struct op, link)->inode == inode)
+    list_each(struct op, op, &tree->parked, link)
+        if (op->inode == inode)
             return true;
-    }
     return false;
 }
 
@@ -144,9 +140,7 @@ bool seek_hold(struct list *seeks, struct toucher *toucher, struct known *known,
 
 enum error seek_look_up(struct list *seeks, const char *alias, struct touched *ret_touched)
 {
-    list_for_each(link, seeks)
-    {
-        struct held_seek *seek = container_of(link, struct held_seek, link);
+    list_each(struct held_seek, seek, seeks, link) {
         if (strcmp(seek->alias, alias) != 0)
             continue;
         if (seek->is_stated) {
@@ -162,5 +156,6 @@ enum error seek_look_up(struct list *seeks, const char *alias, struct touched *r
 
 void seeks_end(struct list *seeks)
 {
-    list_for_each_safe(link, seeks) seek_end(container_of(link, struct held_seek, link), false);
+    list_each_safe(struct held_seek, seek, seeks, link)
+        seek_end(seek, false);
 }

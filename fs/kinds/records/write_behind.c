@@ -165,13 +165,10 @@ static bool has_room(struct write_behind *behind)
 
 static struct behind_waiter *ended_waiter(struct write_behind *behind)
 {
-    list_for_each(link, &behind->waiters)
-    {
-        struct behind_waiter *waiter = container_of(link, struct behind_waiter, link);
+    list_each(struct behind_waiter, waiter, &behind->waiters, link)
         if (behind->failure != ERROR_NONE || behind->rounds_stored >= waiter->rounds ||
             (waiter->wants_room && has_room(behind)))
             return waiter;
-    }
     return NULL;
 }
 
@@ -196,12 +193,9 @@ void write_behinds_each_busy(struct tree *tree,
                                            const struct inode *inode),
                              void *context)
 {
-    list_for_each(link, &behinds_of(tree)->all)
-    {
-        struct write_behind *behind = container_of(link, struct write_behind, link);
+    list_each(struct write_behind, behind, &behinds_of(tree)->all, link)
         if (!list_empty(&behind->rounds))
             visit(context, behind, behind->inode);
-    }
 }
 
 const struct kept_behind *write_behind_state(const struct write_behind *behind)
@@ -471,9 +465,7 @@ enum error write_behinds_resume(struct tree *tree)
 {
     struct resumption resumption = {.tree = tree};
     ledger_left_each(kept_ledger(tree->kept), KEPT_BEHIND, behind_take, &resumption);
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
+    list_each(struct open_file, file, &tree->open_files, link) {
         if (!has_appender(file) || appender_of(file)->behind != NULL)
             continue;
         struct write_behind *behind = behind_new(tree, file->kernel_number, file->inode, file);
@@ -487,8 +479,8 @@ enum error write_behinds_resume(struct tree *tree)
 
 void write_behinds_send(struct tree *tree)
 {
-    list_for_each_safe(link, &behinds_of(tree)->all)
-        write_behind_send(container_of(link, struct write_behind, link));
+    list_each_safe(struct write_behind, behind, &behinds_of(tree)->all, link)
+        write_behind_send(behind);
 }
 
 void write_behinds_done(struct tree *tree)

@@ -139,9 +139,7 @@ static void entry_add(struct survey *survey, struct client_request *request,
 static bool room_make(struct survey *survey)
 {
     size_t entries = 0, uses = 0, findings = 0;
-    list_for_each(link, &survey->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &survey->gather.requests, link) {
         const struct text_stat_response *response = request->response;
         for (uint32_t i = 0; request->error == ERROR_NONE && i < response->clients_count; i++) {
             entries++;
@@ -189,11 +187,9 @@ static enum error survey_await(struct survey *survey)
         return error;
     if (!room_make(survey))
         return ERROR_OUT_OF_MEMORY;
-    list_for_each(link, &survey->gather.requests)
-    {
-        if (!answer_take_await(survey, container_of(link, struct client_request, link)))
+    list_each(struct client_request, request, &survey->gather.requests, link)
+        if (!answer_take_await(survey, request))
             return ERROR_INTERRUPTED;
-    }
     error = work_await(self, WORK_REQUEST, client_lines_write, &survey->lines);
     return survey->lacks_memory || survey->lines.text.failed ? ERROR_OUT_OF_MEMORY : error;
 }

@@ -67,8 +67,8 @@ void foreign_health_await(struct node_op *op)
         probe_send(&probes, (struct client_target){.kind = CLIENT_TO_ANY_NODE});
     if (client_gather_await(&op->procedure, &probes.gather) == ERROR_NONE) {
         struct health_lines lines = {0};
-        list_for_each(link, &probes.gather.requests)
-            silence_add(&lines, op, container_of(link, struct client_request, link));
+        list_each(struct client_request, request, &probes.gather.requests, link)
+            silence_add(&lines, op, request);
         health_lines_write(&lines, &op->text);
         health_lines_done(&lines);
         node_op_done(op, probes.lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);

@@ -216,12 +216,10 @@ static void waits_admit(struct census *census)
     const struct table_wait *first = container_of(census->next_waits.next, struct table_wait, link);
     census->fetch.user = first->user;
     census->fetch.types = first->types;
-    list_for_each_safe(link, &census->next_waits)
-    {
-        const struct table_wait *wait = container_of(link, struct table_wait, link);
+    list_each_safe(struct table_wait, wait, &census->next_waits, link) {
         if (wait->user == first->user && wait->types == first->types) {
-            list_remove(link);
-            list_push(&census->waits, link);
+            list_remove(&wait->link);
+            list_push(&census->waits, &wait->link);
         }
     }
 }

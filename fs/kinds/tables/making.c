@@ -310,9 +310,7 @@ static void turn_begin(struct making *making)
 static struct making *next_in_turn(struct tables *tables)
 {
     struct making *next = NULL;
-    list_for_each(link, &tables->makings)
-    {
-        struct making *making = container_of(link, struct making, link);
+    list_each(struct making, making, &tables->makings, link) {
         if (making->has_turn && making->runs_alone)
             return NULL;
         if (making->step == MAKING_QUEUED &&
@@ -364,11 +362,9 @@ static void census_done(struct table_wait *wait, const struct trouble *trouble)
 
 static bool bytes_are_awaited(const struct making *making)
 {
-    list_for_each(link, &making->waits)
-    {
-        if (container_of(link, struct table_wait, link)->needs_bytes)
+    list_each(struct table_wait, table_wait, &making->waits, link)
+        if (table_wait->needs_bytes)
             return true;
-    }
     return false;
 }
 
@@ -482,9 +478,7 @@ void tables_close(struct tree *tree)
 {
     if (tree->kinds->tables == NULL)
         return;
-    list_for_each_safe(link, &tree->kinds->tables->makings)
-    {
-        struct making *making = container_of(link, struct making, link);
+    list_each_safe(struct making, making, &tree->kinds->tables->makings, link) {
         trouble_set(&making->trouble, ERROR_INTERRUPTED, NULL);
         if (making->step == MAKING_LISTING)
             census_leave(making->inode->parent, &making->census_wait);

@@ -86,13 +86,10 @@ static enum error batch_end(struct step *step)
 static struct step *batch_find(const struct cutter *cutter, const struct uuid *topic_id,
                                int32_t partition)
 {
-    list_for_each(link, &cutter->steps->list)
-    {
-        struct step *step = container_of(link, struct step, link);
+    list_each(struct step, step, &cutter->steps->list, link)
         if (step->kind == STEP_BATCH && step->batch == NULL && step->partition == partition &&
             uuid_equals(&step->topic_id, topic_id))
             return step;
-    }
     return NULL;
 }
 
@@ -193,9 +190,7 @@ static enum error offset_take(struct cutter *cutter, const struct json_place *pl
     if (place->partition < 0 || place->partition > INT32_MAX || place->offset < 0)
         return refuse(cutter, ERROR_MALFORMED,
                       "a group's line has a partition and an offset, or neither: then it is read");
-    list_for_each(link, &cutter->steps->list)
-    {
-        struct step *step = container_of(link, struct step, link);
+    list_each(struct step, step, &cutter->steps->list, link) {
         if (step->kind == STEP_OFFSET && step->partition == place->partition &&
             slice_equals(step->group, place->group) && slice_equals(step->topic, place->topic)) {
             step->offset = place->offset;
@@ -256,12 +251,9 @@ static bool last_line_ends(struct slice bytes)
 static enum error batches_end(struct steps *steps)
 {
     enum error error = ERROR_NONE;
-    list_for_each(link, &steps->list)
-    {
-        struct step *step = container_of(link, struct step, link);
+    list_each(struct step, step, &steps->list, link)
         if (error == ERROR_NONE && step->kind == STEP_BATCH && step->batch == NULL)
             error = batch_end(step);
-    }
     return error;
 }
 

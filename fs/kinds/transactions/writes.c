@@ -513,11 +513,9 @@ static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_
 
 bool tx_number_is_taken(const struct tree *tree, uint64_t number)
 {
-    list_for_each(link, &tree->kinds->transactions)
-    {
-        if (container_of(link, struct tx, link)->number == number)
+    list_each(struct tx, other, &tree->kinds->transactions, link)
+        if (other->number == number)
             return true;
-    }
     return false;
 }
 

@@ -54,10 +54,8 @@ static bool was_settled_before(const struct ack_op *ack)
 {
     if (!ack->is_repeated)
         return false;
-    list_for_each(link, &ack->op.tree->open_files)
-    {
-        const struct worker *worker =
-            acks_reader(&ack->acks, container_of(link, struct open_file, link));
+    list_each(struct open_file, file, &ack->op.tree->open_files, link) {
+        const struct worker *worker = acks_reader(&ack->acks, file);
         if (worker != NULL && worker->shared.queue != NULL)
             return true;
     }

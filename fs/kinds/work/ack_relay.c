@@ -101,9 +101,7 @@ static void node_answered(struct client_gather *gather, struct client_request *r
 static void unknown_refuse(struct ack_relay *relay, struct slice line)
 {
     struct acks *acks = relay->acks;
-    list_for_each(link, &relay->gather.requests)
-    {
-        const struct client_request *request = container_of(link, struct client_request, link);
+    list_each(const struct client_request, request, &relay->gather.requests, link) {
         const struct files_response *response = request->response;
         bool is_old = request->error == ERROR_NONE && response->error_number == EOPNOTSUPP;
         bool may_hold = !has_looked(relay, request) || request->maybe_applied;

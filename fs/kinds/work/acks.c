@@ -80,9 +80,8 @@ static void wait_add(struct acks *acks, struct worker *worker, struct commit_wai
 
 static void ack_wait_add(struct acks *acks, struct worker *worker, const struct assigned *partition)
 {
-    list_for_each(link, &acks->waits)
-    {
-        struct commit_wait *commit = &container_of(link, struct ack_wait, link)->commit;
+    list_each(struct ack_wait, ack_wait, &acks->waits, link) {
+        struct commit_wait *commit = &ack_wait->commit;
         if (commit->partition == partition) {
             commit->offset = partition->confirmed;
             return;
@@ -163,9 +162,8 @@ struct worker *acks_reader(const struct acks *acks, const struct open_file *file
 static struct worker *reader_find(const struct acks *acks, struct record_id id)
 {
     struct worker *found = NULL;
-    list_for_each(link, &acks->tree->open_files)
-    {
-        struct worker *worker = acks_reader(acks, container_of(link, struct open_file, link));
+    list_each(struct open_file, file, &acks->tree->open_files, link) {
+        struct worker *worker = acks_reader(acks, file);
         if (worker == NULL)
             continue;
         worker_retry(worker);

@@ -70,9 +70,8 @@ void queue_file_confirm(struct open_file *file)
 
 bool workers_are_in_group(const struct tree *tree, struct slice group)
 {
-    list_for_each(link, &tree->open_files)
-    {
-        const struct worker *worker = queue_file_worker(container_of(link, struct open_file, link));
+    list_each(struct open_file, file, &tree->open_files, link) {
+        const struct worker *worker = queue_file_worker(file);
         if (worker != NULL && worker->error == ERROR_NONE &&
             slice_equals(worker->member.group, group) && worker_has_joined(worker))
             return true;

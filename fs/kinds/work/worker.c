@@ -35,12 +35,9 @@ static void worker_fail(struct worker *worker, enum error error)
 
 struct assigned *worker_partition_find(const struct worker *worker, int32_t index)
 {
-    list_for_each(link, &worker->partitions)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(struct assigned, partition, &worker->partitions, link)
         if (partition->consumer.partition == index)
             return partition;
-    }
     return NULL;
 }
 
@@ -178,13 +175,10 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
     struct worker *worker = container_of(member, struct worker, member);
     if (worker->is_resumed && !continues)
         untake(worker);
-    list_for_each_safe(link, &worker->partitions)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each_safe(struct assigned, partition, &worker->partitions, link)
         if (!(continues || worker->is_resumed) ||
             !is_among(partition->consumer.partition, indexes, count))
             partition_give_up(worker, partition);
-    }
     worker->is_resumed = worker->lacks_assignment = false;
     for (uint32_t i = 0; i < count; i++) {
         if (worker_partition_find(worker, indexes[i]) == NULL &&
@@ -205,10 +199,8 @@ static void user_renew(struct worker *worker)
     if (user.data == worker->member.user.data)
         return;
     worker->member.user = user;
-    list_for_each(link, &worker->partitions)
-    {
-        container_of(link, struct assigned, link)->consumer.user = user;
-    }
+    list_each(struct assigned, other, &worker->partitions, link)
+        other->consumer.user = user;
 }
 
 static bool refusal_is_over(const struct worker *worker)
@@ -229,10 +221,8 @@ void worker_retry(struct worker *worker)
     if (!refusal_is_over(worker))
         return;
     worker->error = ERROR_NONE;
-    list_for_each(link, &worker->partitions)
-    {
-        container_of(link, struct assigned, link)->consumer.error = ERROR_NONE;
-    }
+    list_each(struct assigned, other, &worker->partitions, link)
+        other->consumer.error = ERROR_NONE;
     if (worker->shared.queue != NULL) {
         worker->error = worker_queue_retry(worker);
     } else {
@@ -400,9 +390,7 @@ bool worker_has_all(const struct worker *worker)
 bool worker_take_done(struct worker *worker, int32_t *ret_partition, int64_t *ret_offset)
 {
     worker_confirm(worker);
-    list_for_each(link, &worker->partitions)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(struct assigned, partition, &worker->partitions, link) {
         if (!assigned_is_dirty(partition) || partition->sent == partition->confirmed)
             continue;
         partition->sent = partition->confirmed;
@@ -421,21 +409,16 @@ int32_t worker_commit_epoch(const struct worker *worker, int32_t index)
 
 void worker_committed(struct worker *worker)
 {
-    list_for_each(link, &worker->partitions)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(struct assigned, partition, &worker->partitions, link)
         if (partition->committed < partition->sent)
             partition->committed = partition->sent;
-    }
 }
 
 void worker_go_back(struct worker *worker)
 {
     struct list before;
     list_move(&worker->partitions, &before);
-    list_for_each_safe(link, &before)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each_safe(struct assigned, partition, &before, link) {
         if (worker_partition_add(worker, partition->consumer.partition) == NULL)
             worker_fail(worker, ERROR_OUT_OF_MEMORY);
         partition_give_up(worker, partition);
@@ -450,14 +433,10 @@ size_t worker_held_bytes(const struct worker *worker)
 {
     size_t size =
         sizeof *worker + (worker->current.record == NULL ? 0 : worker->current.record->size);
-    list_for_each(link, &worker->partitions)
-    {
-        const struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(const struct assigned, partition, &worker->partitions, link)
         size += sizeof *partition + client_consumer_held_bytes(&partition->consumer);
-    }
-    list_for_each(link, &worker->shared.held)
-    {
-        const struct record *record = &container_of(link, struct client_delivery, link)->record;
+    list_each(struct client_delivery, delivery, &worker->shared.held, link) {
+        const struct record *record = &delivery->record;
         size += record->key.size + record->value.size + record->headers.size;
     }
     return size;

@@ -16,8 +16,8 @@ static struct worker *worker_of(struct client_request *request)
 static uint32_t dirty_count(const struct worker *worker)
 {
     uint32_t count = 0;
-    list_for_each(link, &worker->partitions) count +=
-        assigned_is_dirty(container_of(link, struct assigned, link));
+    list_each(struct assigned, assigned, &worker->partitions, link)
+        count += assigned_is_dirty(assigned);
     return count;
 }
 
@@ -25,9 +25,7 @@ static uint32_t dirty_count(const struct worker *worker)
 
 void worker_waits_check(struct worker *worker, const struct assigned *lost)
 {
-    list_for_each_safe(link, &worker->commit_waits)
-    {
-        struct commit_wait *wait = container_of(link, struct commit_wait, link);
+    list_each_safe(struct commit_wait, wait, &worker->commit_waits, link) {
         if (wait->delivery != NULL) /* It ends when the delivery is settled. */
             continue;
         enum error error = lost != NULL && wait->partition == lost ? ERROR_STALE : worker->error;
@@ -35,7 +33,7 @@ void worker_waits_check(struct worker *worker, const struct assigned *lost)
                                                     : wait->partition->committed >= wait->offset;
         if (!is_committed && error == ERROR_NONE)
             continue;
-        list_remove(link);
+        list_remove(&wait->link);
         wait->done(wait, error);
     }
 }
@@ -148,9 +146,7 @@ static bool commit_make(struct worker *worker)
     offset_commit_request_topic_init(topic);
     topic->name = member->topic;
     topic->partitions = each;
-    list_for_each(link, &worker->partitions)
-    {
-        const struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(const struct assigned, partition, &worker->partitions, link) {
         if (!assigned_is_dirty(partition))
             continue;
         struct offset_commit_request_partition *one = &each[topic->partitions_count++];
@@ -228,8 +224,7 @@ static bool seek_make(struct worker *worker)
 {
     struct client_request *request = &worker->request;
     const struct client_member *member = &worker->member;
-    uint32_t count = 0;
-    list_for_each(link, &worker->partitions) count++;
+    uint32_t count = (uint32_t)list_length(&worker->partitions);
     if (client_request_init(request, member->broker, member->user, API_OFFSET_FETCH,
                             OFFSET_FETCH_VERSION) != ERROR_NONE ||
         !client_group_offsets_fill(request, member->group, member->topic, 0))
@@ -240,13 +235,10 @@ static bool seek_make(struct worker *worker)
     topic->partition_indexes_count = 0;
     if (topic->partition_indexes == NULL)
         return false;
-    list_for_each(link, &worker->partitions)
-    {
-        const struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(const struct assigned, partition, &worker->partitions, link)
         if (!partition->has_position)
             topic->partition_indexes[topic->partition_indexes_count++] =
                 partition->consumer.partition;
-    }
     body->require_stable = true;
     request->error_of = seek_error;
     request->done = sought;

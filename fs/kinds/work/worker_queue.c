@@ -193,9 +193,10 @@ const char *worker_queue_explain(enum error error)
 struct client_delivery *worker_queue_find(const struct worker *worker, struct record_id id)
 {
     struct client_delivery *found = NULL;
-    list_for_each(link, &worker->shared.held) /* A released one may be there again, further on. */
+    list_each(struct client_delivery, other, &worker->shared.held,
+              link) /* A released one may be there again, further on. */
     {
-        struct client_delivery *delivery = container_of(link, struct client_delivery, link);
+        struct client_delivery *delivery = other;
         if (delivery->partition == id.partition && delivery->offset == id.offset &&
             delivery != worker->shared.ahead)
             found = delivery;
@@ -218,13 +219,11 @@ static bool waits_end(struct worker *worker, const struct client_delivery *deliv
                       enum error error)
 {
     bool has_told = false;
-    list_for_each_safe(link, &worker->commit_waits)
-    {
-        struct commit_wait *wait = container_of(link, struct commit_wait, link);
+    list_each_safe(struct commit_wait, wait, &worker->commit_waits, link) {
         if (wait->delivery != delivery)
             continue;
         has_told = true;
-        list_remove(link);
+        list_remove(&wait->link);
         wait->done(wait, error);
     }
     return has_told;
@@ -281,9 +280,7 @@ static void failed(struct client_share *share)
     else if (error == ERROR_GROUP_ID_NOT_FOUND)
         error = ERROR_STALE;
     list_remove(&queue->link);
-    list_for_each(link, &queue->workers)
-    {
-        struct worker *worker = container_of(link, struct worker, shared.link);
+    list_each(struct worker, worker, &queue->workers, shared.link) {
         if (worker->error == ERROR_NONE) {
             worker->error = error;
             worker->damage = share->damage;
@@ -301,9 +298,7 @@ static void ended(struct client_share *share)
 
 static struct queue *queue_find(const struct worker *worker)
 {
-    list_for_each(link, &worker->tree->kinds->queues)
-    {
-        struct queue *queue = container_of(link, struct queue, link);
+    list_each(struct queue, queue, &worker->tree->kinds->queues, link) {
         if (queue->caller == worker->caller &&
             uuid_equals(&queue->share.topic_id, &worker->topic_id) &&
             slice_equals(queue->share.group, worker->member.group))
@@ -427,9 +422,7 @@ void worker_queue_leave(struct worker *worker)
     worker->is_closing = true;
     worker_queue_ask(worker);
     executor_timer_stop(tree_executor(worker->tree), &shared->caution);
-    list_for_each(link, &shared->held)
-    {
-        struct client_delivery *delivery = container_of(link, struct client_delivery, link);
+    list_each(struct client_delivery, delivery, &shared->held, link) {
         if (delivery->outcome != CLIENT_RENEW || worker->stays_member)
             continue;
         if (delivery == shared->ahead)

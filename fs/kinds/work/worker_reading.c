@@ -103,9 +103,7 @@ static struct assigned *partition_with_record(struct worker *worker)
 {
     if (worker->claim_count == CLAIMS_MAX || worker->lacks_assignment)
         return NULL;
-    list_for_each(link, &worker->partitions)
-    {
-        struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(struct assigned, partition, &worker->partitions, link) {
         if (!list_empty(&partition->consumer.records))
             return partition;
         if (partition->has_position)

@@ -22,9 +22,7 @@ static const enum kept_offset_kind kind_of_outcome[] = {[CLIENT_ACCEPT] = KEPT_A
 /* The next program lacks the bytes of a record that no read has begun, so it releases that one. */
 static void deliveries_note(struct worker *worker)
 {
-    list_for_each(link, &worker->shared.held)
-    {
-        const struct client_delivery *delivery = container_of(link, struct client_delivery, link);
+    list_each(const struct client_delivery, delivery, &worker->shared.held, link) {
         offset_note(worker, delivery->partition,
                     delivery == worker->shared.ahead ? KEPT_RELEASED
                                                      : kind_of_outcome[delivery->outcome],
@@ -38,9 +36,7 @@ static void offsets_note(struct worker *worker)
 {
     struct text *notes = &worker->notes;
     notes->size = 0;
-    list_for_each(link, &worker->partitions)
-    {
-        const struct assigned *partition = container_of(link, struct assigned, link);
+    list_each(const struct assigned, partition, &worker->partitions, link) {
         /* A repeated acknowledgement needs the partition, even if all of it is committed. */
         if (partition->given_to <= (worker->mode == WORKER_CLAIM ? -1 : partition->committed))
             continue;

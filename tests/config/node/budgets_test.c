@@ -4,8 +4,8 @@
 
 #include "base/executor.h"
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <string.h>
 
 #define MIB (INT64_C(1) << 20)
@@ -46,9 +46,8 @@ static int64_t total(const struct config_set *config)
            config_node_number(config, "replica.fetch.response.max.bytes");
 }
 
-static void io_threads_are_half_the_cores_unless_set(void **state)
+TEST(io_threads_are_half_the_cores_unless_set)
 {
-    (void)state;
     assert_int_equal(threads("0", 1, RESOURCES_UNLIMITED), 1);
     assert_int_equal(threads("0", 8, RESOURCES_UNLIMITED), 4);
     assert_int_equal(threads("0", 1024, RESOURCES_UNLIMITED), 512);
@@ -57,9 +56,8 @@ static void io_threads_are_half_the_cores_unless_set(void **state)
     assert_int_equal(threads("1000", 2, RESOURCES_UNLIMITED), 1000);
 }
 
-static void pools_follow_the_cores_as_far_as_the_memory_allows(void **state)
+TEST(pools_follow_the_cores_as_far_as_the_memory_allows)
 {
-    (void)state;
     assert_int_equal(resources_work_threads((struct resources){1, RESOURCES_UNLIMITED}), 8);
     assert_int_equal(resources_work_threads((struct resources){32, 64 * MIB}), 8);
     assert_int_equal(resources_work_threads((struct resources){32, (int64_t)4096 * MIB}), 16);
@@ -77,9 +75,8 @@ static void pools_follow_the_cores_as_far_as_the_memory_allows(void **state)
     config_set_free(set);
 }
 
-static void a_small_node_gets_no_threads_for_replication(void **state)
+TEST(a_small_node_gets_no_threads_for_replication)
 {
-    (void)state;
     struct config_set *config = config_with(NULL, NULL);
     assert_int_equal(fit(32, RESOURCES_UNLIMITED, config).replica_threads, 16);
     assert_int_equal(fit(1, RESOURCES_UNLIMITED, config).replica_threads, 0);
@@ -87,9 +84,8 @@ static void a_small_node_gets_no_threads_for_replication(void **state)
     config_set_free(config);
 }
 
-static void defaults_fit_every_limit_and_stay_under_a_large_one(void **state)
+TEST(defaults_fit_every_limit_and_stay_under_a_large_one)
 {
-    (void)state;
     for (int64_t limit = 32 * MIB; limit <= 16384 * MIB; limit *= 2) {
         struct config_set *config = config_with(NULL, NULL);
         struct budgets budgets = fit(2, limit, config);
@@ -104,9 +100,8 @@ static void defaults_fit_every_limit_and_stay_under_a_large_one(void **state)
     }
 }
 
-static void a_large_message_size_takes_room_from_the_others(void **state)
+TEST(a_large_message_size_takes_room_from_the_others)
 {
-    (void)state;
     struct config_set *config = config_with("message.max.bytes", "41943040");
     assert_string_equal(fit(2, 128 * MIB, config).shortfall, "");
     assert_true(config_node_number(config, "socket.request.max.bytes") > 40 * MIB);
@@ -114,9 +109,8 @@ static void a_large_message_size_takes_room_from_the_others(void **state)
     config_set_free(config);
 }
 
-static void a_shortfall_names_the_figures_and_keeps_the_setting(void **state)
+TEST(a_shortfall_names_the_figures_and_keeps_the_setting)
 {
-    (void)state;
     struct config_set *config = config_with("socket.request.max.bytes", "104857600");
     struct budgets budgets = fit(2, 128 * MIB, config);
     assert_true(budgets.blames_setting);
@@ -136,17 +130,4 @@ static void a_shortfall_names_the_figures_and_keeps_the_setting(void **state)
     assert_false(budgets.blames_setting);
     assert_non_null(strstr(budgets.shortfall, "is 12 MiB and the settings need 25 MiB"));
     config_set_free(config);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(io_threads_are_half_the_cores_unless_set),
-        cmocka_unit_test(a_small_node_gets_no_threads_for_replication),
-        cmocka_unit_test(pools_follow_the_cores_as_far_as_the_memory_allows),
-        cmocka_unit_test(defaults_fit_every_limit_and_stay_under_a_large_one),
-        cmocka_unit_test(a_large_message_size_takes_room_from_the_others),
-        cmocka_unit_test(a_shortfall_names_the_figures_and_keeps_the_setting),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "config/node/settings.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -23,9 +23,8 @@ static void refuses(const char *list, const char *why)
 }
 
 /* HOST:PORT and [IPv6]:PORT; anything else is quoted. */
-static void a_list_is_hosts_with_ports(void **state)
+TEST(a_list_is_hosts_with_ports)
 {
-    (void)state;
     uint32_t count = 0;
     assert_int_equal(parse("a:1, b.lan:9092,[::1]:3", &count, NULL), ERROR_NONE);
     assert_int_equal(count, 3);
@@ -51,9 +50,8 @@ static enum error load(struct settings *ret_settings, struct failure *failure, c
 }
 
 /* On one machine the port of the listener says which of the list a node is. */
-static void the_port_tells_nodes_of_one_machine_apart(void **state)
+TEST(the_port_tells_nodes_of_one_machine_apart)
 {
-    (void)state;
     char nodes[] = "topicfs.nodes=127.0.0.1:9192,127.0.0.1:9193,127.0.0.1:9194";
     char token[] = "topicfs.token.file=/tmp/token";
     char listeners[] = "listeners=PLAINTEXT://127.0.0.1:9193";
@@ -71,9 +69,8 @@ static void the_port_tells_nodes_of_one_machine_apart(void **state)
 }
 
 /* Nodes at several addresses of one machine may have one port: the listener's host says which. */
-static void the_host_tells_nodes_of_one_port_apart(void **state)
+TEST(the_host_tells_nodes_of_one_port_apart)
 {
-    (void)state;
     char nodes[] = "topicfs.nodes=127.0.0.1:9192,127.0.0.2:9192,127.0.0.3:9192";
     char token[] = "topicfs.token.file=/tmp/token";
     static const char *const listeners[] = {"listeners=PLAINTEXT://127.0.0.1:9192",
@@ -92,9 +89,8 @@ static void the_host_tells_nodes_of_one_port_apart(void **state)
 
 /* The same command on every machine: the address says which of the list a node is, and it listens
  * there. */
-static void the_address_tells_machines_apart(void **state)
+TEST(the_address_tells_machines_apart)
 {
-    (void)state;
     char nodes[] = "topicfs.nodes=192.0.2.1:9092,127.0.0.2:9192,192.0.2.3:9092";
     char token[] = "topicfs.token.file=/tmp/token";
     char *overrides[] = {nodes, token};
@@ -114,9 +110,8 @@ static void the_address_tells_machines_apart(void **state)
 }
 
 /* A node that is not on the list gives its own listener and joins. */
-static void a_node_beside_the_list_joins(void **state)
+TEST(a_node_beside_the_list_joins)
 {
-    (void)state;
     char nodes[] = "topicfs.nodes=127.0.0.1:9192";
     char token[] = "topicfs.token.file=/tmp/token";
     char listeners[] = "listeners=PLAINTEXT://127.0.0.1:9199";
@@ -127,16 +122,4 @@ static void a_node_beside_the_list_joins(void **state)
     assert_int_equal(settings.cluster.self, -1);
     assert_int_equal(settings.cluster.wanted_node_id, 7);
     settings_done(&settings);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_list_is_hosts_with_ports),
-        cmocka_unit_test(the_port_tells_nodes_of_one_machine_apart),
-        cmocka_unit_test(the_host_tells_nodes_of_one_port_apart),
-        cmocka_unit_test(the_address_tells_machines_apart),
-        cmocka_unit_test(a_node_beside_the_list_joins),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

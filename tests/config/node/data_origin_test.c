@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which data directories count as those of an earlier release. */
 #include "config/node/data_origin.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -32,7 +32,9 @@ static int tear_down(void **state)
     return rmdir(fixture->root);
 }
 
-static void absent_empty_and_kafka_directories_are_new(void **state)
+FIXTURE(set_up, tear_down);
+
+TEST(absent_empty_and_kafka_directories_are_new)
 {
     struct fixture *fixture = *state;
     assert_false(data_origin_read("/nonexistent/topicfs").is_earlier_release);
@@ -41,7 +43,7 @@ static void absent_empty_and_kafka_directories_are_new(void **state)
     assert_false(data_origin_read(fixture->root).is_earlier_release);
 }
 
-static void a_used_directory_without_the_mark_is_earlier(void **state)
+TEST(a_used_directory_without_the_mark_is_earlier)
 {
     struct fixture *fixture = *state;
     assert_int_equal(storage_make_directory(fixture->storage, "raft"), ERROR_NONE);
@@ -51,7 +53,7 @@ static void a_used_directory_without_the_mark_is_earlier(void **state)
     assert_true(data_origin_read(fixture->root).is_earlier_release);
 }
 
-static void a_marked_directory_stays_new(void **state)
+TEST(a_marked_directory_stays_new)
 {
     struct fixture *fixture = *state;
     assert_int_equal(data_origin_mark(fixture->storage), ERROR_NONE);
@@ -61,16 +63,4 @@ static void a_marked_directory_stays_new(void **state)
     assert_false(data_origin_read(fixture->root).is_earlier_release);
     assert_int_equal(storage_remove(fixture->storage, "topicfs.origin"), ERROR_NONE);
     assert_false(data_origin_read(fixture->root).is_earlier_release);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(absent_empty_and_kafka_directories_are_new),
-        TEST(a_used_directory_without_the_mark_is_earlier),
-        TEST(a_marked_directory_stays_new),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Listener lists, whole and damaged. */
 #include "config/node/endpoint.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,9 +16,8 @@ static void expect(const char *text, const char *name, const char *host, uint16_
 }
 
 /* Names, IPv4, IPv6 in brackets, every address, any case. */
-static void endpoints_are_taken_apart(void **state)
+TEST(endpoints_are_taken_apart)
 {
-    (void)state;
     expect("PLAINTEXT://localhost:9092", "PLAINTEXT", "localhost", 9092);
     expect("internal://127.0.0.1:0", "INTERNAL", "127.0.0.1", 0);
     expect("A.B_C-1://[::1]:65535", "A.B_C-1", "::1", 65535);
@@ -26,9 +25,8 @@ static void endpoints_are_taken_apart(void **state)
 }
 
 /* Whatever lacks a part, or has one that cannot be. */
-static void damaged_endpoints_are_refused(void **state)
+TEST(damaged_endpoints_are_refused)
 {
-    (void)state;
     static const char *const damaged[] = {
         "",         "PLAINTEXT", "PLAINTEXT:/a:1", "://a:1",   "A B://a:1",         "A://a",
         "A://a:",   "A://a:x",   "A://a:65536",    "A://a:-1", "A://a:99999999999", "A://a/b:1",
@@ -44,9 +42,8 @@ static void damaged_endpoints_are_refused(void **state)
 }
 
 /* Names and hosts longer than their room. */
-static void long_parts_are_refused(void **state)
+TEST(long_parts_are_refused)
 {
-    (void)state;
     char text[1000];
     struct endpoint endpoint;
     memset(text, 'a', sizeof text);
@@ -59,9 +56,8 @@ static void long_parts_are_refused(void **state)
 }
 
 /* A list keeps its order; two of a name, none, and too many are refused. */
-static void lists_are_bounded_and_names_unique(void **state)
+TEST(lists_are_bounded_and_names_unique)
 {
-    (void)state;
     struct endpoint endpoints[ENDPOINTS_MAX];
     uint32_t count = 0;
     assert_int_equal(
@@ -85,9 +81,8 @@ static void lists_are_bounded_and_names_unique(void **state)
 }
 
 /* The protocol of a name, whatever its case; an unknown name has none. */
-static void names_have_protocols(void **state)
+TEST(names_have_protocols)
 {
-    (void)state;
     enum listener_protocol protocol;
     const char *map = "SSL:SSL,PLAINTEXT:PLAINTEXT,INSIDE:SASL_SSL";
     assert_int_equal(endpoint_protocol(map, "INSIDE", &protocol, NULL), ERROR_NONE);
@@ -101,16 +96,4 @@ static void names_have_protocols(void **state)
     assert_int_equal(protocol, LISTENER_PLAINTEXT);
     assert_int_equal(endpoint_protocol("A", "A", &protocol, NULL), ERROR_INVALID_CONFIG);
     assert_int_equal(endpoint_protocol("A:TLS", "A", &protocol, NULL), ERROR_INVALID_CONFIG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(endpoints_are_taken_apart),
-        cmocka_unit_test(damaged_endpoints_are_refused),
-        cmocka_unit_test(long_parts_are_refused),
-        cmocka_unit_test(lists_are_bounded_and_names_unique),
-        cmocka_unit_test(names_have_protocols),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,7 @@
 #include "base/memory.h"
 #include "secure/credential.h"
 #include "secure/jaas.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define TLS "KAFKA_LISTENERS=SSL://:9093"
@@ -70,6 +69,8 @@ static int forget(void **state)
     return 0;
 }
 
+FIXTURE(NULL, forget);
+
 static void accept_all(const char *const *variables)
 {
     if (translate(variables) != ERROR_NONE)
@@ -97,9 +98,8 @@ static void expect_password(const char *key, const char *option, const char *pas
     assert_string_equal(got, password);
 }
 
-static void no_variable_gives_the_defaults_of_the_image(void **state)
+TEST(no_variable_gives_the_defaults_of_the_image)
 {
-    (void)state;
     accept_all(LIST("PATH=/bin"));
     expect("listeners", NULL);
     expect("log.dirs", "/var/lib/kafka/data");
@@ -112,9 +112,8 @@ static void no_variable_gives_the_defaults_of_the_image(void **state)
     expect("topicfs.insecure", "false");
 }
 
-static void names_become_keys(void **state)
+TEST(names_become_keys)
 {
-    (void)state;
     accept_all(LIST("KAFKA_CFG_NUM_PARTITIONS=5", "KAFKA_NUM_PARTITIONS=3", "KAFKA_BROKER_ID=7\r",
                     "KAFKA_CONFLUENT_A__B___C=1", "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk",
                     "KAFKA_TOPICFS_PID_FILE=/tmp/pid",
@@ -134,9 +133,8 @@ static void names_become_keys(void **state)
     expect("cluster.id", "abcdefghijklmnopqrstuv");
 }
 
-static void the_jvm_and_kubernetes_are_passed_over(void **state)
+TEST(the_jvm_and_kubernetes_are_passed_over)
 {
-    (void)state;
     accept_all(LIST("PATH=/bin"));
     uint32_t defaults = config_set_count(config);
     accept_all(LIST("KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=-Da=b", "KAFKA_JMX_PORT=9101",
@@ -147,9 +145,8 @@ static void the_jvm_and_kubernetes_are_passed_over(void **state)
     assert_int_equal(config_set_count(config), defaults);
 }
 
-static void mistakes_are_refused_by_name(void **state)
+TEST(mistakes_are_refused_by_name)
 {
-    (void)state;
     refuse(LIST("KAFKA_CFG_SSL_CLIENT_AUHT=required"),
            "KAFKA_CFG_SSL_CLIENT_AUHT: unknown key ssl.client.auht; the nearest known one is "
            "ssl.client.auth");
@@ -169,9 +166,8 @@ static void mistakes_are_refused_by_name(void **state)
            "KAFKA_CLIENT_USERS: KAFKA_CLIENT_PASSWORDS must have one password for each user");
 }
 
-static void unknown_variables_are_named_or_refused(void **state)
+TEST(unknown_variables_are_named_or_refused)
 {
-    (void)state;
     accept_all(LIST("KAFKA_NUM_PARTITONS=2", "KAFKA_CFG_SEGMENT_BYTES=1", "KAFKA_NOTES_FILE=/none",
                     "KAFKA_PASSWORD=a\\u", "KAFKA_TRANSACTION_STATE_LOG_MIN_IRS=1",
                     "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG=secret"));
@@ -191,9 +187,8 @@ static void unknown_variables_are_named_or_refused(void **state)
     }
 }
 
-static void old_keys_give_the_address(void **state)
+TEST(old_keys_give_the_address)
 {
-    (void)state;
     accept_all(LIST("KAFKA_ADVERTISED_HOST_NAME=a", "KAFKA_ADVERTISED_PORT=1"));
     expect("listeners", "PLAINTEXT://:9092");
     expect("advertised.listeners", "PLAINTEXT://a:1");
@@ -206,9 +201,8 @@ static void old_keys_give_the_address(void **state)
     expect("advertised.listeners", "B://b:3");
 }
 
-static void debeziums_variables_are_read(void **state)
+TEST(debeziums_variables_are_read)
 {
-    (void)state;
     set_files(LIST("/kafka/data="));
     accept_all(LIST("NODE_ID=4", "NODE_ROLE=controller", "KAFKA_LISTENERS=CONTROLLER://:1",
                     "KAFKA_CONTROLLER_QUORUM_VOTERS=4@a:1"));
@@ -221,9 +215,8 @@ static void debeziums_variables_are_read(void **state)
     expect("log.dirs", "/var/lib/kafka/data");
 }
 
-static void keys_of_one_listener_find_its_name(void **state)
+TEST(keys_of_one_listener_find_its_name)
 {
-    (void)state;
     const char *users = "KAFKA_LISTENER_NAME_MY___HOST_PLAIN_SASL_JAAS_CONFIG=M required \\\r\n"
                         "  user_ann=\"a\\\\\\\\b\"\n  user_bob=\"c\";\n";
     accept_all(LIST("KAFKA_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=required",
@@ -237,9 +230,8 @@ static void keys_of_one_listener_find_its_name(void **state)
     expect_password("listener.name.my-host.plain.sasl.jaas.config", "user_bob", "c");
 }
 
-static void stores_come_from_the_secrets_directory(void **state)
+TEST(stores_come_from_the_secrets_directory)
 {
-    (void)state;
     set_files(LIST("/etc/kafka/secrets/creds=\xef\xbb\xbfs3\\cret\r\n", "/run/trust=o\\ther\n"));
     accept_all(LIST(TLS, "KAFKA_SSL_KEYSTORE_FILENAME=k.jks", "KAFKA_SSL_KEY_CREDENTIALS=creds",
                     "KAFKA_SSL_TRUSTSTORE_PASSWORD_FILE=/run/trust",
@@ -250,9 +242,8 @@ static void stores_come_from_the_secrets_directory(void **state)
     expect("ssl.client.auth", NULL);
 }
 
-static void stores_come_from_bitnamis_directory(void **state)
+TEST(stores_come_from_bitnamis_directory)
 {
-    (void)state;
     set_files(LIST("/opt/bitnami/kafka/config/certs/kafka.keystore.jks=",
                    "/bitnami/kafka/config/certs/kafka.keystore.pem=",
                    "/bitnami/kafka/config/certs/kafka.keystore.key=", "/run/p=secret\n"));
@@ -267,9 +258,8 @@ static void stores_come_from_bitnamis_directory(void **state)
     expect("ssl.client.auth", "none");
 }
 
-static void users_come_from_a_jaas_file(void **state)
+TEST(users_come_from_a_jaas_file)
 {
-    (void)state;
     set_files(LIST(
         "/j.conf=// {\r\nKafkaClient { a.PlainLoginModule required user_eve=\"1\"; };\r\n"
         "KafkaServer{a.ScramLoginModule required;\r\n a.PlainLoginModule required\r\n"
@@ -288,9 +278,8 @@ static void users_come_from_a_jaas_file(void **state)
                              "PLAIN, SCRAM, OAUTHBEARER and GSSAPI; no Java class is loaded here");
 }
 
-static void users_come_from_bitnamis_lists(void **state)
+TEST(users_come_from_bitnamis_lists)
 {
-    (void)state;
     accept_all(LIST(SASL, "KAFKA_CLIENT_USERS=ann;bob", "KAFKA_CLIENT_PASSWORDS=a\"\\,b"));
     const char *list = config_set_get(config, "topicfs.scram.credentials");
     struct credential found;
@@ -304,9 +293,8 @@ static void users_come_from_bitnamis_lists(void **state)
 }
 
 /* The warning settings_without_effect names every key that has no row. */
-static void security_without_a_listener_for_it_is_named(void **state)
+TEST(security_without_a_listener_for_it_is_named)
 {
-    (void)state;
     accept_all(LIST(JAAS, "KAFKA_CLIENT_USERS=ann", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
                     "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_SECURITY_PROTOCOL=SSL",
                     "KAFKA_INTER_BROKER_PASSWORD=secret"));
@@ -317,9 +305,8 @@ static void security_without_a_listener_for_it_is_named(void **state)
         expect(*names, "");
 }
 
-static void every_refused_allocation_is_reported(void **state)
+TEST(every_refused_allocation_is_reported)
 {
-    (void)state;
     set_files(LIST("/etc/kafka/secrets/c=secret",
                    "/j.conf=ssl.KafkaServer { a.PlainLoginModule required; };"));
     const char *const *variables =
@@ -333,25 +320,4 @@ static void every_refused_allocation_is_reported(void **state)
         memory_fault_arm(-1);
         assert_int_equal(error, fired ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(no_variable_gives_the_defaults_of_the_image, forget),
-        cmocka_unit_test_teardown(names_become_keys, forget),
-        cmocka_unit_test_teardown(the_jvm_and_kubernetes_are_passed_over, forget),
-        cmocka_unit_test_teardown(mistakes_are_refused_by_name, forget),
-        cmocka_unit_test_teardown(unknown_variables_are_named_or_refused, forget),
-        cmocka_unit_test_teardown(old_keys_give_the_address, forget),
-        cmocka_unit_test_teardown(debeziums_variables_are_read, forget),
-        cmocka_unit_test_teardown(keys_of_one_listener_find_its_name, forget),
-        cmocka_unit_test_teardown(stores_come_from_the_secrets_directory, forget),
-        cmocka_unit_test_teardown(stores_come_from_bitnamis_directory, forget),
-        cmocka_unit_test_teardown(users_come_from_a_jaas_file, forget),
-        cmocka_unit_test_teardown(users_come_from_bitnamis_lists, forget),
-        cmocka_unit_test_teardown(security_without_a_listener_for_it_is_named, forget),
-        cmocka_unit_test_teardown(every_refused_allocation_is_reported, forget),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 #include "config/config_mistakes.h"
 #include "config/node/settings.h"
 #include "config/node/unknown_keys.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -67,7 +67,7 @@ static void passes(enum route route, const char *key, const char *value)
 }
 
 /* "required" is a valid value for all that are checked. */
-static void a_near_miss_names_the_right_key(void **state)
+TEST(a_near_miss_names_the_right_key)
 {
     static const char *const pairs[][2] = {
         {"ssl.client.auht", "ssl.client.auth"},
@@ -128,14 +128,13 @@ static void a_near_miss_names_the_right_key(void **state)
         {"listener.name.sasl_ssl.ssl.client.auth", OUT "ssl.client.auth"},
         {"listener.name.ssl.client.auth", OUT "ssl.client.auth"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
         for (enum route route = BY_FILE; route < BY_VARIABLE; route++)
             refused(route, pairs[i][0], "required", pairs[i][1]);
     }
 }
 
-static void variables_follow_the_same_rule(void **state)
+TEST(variables_follow_the_same_rule)
 {
     static const char *const pairs[][2] = {
         {"KAFKA_SSL_CLIENT_AUTHENTICATION", "ssl.client.auth"},
@@ -159,17 +158,15 @@ static void variables_follow_the_same_rule(void **state)
                                            "KAFKA_DELETE_TOPIC_ENABLED",
                                            "KAFKA_SASL_MECHANISM",
                                            "KAFKA_LISTENER_BOB_PORT_NUMBER"};
-    (void)state;
     for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++)
         refused(BY_VARIABLE, pairs[i][0], "false", pairs[i][1]);
     for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
         passes(BY_VARIABLE, harmless[i], "true");
 }
 
-static void every_guard_is_found_without_a_letter(void **state)
+TEST(every_guard_is_found_without_a_letter)
 {
     uint32_t guards = 0;
-    (void)state;
     for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
         char key[200];
         if (!key_is_guard(row))
@@ -183,7 +180,7 @@ static void every_guard_is_found_without_a_letter(void **state)
 }
 
 /* Each passes with and without a listener's prefix. */
-static void keys_of_others_pass(void **state)
+TEST(keys_of_others_pass)
 {
     static const char keys[] =
         /* Kafka's Java clients, and its older releases. */
@@ -229,7 +226,6 @@ static void keys_of_others_pass(void **state)
             "listener.name.control.ssl.client.auth,listener.name.gone.plain.sasl.jaas.config";
     char key[200];
     struct slice one;
-    (void)state;
     for (const char *rest = keys; config_list_next(&rest, &one);) {
         (void)snprintf(key, sizeof key, OUT "%.*s", SLICE_PRINT(one));
         passes(BY_FILE, key, "TLSv1.2");
@@ -248,11 +244,10 @@ static enum config_doubt doubt(enum config_scope scope, const char *key, const c
     return config_retention_doubt(config_find(scope, key), value, problem);
 }
 
-static void a_small_retention_needs_a_clear_unit(void **state)
+TEST(a_small_retention_needs_a_clear_unit)
 {
     static const char *const clear[] = {"6min", "6MIN", "6MS", "0M", "-6M",     "M",
                                         "6Mo",  "0",    "-1",  "",   "86400000"};
-    (void)state;
     assert_int_equal(doubt(CONFIG_TOPIC, "retention.ms", "6m"), CONFIG_DOUBT_MONTHS);
     assert_int_equal(doubt(CONFIG_TOPIC, "delete.retention.ms", " 12 M\r"), CONFIG_DOUBT_MONTHS);
     assert_int_equal(doubt(CONFIG_NODE, "offsets.retention.minutes", "3M"), CONFIG_DOUBT_MONTHS);
@@ -265,16 +260,4 @@ static void a_small_retention_needs_a_clear_unit(void **state)
     assert_int_equal(doubt(CONFIG_TOPIC, "segment.ms", "6M"), CONFIG_DOUBT_NONE);
     for (size_t i = 0; i < sizeof clear / sizeof *clear; i++)
         assert_int_equal(doubt(CONFIG_TOPIC, "retention.ms", clear[i]), CONFIG_DOUBT_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_near_miss_names_the_right_key),
-        cmocka_unit_test(variables_follow_the_same_rule),
-        cmocka_unit_test(every_guard_is_found_without_a_letter),
-        cmocka_unit_test(keys_of_others_pass),
-        cmocka_unit_test(a_small_retention_needs_a_clear_unit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

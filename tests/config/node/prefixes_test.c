@@ -2,8 +2,8 @@
 /* Goes through the table of keys with the prefixes of listeners and mechanisms. Logins with them:
  * tests/node/listener_prefixes.sh. */
 #include "config/node/settings.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 static const char *sample_of(const struct config_row *row)
@@ -44,9 +44,8 @@ static bool begins_with(const struct config_row *row, const char *start)
     return strncmp(row->key, start, strlen(start)) == 0;
 }
 
-static void each_key_reaches_its_listener_or_is_reported(void **state)
+TEST(each_key_reaches_its_listener_or_is_reported)
 {
-    (void)state;
     for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
         bool is_of_tokens =
             begins_with(row, "sasl.oauthbearer.") || begins_with(row, "topicfs.oauthbearer.");
@@ -64,22 +63,12 @@ static void each_key_reaches_its_listener_or_is_reported(void **state)
     }
 }
 
-static void a_prefixed_key_takes_units(void **state)
+TEST(a_prefixed_key_takes_units)
 {
     static const char key[] = "listener.name.a.plain.connections.max.reauth.ms";
     struct config_set *config;
-    (void)state;
     assert_int_equal(config_set_new(&config), ERROR_NONE);
     assert_int_equal(settings_put_key(config, key, "1h", NULL), ERROR_NONE);
     assert_string_equal(config_set_get(config, key), "3600000");
     config_set_free(config);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_key_reaches_its_listener_or_is_reported),
-        cmocka_unit_test(a_prefixed_key_takes_units),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

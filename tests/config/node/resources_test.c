@@ -3,8 +3,8 @@
 #include "config/node/resources.h"
 
 #include "base/memory.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <ftw.h>
 #include <sched.h>
 #include <stdio.h>
@@ -34,6 +34,8 @@ static int directory_remove(void **state)
     return status;
 }
 
+FIXTURE(directory_enter, directory_remove);
+
 /* Makes the directories of the path too. */
 static void put(const char *path, const char *text)
 {
@@ -55,9 +57,8 @@ static void expect(int64_t cores, int64_t memory_bytes)
     assert_int_equal(resources.memory_bytes, memory_bytes);
 }
 
-static void a_service_has_the_lowest_limits_of_its_slices(void **state)
+TEST(a_service_has_the_lowest_limits_of_its_slices)
 {
-    (void)state;
     put("cgroup", "0::/system.slice/topicfs.service\n");
     put("mountinfo", "22 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n"
                      "35 24 0:30 / v2 rw,nosuid shared:9 - cgroup2 cgroup2 rw,nsdelegate\n");
@@ -73,9 +74,8 @@ static void a_service_has_the_lowest_limits_of_its_slices(void **state)
     expect(1, 200000000);
 }
 
-static void a_container_with_a_cgroup_namespace_reads_its_root(void **state)
+TEST(a_container_with_a_cgroup_namespace_reads_its_root)
 {
-    (void)state;
     put("cgroup", "0::/\n");
     put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n");
     put("v2/memory.max", "67108864\n");
@@ -83,9 +83,8 @@ static void a_container_with_a_cgroup_namespace_reads_its_root(void **state)
     expect(RESOURCES_UNLIMITED, 64 << 20);
 }
 
-static void version_1_is_read_below_the_root_of_each_mount(void **state)
+TEST(version_1_is_read_below_the_root_of_each_mount)
 {
-    (void)state;
     put("cgroup", "5:cpuset:/other\n4:memory:/a\\x2db/c\n2:cpuacct,cpu:/pods/c\n0::/\n");
     put("mountinfo", "40 36 0:36 /a\\134x2db/c the\\040memory ro - cgroup cgroup rw,memory\n"
                      "41 36 0:37 /pods cpu ro master:3 - cgroup cgroup rw,cpuacct,cpu\n"
@@ -103,9 +102,8 @@ static void version_1_is_read_below_the_root_of_each_mount(void **state)
     expect(4, 128 << 20);
 }
 
-static void a_limit_of_threads_lowers_the_cores_in_both_versions(void **state)
+TEST(a_limit_of_threads_lowers_the_cores_in_both_versions)
 {
-    (void)state;
     put("cgroup", "3:pids:/\n0::/\n");
     put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n"
                      "36 24 0:31 / v1 ro - cgroup cgroup rw,pids\n");
@@ -119,9 +117,8 @@ static void a_limit_of_threads_lowers_the_cores_in_both_versions(void **state)
     expect(4, RESOURCES_UNLIMITED);
 }
 
-static void missing_or_strange_files_set_no_limit(void **state)
+TEST(missing_or_strange_files_set_no_limit)
 {
-    (void)state;
     expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
     put("cgroup", "\nnothing\n0::\n0::/x");
     put("mountinfo", " - \n1 2 - cgroup2\n35 24 0:30 / v2 ro - cgroup2 cgroup rw");
@@ -131,27 +128,11 @@ static void missing_or_strange_files_set_no_limit(void **state)
     expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
 }
 
-static void the_affinity_limits_the_cores(void **state)
+TEST_WITH(the_affinity_limits_the_cores, NULL, NULL)
 {
-    (void)state;
     cpu_set_t one;
     CPU_ZERO(&one);
     CPU_SET((size_t)sched_getcpu(), &one);
     assert_int_equal(sched_setaffinity(0, sizeof one, &one), 0);
     assert_int_equal(resources_of_process().cores, 1);
-}
-
-#define IN_DIRECTORY(test) cmocka_unit_test_setup_teardown(test, directory_enter, directory_remove)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        IN_DIRECTORY(a_service_has_the_lowest_limits_of_its_slices),
-        IN_DIRECTORY(a_container_with_a_cgroup_namespace_reads_its_root),
-        IN_DIRECTORY(version_1_is_read_below_the_root_of_each_mount),
-        IN_DIRECTORY(a_limit_of_threads_lowers_the_cores_in_both_versions),
-        IN_DIRECTORY(missing_or_strange_files_set_no_limit),
-        cmocka_unit_test(the_affinity_limits_the_cores),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which of Kafka's settings make a cluster, which a single node, and which are refused. */
 #include "config/node/settings.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +37,7 @@ static const char *outcome(enum place place, const char *words)
     return failure.where;
 }
 
-static void settings_are_judged(void **state)
+TEST(settings_are_judged)
 {
     static const struct {
         enum place place;
@@ -94,16 +94,9 @@ static void settings_are_judged(void **state)
         {MACHINE, "segment.bytes=1", "unknown key segment.bytes"},
         {MACHINE, "cluster.id=a\\b", "cluster.id may have 127"},
     };
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const char *found = outcome(cases[i].place, cases[i].words);
         if (strstr(found, cases[i].expected) == NULL)
             fail_msg("%s: %s", cases[i].words, found);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(settings_are_judged)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,8 @@
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,9 +20,8 @@ static enum error load(struct settings *ret_settings, const char *file, char **o
 }
 
 /* With nothing set: Kafka's defaults and ours, sockets as the system has them. */
-static void nothing_set_gives_the_defaults(void **state)
+TEST(nothing_set_gives_the_defaults)
 {
-    (void)state;
     struct settings settings;
     assert_int_equal(load(&settings, NULL, NULL, 0), ERROR_NONE);
     assert_int_equal(settings.node_id, 1);
@@ -41,9 +40,8 @@ static void nothing_set_gives_the_defaults(void **state)
 
 /* An override wins over the file, the file over the default; a set socket buffer counts even when
  * it is Kafka's default. */
-static void overrides_win_over_the_file(void **state)
+TEST(overrides_win_over_the_file)
 {
-    (void)state;
     char path[] = "/tmp/topicfs-settings-XXXXXX";
     int file = mkstemp(path);
     assert_true(file >= 0);
@@ -81,9 +79,8 @@ static void assert_without_effect(const struct settings *settings, const char *e
 }
 
 /* What the operator set in vain is named, once, in the order of keys; a default is not. */
-static void keys_without_effect_are_named(void **state)
+TEST(keys_without_effect_are_named)
 {
-    (void)state;
     char threads[] = "num.io.threads=16";
     char same[] = "num.network.threads=3";
     char buffer[] = "transaction.state.log.load.buffer.size=5000";
@@ -112,9 +109,8 @@ static bool had_a_row(const char *key)
 
 /* Release 0.1 started with any value of the keys that match a pattern of config_foreign.c. A key's
  * row hides the pattern, so a suffix is added to ask for it. */
-static void an_invalid_value_of_a_key_that_was_ignored_gives_the_default(void **state)
+TEST(an_invalid_value_of_a_key_that_was_ignored_gives_the_default)
 {
-    (void)state;
     static const char *const values[] = {"a,a", "-99999999999", "\"5\""};
     uint32_t tolerated = 0;
     for (uint32_t i = 0; i < config_row_count * 3; i++) {
@@ -139,9 +135,8 @@ static void an_invalid_value_of_a_key_that_was_ignored_gives_the_default(void **
     assert_true(tolerated > 150);
 }
 
-static void only_keys_that_were_ignored_are_tolerated_and_not_in_a_container(void **state)
+TEST(only_keys_that_were_ignored_are_tolerated_and_not_in_a_container)
 {
-    (void)state;
     char good[] = "group.share.max.size=5", bad[] = "group.share.max.size=5000";
     char classic[] = "group.max.size=0";
     char *overrides[] = {good, bad, classic};
@@ -162,9 +157,8 @@ static void only_keys_that_were_ignored_are_tolerated_and_not_in_a_container(voi
 }
 
 /* A server.properties for Kafka: the port of its controllers is left out, and is not advertised. */
-static void listeners_of_controllers_are_left_out(void **state)
+TEST(listeners_of_controllers_are_left_out)
 {
-    (void)state;
     char listeners[] = "listeners=CONTROLLER://localhost:9093,PLAINTEXT://localhost:9092";
     char names[] = "controller.listener.names=CONTROLLER";
     char *overrides[] = {listeners, names};
@@ -183,9 +177,8 @@ static void listeners_of_controllers_are_left_out(void **state)
 }
 
 /* A listener without a host is on every address only where strangers may come in. */
-static void a_listener_without_a_host_keeps_to_the_machine(void **state)
+TEST(a_listener_without_a_host_keeps_to_the_machine)
 {
-    (void)state;
     char listeners[] = "listeners=PLAINTEXT://:9092";
     char insecure[] = "topicfs.insecure=true";
     char *overrides[] = {listeners, insecure};
@@ -201,9 +194,8 @@ static void a_listener_without_a_host_keeps_to_the_machine(void **state)
 }
 
 /* Values as people type them, in files and overrides; what has no use here is named. */
-static void values_and_keys_are_read_as_people_write_them(void **state)
+TEST(values_and_keys_are_read_as_people_write_them)
 {
-    (void)state;
     char age[] = "log.retention.ms=7d";
     char size[] = "log.segment.bytes= 512MB ";
     char store[] = "ssl.keystore.location=/etc/keystore";
@@ -217,9 +209,8 @@ static void values_and_keys_are_read_as_people_write_them(void **state)
 }
 
 /* Where nodes reach each other: as it is set, else PLAINTEXT as in Kafka, else the first. */
-static void nodes_have_a_listener(void **state)
+TEST(nodes_have_a_listener)
 {
-    (void)state;
     char two[] = "listeners=EXTERNAL://localhost:1,PLAINTEXT://localhost:2";
     char none[] = "listeners=EXTERNAL://localhost:1,INTERNAL://localhost:2";
     char map[] = "listener.security.protocol.map=EXTERNAL:PLAINTEXT,INTERNAL:PLAINTEXT,"
@@ -236,9 +227,8 @@ static void nodes_have_a_listener(void **state)
 }
 
 /* Relative paths are the caller's; pid and report files lie in the data directory. */
-static void relative_paths_become_absolute(void **state)
+TEST(relative_paths_become_absolute)
 {
-    (void)state;
     char override[] = "log.dirs=some/data";
     char *overrides[] = {override};
     char here[1000];
@@ -256,9 +246,8 @@ static void relative_paths_become_absolute(void **state)
 }
 
 /* The Nth allocation is refused, for every N: an error, and nothing is lost. */
-static void any_allocation_may_fail(void **state)
+TEST(any_allocation_may_fail)
 {
-    (void)state;
     char override[] = "node.id=3";
     char *overrides[] = {override};
     for (long refused = 0; refused < 1000; refused++) {
@@ -280,9 +269,8 @@ static void any_allocation_may_fail(void **state)
 }
 
 /* Other nodes reach a node by the listener that is named for them. */
-static void the_listener_for_nodes_is_chosen_by_name(void **state)
+TEST(the_listener_for_nodes_is_chosen_by_name)
 {
-    (void)state;
     char listeners[] = "listeners=OUTSIDE://127.0.0.1:1234,INSIDE://127.0.0.1:1235";
     char map[] = "listener.security.protocol.map=OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT";
     char name[] = "inter.broker.listener.name=inside";
@@ -300,9 +288,8 @@ static void the_listener_for_nodes_is_chosen_by_name(void **state)
 }
 
 /* Where every client has to have a certificate, other machines may come. */
-static void certificates_open_a_listener(void **state)
+TEST(certificates_open_a_listener)
 {
-    (void)state;
     char listeners[] = "listeners=SSL://:1,PLAINTEXT://:2,OPEN://:3";
     char map[] = "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,OPEN:SSL";
     char required[] = "listener.name.ssl.ssl.client.auth=required";
@@ -317,24 +304,4 @@ static void certificates_open_a_listener(void **state)
     assert_int_equal(config_node_value(settings.config, "ssl.keystore.location", NULL)[0], '/');
     assert_without_effect(&settings, "");
     settings_done(&settings);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_set_gives_the_defaults),
-        cmocka_unit_test(overrides_win_over_the_file),
-        cmocka_unit_test(keys_without_effect_are_named),
-        cmocka_unit_test(an_invalid_value_of_a_key_that_was_ignored_gives_the_default),
-        cmocka_unit_test(only_keys_that_were_ignored_are_tolerated_and_not_in_a_container),
-        cmocka_unit_test(listeners_of_controllers_are_left_out),
-        cmocka_unit_test(a_listener_without_a_host_keeps_to_the_machine),
-        cmocka_unit_test(certificates_open_a_listener),
-        cmocka_unit_test(values_and_keys_are_read_as_people_write_them),
-        cmocka_unit_test(nodes_have_a_listener),
-        cmocka_unit_test(relative_paths_become_absolute),
-        cmocka_unit_test(any_allocation_may_fail),
-        cmocka_unit_test(the_listener_for_nodes_is_chosen_by_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include "catalog/restoring.h"
 #include "mirror/copy/evidence.h"
 #include "record/build.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <ctype.h>
 #include <string.h>
 
@@ -73,9 +73,8 @@ static void expect_overlap(const char *own, const char *theirs, int64_t producer
     buffer_unref(b);
 }
 
-static void only_a_common_record_agrees(void **state)
+TEST(only_a_common_record_agrees)
 {
-    (void)state;
     expect_overlap("ab c", "ab c d", 7, 3, -1);
     expect_overlap("ab c", "ab . d", 7, 2, -1);
     expect_overlap("ab.", ".bc", 7, 3, -1);
@@ -83,9 +82,8 @@ static void only_a_common_record_agrees(void **state)
     expect_overlap("ab c", "ab c", 7 | RESTORE_PRODUCER_BIT, 3, -1);
 }
 
-static void a_thinned_batch_can_contradict(void **state)
+TEST(a_thinned_batch_can_contradict)
 {
-    (void)state;
     expect_overlap("a bc", "a .x", 7, 1, 1);
     expect_overlap("a bc", "a .C", 7, 1, 1);
     expect_overlap("a b..", "a . .d", 7, 1, 1);
@@ -118,9 +116,8 @@ static enum tally_result result_of(const char *own, const char *theirs, bool is_
     return result;
 }
 
-static void a_newer_record_explains_a_missing_one(void **state)
+TEST(a_newer_record_explains_a_missing_one)
 {
-    (void)state;
     assert_int_equal(result_of("z a b a", "z . . . b A", true), TALLY_AGREES);
     assert_int_equal(result_of("z . . a", "z b . . a b", true), TALLY_AGREES);
     assert_int_equal(result_of("z a b a", "z . . . a", true), TALLY_KEEPS);
@@ -129,17 +126,15 @@ static void a_newer_record_explains_a_missing_one(void **state)
     assert_int_equal(result_of("z # . a", "z . . . a", false), TALLY_KEEPS);
 }
 
-static void a_tombstone_expires_only_after_its_older_records(void **state)
+TEST(a_tombstone_expires_only_after_its_older_records)
 {
-    (void)state;
     assert_int_equal(result_of("z b B a", "z . . . a", true), TALLY_AGREES);
     assert_int_equal(result_of("z . Z a", "z . . . a", true), TALLY_DIFFERS);
     assert_int_equal(result_of("z . . a", "z Z . . a", true), TALLY_KEEPS);
 }
 
-static void only_committed_records_count(void **state)
+TEST(only_committed_records_count)
 {
-    (void)state;
     assert_int_equal(result_of("z t:b - a", "z . . . a", true), TALLY_AGREES);
     assert_int_equal(result_of("z t:b + a", "z . . . a", true), TALLY_KEEPS);
     assert_int_equal(result_of("z . . a", "z t:b - . a", true), TALLY_AGREES);
@@ -149,9 +144,8 @@ static void only_committed_records_count(void **state)
     assert_int_equal(result_of("z . . a", "z . . . t:aa t:a +", true), TALLY_AGREES);
 }
 
-static void many_keys_are_tallied_in_shares(void **state)
+TEST(many_keys_are_tallied_in_shares)
 {
-    (void)state;
     struct tally_options options = {.limit = 12, .keys_max = 8, .share_count = 1};
     struct tally *tally = tally_new(&options);
     assert_int_equal(tally_both(tally, "abcdefghijkl", "", 0), ERROR_TOO_LARGE);
@@ -165,17 +159,4 @@ static void many_keys_are_tallied_in_shares(void **state)
         tally_free(tally);
     }
     assert_int_equal(differing, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_common_record_agrees),
-        cmocka_unit_test(a_thinned_batch_can_contradict),
-        cmocka_unit_test(a_newer_record_explains_a_missing_one),
-        cmocka_unit_test(a_tombstone_expires_only_after_its_older_records),
-        cmocka_unit_test(only_committed_records_count),
-        cmocka_unit_test(many_keys_are_tallied_in_shares),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,8 @@
 #include "handle/security/access.h"
 #include "handle/security/acls.h"
 #include "mirror/state/pass_rig.h"
+#include "tests/test.h"
 #include "wire/api_mirror_offsets.h"
-
-#include <cmocka.h>
 
 enum { END = 5000, DAY_MS = 86400000 };
 
@@ -163,9 +162,10 @@ static int teardown(void **state)
     return broker_fixture_teardown(state);
 }
 
-static void an_offset_follows_within_the_local_log(void **state)
+FIXTURE(setup, teardown);
+
+TEST(an_offset_follows_within_the_local_log)
 {
-    (void)state;
     copies_as(END + 1, END);
     copies_as(3, 3);
     rig.orders->id.bytes[3] ^= 1;
@@ -183,9 +183,8 @@ static void records_copy(uint32_t count)
     topic_mark(1, false);
 }
 
-static void offsets_wait_for_the_ends_of_their_reading(void **state)
+TEST(offsets_wait_for_the_ends_of_their_reading)
 {
-    (void)state;
     rig.end = END + 10;
     copies_as(20, 10);
     assert_non_null(strstr(rig.pass.remarks.bytes, "orders/0 is behind"));
@@ -206,9 +205,8 @@ static void offsets_wait_for_the_ends_of_their_reading(void **state)
     copies_as(70, 70);
 }
 
-static void a_reading_ends_with_the_leader_of_the_source(void **state)
+TEST(a_reading_ends_with_the_leader_of_the_source)
 {
-    (void)state;
     rig.end = END + 10;
     copies_as(20, 10);
     rig.orders->leader_epoch++;
@@ -224,9 +222,8 @@ static void partition_mark(enum mirrored_state state)
     note_set(mirrored_note(&rig.topic_id, 0), state == MIRRORED_COPYING ? NULL : text);
 }
 
-static void only_a_compared_copy_of_every_topic_counts(void **state)
+TEST(only_a_compared_copy_of_every_topic_counts)
 {
-    (void)state;
     rig.is_uncompared = true;
     copies_as(20, 10);
     rig.is_uncompared = false;
@@ -253,9 +250,8 @@ static void forced_as(int64_t expected, const char *repeating)
     assert_string_equal(note == NULL ? "" : note, repeating);
 }
 
-static void no_offset_is_safe_between_a_rewind_and_the_next_reading(void **state)
+TEST(no_offset_is_safe_between_a_rewind_and_the_next_reading)
 {
-    (void)state;
     struct catalog_note note = {NOTE_OFFSETS, rig.topic_id, -1};
     forced_as(10, "");
     note_set(note, OFFSETS_REWOUND);
@@ -288,9 +284,8 @@ static void local_commit(int64_t offset)
     assert_int_equal(offset_here("g0"), offset);
 }
 
-static void only_a_reader_of_this_turn_has_read_further(void **state)
+TEST(only_a_reader_of_this_turn_has_read_further)
 {
-    (void)state;
     local_commit(100);
     copies_as(20, 100);
     note_set((struct catalog_note){NOTE_OFFSETS, rig.topic_id, -1}, OFFSETS_REWOUND);
@@ -300,9 +295,8 @@ static void only_a_reader_of_this_turn_has_read_further(void **state)
     copies_as(20, 20);
 }
 
-static void a_partial_listing_is_an_error(void **state)
+TEST(a_partial_listing_is_an_error)
 {
-    (void)state;
     rig.list_error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     pass_fails("broker 1 of the source does not list");
     rig.list_error = ERROR_NONE;
@@ -346,9 +340,8 @@ static void deliver(int64_t fence, int64_t turn, int64_t offset, int64_t expecte
     assert_int_equal(offset_here("g0"), expected);
 }
 
-static void a_delayed_request_writes_nothing(void **state)
+TEST(a_delayed_request_writes_nothing)
 {
-    (void)state;
     deliver(0, 1, 7, 7);
     assert_int_equal(pass(true), ERROR_NONE);
     deliver(0, 1, 7, 10);
@@ -359,9 +352,8 @@ static void a_delayed_request_writes_nothing(void **state)
     copies_as(20, 8);
 }
 
-static void a_copy_ages_only_after_the_switch(void **state)
+TEST(a_copy_ages_only_after_the_switch)
 {
-    (void)state;
     group_coordinator_resigned(rig.f->broker.groups, 0);
     group_coordinator_elected(rig.f->broker.groups, 0);
     time_pass(8LL * DAY_MS);
@@ -373,18 +365,16 @@ static void a_copy_ages_only_after_the_switch(void **state)
     assert_int_equal(offset_here("g0"), -1);
 }
 
-static void a_deleted_group_is_removed_after_a_while(void **state)
+TEST(a_deleted_group_is_removed_after_a_while)
 {
-    (void)state;
     rig.group_count = 0;
     copies_as(-1, 10);
     time_pass(30000);
     copies_as(-1, -1);
 }
 
-static void thousands_of_groups_take_few_requests(void **state)
+TEST(thousands_of_groups_take_few_requests)
 {
-    (void)state;
     uint32_t before = rig.far->request_count;
     rig.group_count = 3000;
     assert_int_equal(pass(true), ERROR_NONE);
@@ -395,12 +385,10 @@ static void thousands_of_groups_take_few_requests(void **state)
 
 static bool has_many_proposals(void *least)
 {
-    int count = 0;
-    list_for_each(link, &rig.f->broker.proposals) count++;
-    return count >= *(int *)least;
+    return (int)list_length(&rig.f->broker.proposals) >= *(int *)least;
 }
 
-static void the_notes_of_all_topics_travel_at_once(void **state)
+TEST(the_notes_of_all_topics_travel_at_once)
 {
     int count = 50;
     char name[16];
@@ -418,9 +406,8 @@ static void the_notes_of_all_topics_travel_at_once(void **state)
     assert_int_equal(rig.pass.error, ERROR_NONE);
 }
 
-static void a_pass_without_memory_fails_or_copies(void **state)
+TEST(a_pass_without_memory_fails_or_copies)
 {
-    (void)state;
     for (long countdown = 0, has_fired = 1; has_fired; countdown++) {
         rig.offset++;
         memory_fault_arm(countdown);
@@ -436,9 +423,8 @@ static bool counts_down(void *steps)
     return rig.is_done || --*(int *)steps < 0;
 }
 
-static void a_cancelled_pass_ends_soon(void **state)
+TEST(a_cancelled_pass_ends_soon)
 {
-    (void)state;
     for (int steps = 0, left = -1; left < 0; steps++) {
         left = steps;
         pass_begin(true);
@@ -455,7 +441,7 @@ static bool may_alter(const char *principal)
                               SLICE_NULL);
 }
 
-static void rules_neither_lock_out_nor_allow_more(void **state)
+TEST(rules_neither_lock_out_nor_allow_more)
 {
     struct broker_fixture *f = *state;
     fixture_set(f, "authorizer.class.name",
@@ -495,28 +481,4 @@ static void rules_neither_lock_out_nor_allow_more(void **state)
     rig.rules[0].principal = slice_of("User:eve");
     assert_int_equal(pass(false), ERROR_NONE);
     assert_false(may_alter("User:bob"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_offset_follows_within_the_local_log),
-        TEST(a_partial_listing_is_an_error),
-        TEST(a_delayed_request_writes_nothing),
-        TEST(a_copy_ages_only_after_the_switch),
-        TEST(a_deleted_group_is_removed_after_a_while),
-        TEST(thousands_of_groups_take_few_requests),
-        TEST(the_notes_of_all_topics_travel_at_once),
-        TEST(a_pass_without_memory_fails_or_copies),
-        TEST(a_cancelled_pass_ends_soon),
-        TEST(offsets_wait_for_the_ends_of_their_reading),
-        TEST(a_reading_ends_with_the_leader_of_the_source),
-        TEST(only_a_compared_copy_of_every_topic_counts),
-        TEST(no_offset_is_safe_between_a_rewind_and_the_next_reading),
-        TEST(only_a_reader_of_this_turn_has_read_further),
-        TEST(rules_neither_lock_out_nor_allow_more),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

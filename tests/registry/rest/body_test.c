@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bodies of the REST API: what clients send, and each refusal. */
 #include "registry/rest/body.h"
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 static const char registration[] =
     "{\"schema\":\"a\\nb\",\"schemaType\":\"protobuf\",\"id\":-1,\"version\":4,\"unknown\":1,"
@@ -23,9 +22,8 @@ static int code_of(enum registry_action action, const char *body)
     return (int)code;
 }
 
-static void a_registration_is_read(void **state)
+TEST(a_registration_is_read)
 {
-    (void)state;
     struct registry_request request = {.action = REGISTRY_REGISTER};
     struct schema_problem problem;
     struct arena arena;
@@ -41,9 +39,8 @@ static void a_registration_is_read(void **state)
     arena_done(&arena);
 }
 
-static void mistakes_have_their_codes(void **state)
+TEST(mistakes_have_their_codes)
 {
-    (void)state;
     static const struct {
         const char *body;
         enum registry_action action;
@@ -86,9 +83,8 @@ static void mistakes_have_their_codes(void **state)
         assert_int_equal(code_of(cases[i].action, cases[i].body), cases[i].code);
 }
 
-static void references_are_taken_up_to_their_limit(void **state)
+TEST(references_are_taken_up_to_their_limit)
 {
-    (void)state;
     for (int count = SCHEMA_REFERENCES_MAX; count <= SCHEMA_REFERENCES_MAX + 1; count++) {
         struct text body = {0};
         text_add(&body, "{\"schema\":\"\",\"references\":[");
@@ -101,9 +97,8 @@ static void references_are_taken_up_to_their_limit(void **state)
     }
 }
 
-static void every_allocation_may_fail(void **state)
+TEST(every_allocation_may_fail)
 {
-    (void)state;
     bool fired = true;
     for (long granted = 0; fired; granted++) {
         memory_fault_arm(granted);
@@ -112,15 +107,4 @@ static void every_allocation_may_fail(void **state)
         memory_fault_arm(-1);
         assert_int_equal(code, fired ? CODE_UNAVAILABLE : 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_registration_is_read),
-        cmocka_unit_test(mistakes_have_their_codes),
-        cmocka_unit_test(references_are_taken_up_to_their_limit),
-        cmocka_unit_test(every_allocation_may_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

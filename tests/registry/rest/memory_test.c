@@ -6,8 +6,8 @@
 #include "http/server.h"
 #include "registry/registry_fixture.h"
 #include "registry/rest/rest.h"
+#include "tests/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 enum { RUNS_MAX = 5000, ANSWER_MS_MAX = 60000, ANSWER_BYTES = 4096, TARGET_BYTES = 128 };
@@ -231,17 +231,10 @@ static void sweep(const struct swept_call *call)
     fail_msg("%s has no last allocation", call->target);
 }
 
-static void every_call_survives(void **state)
+TEST(every_call_survives)
 {
-    (void)state;
     assert_int_equal(monitor_new(1, NULL, NULL, &monitor), ERROR_NONE);
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
         sweep(&calls[i]);
     monitor_free(monitor);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_call_survives)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
