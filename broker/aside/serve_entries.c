@@ -91,17 +91,12 @@ static void serving_run(struct work *work)
         serving->error = ERROR_RESOURCE_NOT_FOUND;
 }
 
-struct search {
-    struct set_aside_response_entry *entry;
-};
-
-/* A topic that was made after the cut only has the same name. */
-static bool topic_try(void *context, const struct catalog_topic *topic)
+/* A topic that was made after the cut only has the same name. True: the entry has its id. */
+static bool topic_take(struct set_aside_response_entry *entry, const struct catalog_topic *topic)
 {
-    struct set_aside_response_entry *entry = ((struct search *)context)->entry;
     if (slice_equals_text(entry->topic, topic->directory) && topic->created_ms <= entry->time_ms)
         entry->topic_id = topic->id;
-    return uuid_is_zero(&entry->topic_id);
+    return !uuid_is_zero(&entry->topic_id);
 }
 
 static void serving_done(struct work *work)
@@ -110,10 +105,13 @@ static void serving_done(struct work *work)
     const struct catalog *catalog = serving->request->broker->catalog;
     struct set_aside_response *response = serving->request->response;
     for (uint32_t i = 0; i < response->entries_count; i++) {
-        struct search search = {&response->entries[i]};
-        const struct catalog_topic *named = catalog_topic_find(catalog, search.entry->topic);
-        if (search.entry->kind == ASIDE_TAIL && (named == NULL || topic_try(&search, named)))
-            catalog_topic_each(catalog, topic_try, &search);
+        struct set_aside_response_entry *entry = &response->entries[i];
+        const struct catalog_topic *named = catalog_topic_find(catalog, entry->topic);
+        if (entry->kind != ASIDE_TAIL || (named != NULL && topic_take(entry, named)))
+            continue;
+        catalog_for_topics(topic, catalog)
+            if (topic_take(entry, topic))
+                break;
     }
     aside_cuts_tell(serving->request);
     set_aside_request_answer(serving->request, serving->error,

@@ -22,12 +22,6 @@ enum {
 
 /* ---- the catalog ---- */
 
-static void node_add(void *context, const struct catalog_node *node)
-{
-    struct set_aside_response *response = context;
-    response->node_ids[response->node_ids_count++] = node->id;
-}
-
 static enum error nodes_tell(struct request *request)
 {
     struct set_aside_response *response = request->response;
@@ -36,7 +30,8 @@ static enum error nodes_tell(struct request *request)
                                               sizeof *response->node_ids);
     if (response->node_ids == NULL)
         return ERROR_OUT_OF_MEMORY;
-    catalog_node_each(catalog, node_add, response);
+    catalog_for_nodes(node, catalog)
+        response->node_ids[response->node_ids_count++] = node->id;
     if (catalog_node_find(catalog, request->broker->node_id) == NULL)
         response->node_ids[response->node_ids_count++] = request->broker->node_id;
     return ERROR_NONE;

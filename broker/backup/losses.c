@@ -33,32 +33,17 @@ enum error losses_note_await(struct procedure *self, struct broker *broker,
     return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }
 
-struct walk {
-    const struct catalog *catalog;
-    bool (*each)(void *context, const struct catalog_topic *topic, int32_t partition,
-                 const struct loss *loss);
-    void *context;
-    bool goes_on;
-};
-
-static bool topic_walk(void *context, const struct catalog_topic *topic)
-{
-    struct walk *walk = context;
-    struct loss loss;
-    for (int32_t i = 0; walk->goes_on && i < (int32_t)topic->partition_count; i++)
-        if (losses_of(walk->catalog, &topic->id, i, &loss))
-            walk->goes_on = walk->each(walk->context, topic, i, &loss);
-    return walk->goes_on;
-}
-
 bool losses_each(const struct catalog *catalog,
                  bool (*each)(void *context, const struct catalog_topic *topic, int32_t partition,
                               const struct loss *loss),
                  void *context)
 {
-    struct walk walk = {catalog, each, context, true};
-    catalog_held_each(catalog, topic_walk, &walk);
-    return walk.goes_on;
+    struct loss loss;
+    catalog_for_held(topic, catalog)
+        for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+            if (losses_of(catalog, &topic->id, i, &loss) && !each(context, topic, i, &loss))
+                return false;
+    return true;
 }
 
 /* ---- ranges and turns ---- */

@@ -105,9 +105,8 @@ static void job_move(struct restorer *restorer, enum restore_state state,
                         job.partitions, (long long)job.bytes);
 }
 
-static bool remove_if_unfinished(void *context, const struct catalog_topic *topic)
+static bool remove_if_unfinished(struct restorer *restorer, const struct catalog_topic *topic)
 {
-    struct restorer *restorer = context;
     struct catalog_command command = {.kind = CATALOG_TOPIC_DELETE, .topic_id = topic->id};
     if (!restore_has_topic(restorer->broker->catalog, topic))
         return true;
@@ -198,7 +197,9 @@ void control_step(struct restorer *restorer)
     if (restore_job_refills(job)) {
         refill_step(restorer);
     } else if (job->state == RESTORE_CANCELLING) {
-        catalog_held_each(broker->catalog, remove_if_unfinished, restorer);
+        catalog_for_held(topic, broker->catalog)
+            if (!remove_if_unfinished(restorer, topic))
+                break;
         prepare_partial(restorer);
         if (control_is_settled(restorer))
             job_move(restorer, RESTORE_CANCELLED, NULL);

@@ -453,27 +453,18 @@ static enum error begin_await(struct procedure *self, struct ordering *ordering)
     return error != ERROR_NONE ? error : job_begin_or_join_await(self, ordering);
 }
 
-static bool refuse_if_unfinished(void *context, const struct catalog_topic *topic)
-{
-    struct ordering *ordering = context;
-    if (!restore_has_topic(ordering->broker->catalog, topic))
-        return true;
-    (void)failure_because(
-        &ordering->failure, ERROR_INVALID_REQUEST,
-        "the note of the last restore is malformed, and topic %.100s is unfinished: "
-        "if you can do without its records, delete it for good and cancel again",
-        topic->name);
-    return false;
-}
-
 /* Replaces a malformed job with one that is being cancelled. It deletes no topic: the job may have
  * been a refill, whose topics have records that the backup lacks. */
 static enum error malformed_cancel_await(struct procedure *self, struct ordering *ordering)
 {
     const struct catalog *catalog = ordering->broker->catalog;
-    catalog_held_each(catalog, refuse_if_unfinished, ordering);
-    if (ordering->failure.code != ERROR_NONE)
-        return ordering->failure.code;
+    catalog_for_held(topic, catalog)
+        if (restore_has_topic(catalog, topic))
+            return failure_because(
+                &ordering->failure, ERROR_INVALID_REQUEST,
+                "the note of the last restore is malformed, and topic %.100s is unfinished: "
+                "if you can do without its records, delete it for good and cancel again",
+                topic->name);
     refill_order_give_up(ordering, "its note was malformed");
     if (!catalog_restore_refills(catalog))
         ordering->job.kind = RESTORE_OF_TOPICS;

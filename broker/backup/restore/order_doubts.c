@@ -233,14 +233,13 @@ enum error order_doubts_check(struct ordering *ordering)
 
 /* A partition takes new records as soon as it is restored, and no backup has them until all
  * partitions of its topic are. */
-static bool open_partition_doubt(void *context, const struct catalog_topic *topic)
+static void open_partition_doubt(struct ordering *ordering, const struct catalog_topic *topic)
 {
-    struct ordering *ordering = context;
     const struct catalog *catalog = ordering->broker->catalog;
     uint32_t open_count = 0;
     bool was_in_trash = topic->deleted_ms != 0 && topic->deleted_ms < ordering->job.started_ms;
     if (was_in_trash || !restore_has_topic(catalog, topic))
-        return true;
+        return;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
         open_count += !restore_has_partition(catalog, &topic->id, i);
     if (open_count > 0)
@@ -248,12 +247,12 @@ static bool open_partition_doubt(void *context, const struct catalog_topic *topi
                   "%s would be deleted for good, but %u of its %u partitions are open and may have "
                   "new records: copy those first, or finish the restore with --skip-damaged",
                   topic->name, open_count, topic->partition_count);
-    return true;
 }
 
 enum error order_cancel_check(struct ordering *ordering)
 {
     ordering->doubts.accepted = ordering->order->accept;
-    catalog_held_each(ordering->broker->catalog, open_partition_doubt, ordering);
+    catalog_for_held(topic, ordering->broker->catalog)
+        open_partition_doubt(ordering, topic);
     return doubts_refuse(&ordering->doubts) ? order_doubts_check(ordering) : ERROR_NONE;
 }

@@ -333,9 +333,8 @@ static enum error later_removal_find_await(struct procedure *self, struct look_b
 }
 
 /* Only nodes from release 0.7.0 on have this note, and know RESTORE_LIFTS_RETENTION. */
-static void older_node_refuse(void *context, const struct catalog_node *node)
+static void older_node_refuse(struct ordering *ordering, const struct catalog_node *node)
 {
-    struct ordering *ordering = context;
     const struct catalog *catalog = ordering->broker->catalog;
     if (node->id != ordering->broker->node_id && enforcement_node_has_run(catalog, node->id) &&
         enforcement_note_of(catalog, node->id).stance == ENFORCEMENT_UNKNOWN)
@@ -375,7 +374,8 @@ static enum error shortened_doubt_await(struct procedure *self, struct look_back
         return ERROR_NONE;
     }
     ordering->job.flags |= RESTORE_LIFTS_RETENTION;
-    catalog_node_each(ordering->broker->catalog, older_node_refuse, ordering);
+    catalog_for_nodes(node, ordering->broker->catalog)
+        older_node_refuse(ordering, node);
     return ordering->failure.code;
 }
 
