@@ -315,36 +315,27 @@ static void ordered(struct restore_order *order)
     answer(waiting->backup, request, order->name.text);
 }
 
-struct unfinished {
-    const struct catalog *catalog;
-    char names[NAMES_BYTES];
-    size_t size;
-    uint32_t count, named;
-};
-
-static bool unfinished_add(void *context, const struct catalog_topic *topic)
-{
-    struct unfinished *all = context;
-    if (!restore_has_topic(all->catalog, topic))
-        return true;
-    all->count++;
-    if (all->size + strlen(topic->name) + sizeof ", " <= sizeof all->names)
-        all->size += (size_t)snprintf(all->names + all->size, sizeof all->names - all->size, "%s%s",
-                                      all->named++ > 0 ? ", " : "", topic->name);
-    return true;
-}
-
 /* The topics are gone soon after the order, so they are named before it. */
 static void cancel(struct waiting *waiting)
 {
-    struct unfinished all = {.catalog = waiting->backup->broker->catalog};
+    const struct catalog *catalog = waiting->backup->broker->catalog;
+    char names[NAMES_BYTES] = "";
+    size_t size = 0;
+    uint32_t count = 0, named = 0;
     char text[NAMES_BYTES + 100];
     bool is_complete = true;
-    catalog_held_each(all.catalog, unfinished_add, &all);
-    (void)snprintf(text, sizeof text, "deleting %u unfinished topic%s: %s%s", all.count,
-                   all.count == 1 ? "" : "s", all.names,
-                   all.named < all.count ? ", ...; the controller's log names all" : "");
-    if (all.count > 0)
+    catalog_for_held(topic, catalog) {
+        if (!restore_has_topic(catalog, topic))
+            continue;
+        count++;
+        if (size + strlen(topic->name) + sizeof ", " <= sizeof names)
+            size += (size_t)snprintf(names + size, sizeof names - size, "%s%s",
+                                     named++ > 0 ? ", " : "", topic->name);
+    }
+    (void)snprintf(text, sizeof text, "deleting %u unfinished topic%s: %s%s", count,
+                   count == 1 ? "" : "s", names,
+                   named < count ? ", ...; the controller's log names all" : "");
+    if (count > 0)
         waiting->removed = (const char *)text_keep(waiting->request, text, &is_complete).data;
     if (is_complete)
         restore_cancel(waiting->backup, &waiting->order);

@@ -93,9 +93,8 @@ static void key_add(void *context, const char *key, const char *value)
         agreement->error = entry_put(agreement->keys, key, "");
 }
 
-static void member_load(void *context, const struct catalog_node *node)
+static void member_load(struct agreement *agreement, const struct catalog_node *node)
 {
-    struct agreement *agreement = context;
     struct agreement_member *member = &agreement->members[agreement->count++];
     char name[AGREEMENT_NAME_BYTES];
     member->node = node;
@@ -117,7 +116,8 @@ enum error agreement_load(const struct catalog *catalog, struct agreement *ret_a
     agreement->error =
         agreement_note_read(catalog, catalog_cluster_note(AGREEMENT_NOTE), &agreement->agreed);
     config_set_each(agreement->agreed, key_add, agreement);
-    catalog_node_each(catalog, member_load, agreement);
+    catalog_for_nodes(node, catalog)
+        member_load(agreement, node);
     for (uint32_t i = 0; i < config_row_count; i++) {
         if (config_rows[i].reach == CONFIG_REACH_KEEPS)
             key_add(agreement, config_rows[i].key, NULL);
@@ -245,17 +245,12 @@ static bool awaits_any(const struct agreement *agreement)
     return false;
 }
 
-static bool topic_is_internal(void *is_found, const struct catalog_topic *topic)
-{
-    *(bool *)is_found = !topic->internal;
-    return topic->internal;
-}
-
 bool agreement_has_topics(const struct catalog *catalog)
 {
-    bool is_found = false;
-    catalog_held_each(catalog, topic_is_internal, &is_found);
-    return is_found;
+    catalog_for_held(topic, catalog)
+        if (!topic->internal)
+            return true;
+    return false;
 }
 
 /* ---- the agreed values ---- */

@@ -193,31 +193,20 @@ void catalog_trash_each(const struct catalog *catalog,
     }
 }
 
-struct former_search {
-    char name[TRASH_NAME_BYTES_MAX + 1]; /* Up to the time. */
-    size_t size;
-    const struct catalog_topic *found;
-};
-
-static bool consider_former(void *context, const struct catalog_topic *topic)
-{
-    struct former_search *search = context;
-    if (strncmp(topic->name, search->name, search->size) == 0 &&
-        (search->found == NULL || strcmp(topic->name, search->found->name) > 0))
-        search->found = topic;
-    return true;
-}
-
 const struct catalog_topic *catalog_trash_former(const struct catalog *catalog, struct slice name)
 {
-    struct former_search search = {.found = NULL};
+    char prefix[TRASH_NAME_BYTES_MAX + 1]; /* Up to the time. */
+    const struct catalog_topic *found = NULL;
     if (catalog->image->trash_count == 0 || !topic_name_valid(name))
         return NULL;
-    search.size = trash_name_make(name, 1, search.name);
-    while (search.name[search.size - 1] != '@')
-        search.size--;
-    catalog_trash_each(catalog, consider_former, &search);
-    return search.found;
+    size_t size = trash_name_make(name, 1, prefix);
+    while (prefix[size - 1] != '@')
+        size--;
+    catalog_for_trash(topic, catalog)
+        if (strncmp(topic->name, prefix, size) == 0 &&
+            (found == NULL || strcmp(topic->name, found->name) > 0))
+            found = topic;
+    return found;
 }
 
 uint32_t catalog_trash_count(const struct catalog *catalog)

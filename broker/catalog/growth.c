@@ -11,30 +11,20 @@ bool growth_is_marked(const struct catalog *catalog)
     return catalog_feature_level(catalog, slice_of(GROWTH_MARK)) != 0;
 }
 
-struct fit {
-    const struct catalog *catalog;
-    uint32_t brokers;
-    bool holds;
-};
-
-static bool topic_fits(void *context, const struct catalog_topic *topic)
-{
-    struct fit *fit = context;
-    struct catalog_partition partition;
-    fit->holds = survivors_replicas_owed(fit->catalog, topic) <= fit->brokers;
-    for (int32_t i = 0; fit->holds && catalog_partition_find(fit->catalog, topic, i, &partition);
-         i++)
-        fit->holds = partition.replica_count <= fit->brokers;
-    return fit->holds;
-}
-
 bool growth_fits_few_brokers(const struct catalog *catalog)
 {
-    struct fit fit = {.catalog = catalog, .brokers = roles_broker_count(catalog), .holds = true};
-    if (fit.brokers >= GROWTH_BROKERS)
+    uint32_t brokers = roles_broker_count(catalog);
+    struct catalog_partition partition;
+    if (brokers >= GROWTH_BROKERS)
         return false;
-    catalog_held_each(catalog, topic_fits, &fit);
-    return fit.holds;
+    catalog_for_held(topic, catalog) {
+        if (survivors_replicas_owed(catalog, topic) > brokers)
+            return false;
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
+            if (partition.replica_count > brokers)
+                return false;
+    }
+    return true;
 }
 
 bool growth_is_ahead(const struct catalog *catalog)
@@ -43,23 +33,14 @@ bool growth_is_ahead(const struct catalog *catalog)
            growth_fits_few_brokers(catalog);
 }
 
-struct own_factor {
-    const struct catalog *catalog;
-    bool is_found;
-};
-
-static void own_factor_find(void *context, const struct catalog_node *node)
-{
-    struct own_factor *own = context;
-    int roles = roles_of(own->catalog, node->id) & (ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM);
-    own->is_found |= roles == ROLES_OWN_DEFAULTS;
-}
-
 int64_t growth_default_factor(const struct catalog *catalog, const struct config_set *config)
 {
-    struct own_factor own = {.catalog = catalog};
-    catalog_node_each(catalog, own_factor_find, &own);
-    if (own.is_found || config_set_get(config, GROWTH_FACTOR_KEY) != NULL ||
+    bool has_own_factor = false;
+    catalog_for_nodes(node, catalog) {
+        int roles = roles_of(catalog, node->id) & (ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM);
+        has_own_factor |= roles == ROLES_OWN_DEFAULTS;
+    }
+    if (has_own_factor || config_set_get(config, GROWTH_FACTOR_KEY) != NULL ||
         catalog_placeable_count(catalog) < GROWTH_BROKERS)
         return config_node_number(config, GROWTH_FACTOR_KEY);
     return GROWTH_BROKERS;

@@ -15,42 +15,34 @@ static int32_t index_of_name(const struct racks *racks, const char *name)
     return -1;
 }
 
-struct rack_count {
-    const struct catalog *catalog;
-    struct racks *racks;
-    bool (*has_role)(const struct catalog *catalog, int32_t node_id); /* NULL: all nodes count. */
-};
-
-static void count_node(void *context, const struct catalog_node *node)
+/* Without `has_role` all nodes count. */
+static void racks_count(const struct catalog *catalog,
+                        bool (*has_role)(const struct catalog *catalog, int32_t node_id),
+                        struct racks *racks)
 {
-    const struct rack_count *count = context;
-    struct racks *racks = count->racks;
-    bool counts =
-        !node->draining && (count->has_role == NULL || count->has_role(count->catalog, node->id));
-    int32_t index = index_of_name(racks, node->rack);
-    if (index < 0 && node->rack[0] != '\0' && racks->count < RACKS_MAX) {
-        index = (int32_t)racks->count++;
-        racks->each[index] = (struct rack){.name = node->rack};
+    racks->count = racks->unnamed = 0;
+    catalog_for_nodes(node, catalog) {
+        bool counts = !node->draining && (has_role == NULL || has_role(catalog, node->id));
+        int32_t index = index_of_name(racks, node->rack);
+        if (index < 0 && node->rack[0] != '\0' && racks->count < RACKS_MAX) {
+            index = (int32_t)racks->count++;
+            racks->each[index] = (struct rack){.name = node->rack};
+        }
+        if (index >= 0)
+            racks->each[index].nodes += counts;
+        else
+            racks->unnamed += counts;
     }
-    if (index >= 0)
-        racks->each[index].nodes += counts;
-    else
-        racks->unnamed += counts;
 }
 
 void racks_read(const struct catalog *catalog, struct racks *ret_racks)
 {
-    ret_racks->count = ret_racks->unnamed = 0;
-    catalog_node_each(catalog, count_node,
-                      &(struct rack_count){catalog, ret_racks, roles_is_broker});
+    racks_count(catalog, roles_is_broker, ret_racks);
 }
 
 void racks_read_for_voters(const struct catalog *catalog, struct racks *ret_racks)
 {
-    struct rack_count count = {catalog, ret_racks,
-                               roles_brokers_vote(catalog) ? NULL : roles_is_controller};
-    ret_racks->count = ret_racks->unnamed = 0;
-    catalog_node_each(catalog, count_node, &count);
+    racks_count(catalog, roles_brokers_vote(catalog) ? NULL : roles_is_controller, ret_racks);
 }
 
 int32_t racks_index_of(const struct racks *racks, const struct catalog *catalog, int32_t node_id)

@@ -31,29 +31,18 @@ bool roles_takes_replicas(const struct catalog *catalog, const struct catalog_no
     return !node->draining && roles_is_broker(catalog, node->id);
 }
 
-struct role_count {
-    const struct catalog *catalog;
-    uint32_t brokers;
-    uint32_t staying_controllers;
-};
-
-static void count_node(void *context, const struct catalog_node *node)
-{
-    struct role_count *count = context;
-    count->brokers += roles_is_broker(count->catalog, node->id);
-    count->staying_controllers += !node->draining && roles_is_controller(count->catalog, node->id);
-}
-
 uint32_t roles_broker_count(const struct catalog *catalog)
 {
-    struct role_count count = {.catalog = catalog};
-    catalog_node_each(catalog, count_node, &count);
-    return count.brokers;
+    uint32_t count = 0;
+    catalog_for_nodes(node, catalog)
+        count += roles_is_broker(catalog, node->id);
+    return count;
 }
 
 bool roles_brokers_vote(const struct catalog *catalog)
 {
-    struct role_count count = {.catalog = catalog};
-    catalog_node_each(catalog, count_node, &count);
-    return count.staying_controllers < 3;
+    uint32_t staying_controllers = 0;
+    catalog_for_nodes(node, catalog)
+        staying_controllers += !node->draining && roles_is_controller(catalog, node->id);
+    return staying_controllers < 3;
 }

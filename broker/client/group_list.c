@@ -138,26 +138,16 @@ static void node_request(struct client_group_list *list, int32_t node_id)
     client_gather_send(request, list->timeout_ms);
 }
 
-struct brokers_visit {
-    struct client_group_list *list;
-    bool sends;
-    int64_t sum;
-};
-
-static void broker_visit(void *context, const struct catalog_node *node)
-{
-    struct brokers_visit *visit = context;
-    visit->sum += (int64_t)node->id + 1;
-    if (visit->sends)
-        node_request(visit->list, node->id);
-}
-
 /* A client may lack the right to describe __consumer_offsets, so it asks every broker. */
 static int64_t brokers_visit(struct client_group_list *list, bool sends)
 {
-    struct brokers_visit visit = {list, sends, 0};
-    catalog_node_each(list->gather.broker->catalog, broker_visit, &visit);
-    return visit.sum;
+    int64_t sum = 0;
+    catalog_for_nodes(node, list->gather.broker->catalog) {
+        sum += (int64_t)node->id + 1;
+        if (sends)
+            node_request(list, node->id);
+    }
+    return sum;
 }
 
 /* NONE if a broker has answered. */

@@ -11,28 +11,6 @@ static struct node *of_formation(struct formation *formation)
     return container_of(formation, struct node, cluster.formation);
 }
 
-struct member_fill {
-    struct arena *arena;
-    struct cluster_query_response *response;
-    uint32_t capacity;
-    bool failed;
-};
-
-static void member_add(void *context, const struct catalog_node *node)
-{
-    struct member_fill *fill = context;
-    struct cluster_query_response *response = fill->response;
-    if (response->members_count == fill->capacity)
-        return;
-    struct cluster_query_response_member *member = &response->members[response->members_count++];
-    cluster_query_response_member_init(member);
-    member->node_id = node->id;
-    member->host = arena_copy(fill->arena, slice_of(node->host));
-    member->port = node->port;
-    member->node_uuid = node->directory_id;
-    fill->failed = fill->failed || member->host.data == NULL;
-}
-
 /* The registered nodes know more than the founders did. */
 static enum error members_from_catalog(struct node *node, struct arena *arena,
                                        struct cluster_query_response *response)
@@ -40,13 +18,22 @@ static enum error members_from_catalog(struct node *node, struct arena *arena,
     uint32_t count = catalog_node_count(node->catalog);
     if (count == 0)
         return ERROR_NONE;
-    struct member_fill fill = {.arena = arena, .response = response, .capacity = count};
     response->members = arena_allocate_array(arena, count, sizeof *response->members);
     if (response->members == NULL)
         return ERROR_OUT_OF_MEMORY;
     response->members_count = 0;
-    catalog_node_each(node->catalog, member_add, &fill);
-    return fill.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    catalog_for_nodes(known, node->catalog) {
+        struct cluster_query_response_member *member =
+            &response->members[response->members_count++];
+        cluster_query_response_member_init(member);
+        member->node_id = known->id;
+        member->host = arena_copy(arena, slice_of(known->host));
+        member->port = known->port;
+        member->node_uuid = known->directory_id;
+        if (member->host.data == NULL)
+            return ERROR_OUT_OF_MEMORY;
+    }
+    return ERROR_NONE;
 }
 
 /* The copy stops and says why. The person who made it may read this node's log instead. */

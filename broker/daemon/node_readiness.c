@@ -17,38 +17,31 @@ enum { UNREADY_MS = 100, READY_MS = 5000, VOTERS_FOR_A_FAILURE = 3 };
 /* ---- the cluster ---- */
 
 struct census {
-    const struct catalog *catalog;
-    int32_t node_id;
-    uint32_t replicas, lagging, serving_nodes;
+    uint32_t replicas, lagging;
 };
 
 /* A replica without a leader has nothing to copy, so it does not lag. */
-static bool count_replicas(void *context, const struct catalog_topic *topic)
+static struct census census_take(const struct catalog *catalog, int32_t node_id)
 {
-    struct census *census = context;
+    struct census census = {0};
     struct catalog_partition partition;
-    for (int32_t i = 0; catalog_partition_find(census->catalog, topic, i, &partition); i++) {
-        if (!ids_contain(partition.replicas, partition.replica_count, census->node_id))
-            continue;
-        census->replicas++;
-        census->lagging += partition.leader >= 0 &&
-                           !ids_contain(partition.isr, partition.isr_count, census->node_id);
+    catalog_for_topics(topic, catalog) {
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
+            if (!ids_contain(partition.replicas, partition.replica_count, node_id))
+                continue;
+            census.replicas++;
+            census.lagging +=
+                partition.leader >= 0 && !ids_contain(partition.isr, partition.isr_count, node_id);
+        }
     }
-    return true;
-}
-
-static void count_node(void *context, const struct catalog_node *node)
-{
-    struct census *census = context;
-    census->serving_nodes += !node->fenced && !node->draining;
+    return census;
 }
 
 /* Until it votes, the quorum would not survive the restart of another node. */
 static bool vote_is_missing(struct node *node, const struct catalog_node *self)
 {
     struct quorum_member members[QUORUM_MEMBERS_MAX];
-    struct census census = {0};
-    uint32_t voters = 0;
+    uint32_t voters = 0, serving = 0;
     if (node->core.options.quorum == NULL)
         return false;
     if (engine_quorum_is_old(&node->cluster.quorum))
@@ -61,16 +54,15 @@ static bool vote_is_missing(struct node *node, const struct catalog_node *self)
             return false;
         voters += lost_node_successor(node->catalog, members[i].node_id) < 0;
     }
-    catalog_node_each(node->catalog, count_node, &census);
-    return !self->draining && voters < VOTERS_FOR_A_FAILURE &&
-           census.serving_nodes >= VOTERS_FOR_A_FAILURE;
+    catalog_for_nodes(known, node->catalog)
+        serving += !known->fenced && !known->draining;
+    return !self->draining && voters < VOTERS_FOR_A_FAILURE && serving >= VOTERS_FOR_A_FAILURE;
 }
 
 /* ---- the verdict, inside the monitor ---- */
 
 static void judge_running(struct node *node, struct probes *probes)
 {
-    struct census census = {.catalog = node->catalog, .node_id = node->core.broker.node_id};
     char cause[CLUSTER_CAUSE_BYTES];
     if (cluster_cause_locked_out(&node->core.broker, cause)) {
         probes_set_unready(probes, "the other nodes refuse this node: check topicfs.token.file");
@@ -90,12 +82,12 @@ static void judge_running(struct node *node, struct probes *probes)
         return;
     }
     /* A catalog from before this registration may still have the node in its old ISRs. */
-    const struct catalog_node *self = catalog_node_find(node->catalog, census.node_id);
+    const struct catalog_node *self = catalog_node_find(node->catalog, node->core.broker.node_id);
     if (self == NULL || self->epoch < node->core.node_epoch || self->fenced) {
         probes_set_unready(probes, "waiting for the controller to unfence this node");
         return;
     }
-    catalog_topic_each(node->catalog, count_replicas, &census);
+    struct census census = census_take(node->catalog, self->id);
     if (census.lagging > 0) {
         probes_set_unready(probes, "catching up: %u of %u replicas are in sync",
                            census.replicas - census.lagging, census.replicas);

@@ -73,12 +73,6 @@ static void resource_count(void *context, struct slice name, const struct config
         uses->first = name;
 }
 
-static bool topic_count(void *context, const struct catalog_topic *topic)
-{
-    resource_count(context, slice_of(topic->name), topic->config);
-    return true;
-}
-
 void unused_keys_report_stored(const struct broker *broker)
 {
     const struct catalog *catalog = broker->catalog;
@@ -89,7 +83,8 @@ void unused_keys_report_stored(const struct broker *broker)
         if (!uses.row->no_effect)
             continue;
         if (uses.row->scope == CONFIG_TOPIC) {
-            catalog_topic_each(catalog, topic_count, &uses);
+            catalog_for_topics(topic, catalog)
+                resource_count(&uses, slice_of(topic->name), topic->config);
         } else if (uses.row->scope == CONFIG_GROUP) {
             catalog_resource_each(catalog, CATALOG_RESOURCE_GROUP, resource_count, &uses);
         } else {

@@ -391,21 +391,17 @@ static void configure_topic(struct broker *broker, const struct catalog_topic *t
 }
 
 /* Most topics have the same settings as the one before, and reading them is the slow part. */
-struct reconfiguring {
-    struct broker *broker;
-    const struct config_set *settings;
-    struct partition_config config;
-};
-
-static bool reconfigure(void *context, const struct catalog_topic *topic)
+static void reconfigure(struct broker *broker)
 {
-    struct reconfiguring *last = context;
-    if (!config_set_equals(last->settings, topic->config))
-        last->config = broker_partition_config(last->broker, topic->config);
-    last->settings = topic->config;
-    struct partition_config config = config_adjusted(last->broker, topic, last->config);
-    partition_table_configure_id(last->broker->partitions, &topic->id, &config);
-    return true;
+    const struct config_set *settings = NULL;
+    struct partition_config read = broker_partition_config(broker, NULL);
+    catalog_for_held(topic, broker->catalog) {
+        if (!config_set_equals(settings, topic->config))
+            read = broker_partition_config(broker, topic->config);
+        settings = topic->config;
+        struct partition_config config = config_adjusted(broker, topic, read);
+        partition_table_configure_id(broker->partitions, &topic->id, &config);
+    }
 }
 
 struct partition_cleaner_options broker_cleaner_options(const struct config_set *config)
@@ -448,8 +444,7 @@ static void node_config_changed(struct broker_follower *follower, bool only_if_c
     broker->config = config;
     config_set_free(follower->config);
     follower->config = config;
-    struct reconfiguring last = {broker, NULL, broker_partition_config(broker, NULL)};
-    catalog_held_each(broker->catalog, reconfigure, &last);
+    reconfigure(broker);
     configure_parts(broker);
 }
 
@@ -466,12 +461,6 @@ static bool closes_all(const struct catalog *catalog)
     return catalog_restore_closes_all(catalog) || catalog_awaits_refill(catalog);
 }
 
-static bool take_up(void *context, const struct catalog_topic *topic)
-{
-    follow_topic(context, topic);
-    return true;
-}
-
 /* A restored partition opens when its note is removed, and a mirrored one when it is sealed. */
 static void note_changed(struct catalog_watcher *watcher, struct slice name)
 {
@@ -480,7 +469,8 @@ static void note_changed(struct catalog_watcher *watcher, struct slice name)
     struct catalog_note note;
     if (follower->is_all_closed != closes_all(broker->catalog)) {
         follower->is_all_closed = !follower->is_all_closed;
-        catalog_held_each(broker->catalog, take_up, follower);
+        catalog_for_held(topic, broker->catalog)
+            follow_topic(follower, topic);
     }
     if (!catalog_note_of_name(name, &note))
         return;
@@ -521,7 +511,8 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
 static void retry(struct timer *timer)
 {
     struct broker_follower *follower = container_of(timer, struct broker_follower, retry_timer);
-    catalog_held_each(follower->broker->catalog, take_up, follower);
+    catalog_for_held(topic, follower->broker->catalog)
+        follow_topic(follower, topic);
 }
 
 static enum error follower_make(struct broker *broker, struct broker_follower *follower)
@@ -567,7 +558,8 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
                                                  .nodes_changed = agreement_follow};
     follower->retry_timer.fire = retry;
     follower->is_all_closed = closes_all(broker->catalog);
-    catalog_held_each(broker->catalog, take_up, follower);
+    catalog_for_held(topic, broker->catalog)
+        follow_topic(follower, topic);
     catalog_watch(broker->catalog, &follower->watcher);
     configure_parts(broker);
     *ret_follower = follower;

@@ -102,31 +102,19 @@ void request_walk_start(struct request_walk plan)
     turn_run(walk);
 }
 
-struct topic_names {
-    struct arena *arena;
-    struct slice *each;
-    uint32_t count;
-};
-
-static bool name_add(void *context, const struct catalog_topic *topic)
-{
-    struct topic_names *names = context;
-    struct slice name = arena_copy(names->arena, slice_of(topic->name));
-    if (slice_is_null(name))
-        names->each = NULL;
-    else
-        names->each[names->count++] = name;
-    return names->each != NULL;
-}
-
 struct slice *request_topic_names(struct request *request, uint32_t *ret_count)
 {
     const struct catalog *catalog = request->broker->catalog;
-    struct topic_names names = {.arena = &request->arena};
-    names.each =
-        arena_allocate_array(names.arena, catalog_topic_count(catalog), sizeof *names.each);
-    if (names.each != NULL)
-        catalog_topic_each(catalog, name_add, &names);
-    *ret_count = names.count;
-    return names.each;
+    struct slice *names =
+        arena_allocate_array(&request->arena, catalog_topic_count(catalog), sizeof *names);
+    *ret_count = 0;
+    if (names == NULL)
+        return NULL;
+    catalog_for_topics(topic, catalog) {
+        struct slice name = arena_copy(&request->arena, slice_of(topic->name));
+        if (slice_is_null(name))
+            return NULL;
+        names[(*ret_count)++] = name;
+    }
+    return names;
 }

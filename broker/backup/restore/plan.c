@@ -4,30 +4,24 @@
 #include "base/memory.h"
 #include "catalog/growth.h"
 
-struct topic_walk {
-    const struct catalog *image;
-    bool (*each)(void *context, const struct catalog_topic *topic);
-    void *context;
-};
-
 /* A topic that was itself being restored then has no records in the checkpoint. */
-static bool topic_visit(void *context, const struct catalog_topic *topic)
+static bool has_records(const struct catalog *image, const struct catalog_topic *topic)
 {
-    const struct topic_walk *walk = context;
-    return !backup_saves(topic) || restore_has_topic(walk->image, topic) ||
-           walk->each(walk->context, topic);
+    return backup_saves(topic) && !restore_has_topic(image, topic);
 }
 
 void restore_topic_each(const struct catalog *image, const struct restore_job *job,
                         bool (*each)(void *context, const struct catalog_topic *topic),
                         void *context)
 {
-    struct topic_walk walk = {.image = image, .each = each, .context = context};
     const struct catalog_topic *one = catalog_held_find_id(image, &job->source);
-    if (restore_job_is_whole(job))
-        catalog_held_each(image, topic_visit, &walk);
-    else if (one != NULL)
-        (void)topic_visit(&walk, one);
+    if (restore_job_is_whole(job)) {
+        catalog_for_held(topic, image)
+            if (has_records(image, topic) && !each(context, topic))
+                break;
+    } else if (one != NULL && has_records(image, one)) {
+        (void)each(context, one);
+    }
 }
 
 static int64_t bytes_of(const struct restore_entry *entry)

@@ -119,16 +119,11 @@ void refill_release(struct restorer *restorer)
     }
 }
 
-static bool topic_open(void *context, const struct catalog_topic *topic)
-{
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
-        if (!control_note(context, catalog_restoring_note(&topic->id, i), NULL))
-            return false;
-    return true;
-}
-
 void refill_open(struct restorer *restorer)
 {
     (void)control_note(restorer, catalog_cluster_note(NOTE_RECOVERED), NULL);
-    catalog_held_each(restorer->broker->catalog, topic_open, restorer);
+    catalog_for_held(topic, restorer->broker->catalog)
+        for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+            if (!control_note(restorer, catalog_restoring_note(&topic->id, i), NULL))
+                return;
 }

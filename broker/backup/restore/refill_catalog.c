@@ -110,9 +110,8 @@ static void deletions_follow(struct restorer *restorer)
 }
 
 /* It goes into the trash, so that the operator has the last word. */
-static bool deleted_trash(void *context, const struct catalog_topic *topic)
+static bool deleted_trash(struct restorer *restorer, const struct catalog_topic *topic)
 {
-    struct restorer *restorer = context;
     struct catalog_command command = {
         .kind = CATALOG_TOPIC_TRASH, .topic_id = topic->id, .deleted_by = SLICE_EMPTY};
     return !survivors_missed_deletion(restorer->plan.image, restorer->job.checkpoint.time_ms,
@@ -192,7 +191,9 @@ void refill_catalog(struct restorer *restorer)
         !survivors_missed(image, end.term, end.index))
         return;
     deletions_follow(restorer);
-    catalog_topic_each(restorer->broker->catalog, deleted_trash, restorer);
+    catalog_for_topics(topic, restorer->broker->catalog)
+        if (!deleted_trash(restorer, topic))
+            break;
     restore_topic_each(image, &restorer->job, name_free, restorer);
     if (!control_is_settled(restorer))
         return;

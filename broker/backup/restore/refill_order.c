@@ -121,16 +121,15 @@ struct offline_count {
     struct failure left; /* Why an offline partition stays so. */
 };
 
-static bool offline_count(void *context, const struct catalog_topic *topic)
+static void offline_count(struct offline_count *count, const struct catalog_topic *topic)
 {
-    struct offline_count *count = context;
     const struct restore_job *job = &count->ordering->job;
     const struct catalog *catalog = count->ordering->broker->catalog;
     const struct catalog *image = count->ordering->image;
     const struct catalog_topic *saved = catalog_held_find_id(image, &topic->id);
     struct catalog_partition partition;
     if (!restore_job_is_whole(job) && !uuid_equals(&job->source, &topic->id))
-        return true;
+        return;
     bool is_saved = saved != NULL && backup_saves(saved) && !restore_has_topic(image, saved);
     for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
         const char *why = NULL;
@@ -150,14 +149,14 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
             (void)failure_because(&count->left, ERROR_INVALID_REQUEST,
                                   "%.120s/%d stays offline: %s", topic->name, i, why);
     }
-    return true;
 }
 
 static enum error offline_check(struct ordering *ordering)
 {
     struct restore_job *job = &ordering->job;
     struct offline_count count = {.ordering = ordering};
-    catalog_topic_each(ordering->broker->catalog, offline_count, &count);
+    catalog_for_topics(topic, ordering->broker->catalog)
+        offline_count(&count, topic);
     if (count.taken > 0)
         job->failure = count.left;
     else if (count.left.code != ERROR_NONE)

@@ -12,12 +12,6 @@
 
 enum { GONE_MAX = 100000 };
 
-struct live_walk {
-    const struct catalog *catalog;
-    const struct checkpoint *base;
-    struct checkpoint *next;
-};
-
 static int by_id(const void *a, const void *b)
 {
     return memcmp(&((const struct checkpoint_gone *)a)->topic_id,
@@ -32,19 +26,15 @@ static const struct checkpoint_gone *live_find(const struct checkpoint *checkpoi
                : bsearch(topic, checkpoint->live, checkpoint->live_count, sizeof *topic, by_id);
 }
 
-static bool live_add(void *context, const struct catalog_topic *topic)
+static void live_add(const struct checkpoint *base, struct checkpoint *next,
+                     const struct catalog_topic *topic)
 {
-    struct live_walk *naming = context;
-    struct checkpoint *next = naming->next;
-    if (topic->internal || restore_has_topic(naming->catalog, topic))
-        return true;
     struct checkpoint_gone *live = &next->live[next->live_count++];
     memcpy(live->name, topic->name, strnlen(topic->name, TOPIC_NAME_BYTES_MAX));
     live->topic_id = topic->id;
-    const struct checkpoint_gone *before = live_find(naming->base, live);
+    const struct checkpoint_gone *before = live_find(base, live);
     bool keeps = before != NULL && before->last.is_whole && !next->name.is_whole;
     live->last = keeps ? before->last : next->name;
-    return true;
 }
 
 static bool is_expired(const struct rounds *rounds, const struct checkpoint_gone *gone)
@@ -105,11 +95,13 @@ static void future_times_correct(const struct rounds *rounds, struct checkpoint 
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next)
 {
-    struct live_walk naming = {.catalog = rounds->broker->catalog, .base = base, .next = next};
-    next->live = memory_allocate_array(catalog_topic_count(naming.catalog), sizeof *next->live);
+    const struct catalog *catalog = rounds->broker->catalog;
+    next->live = memory_allocate_array(catalog_topic_count(catalog), sizeof *next->live);
     if (next->live == NULL)
         return ERROR_OUT_OF_MEMORY;
-    catalog_topic_each(naming.catalog, live_add, &naming);
+    catalog_for_topics(topic, catalog)
+        if (!topic->internal && !restore_has_topic(catalog, topic))
+            live_add(base, next, topic);
     qsort(next->live, next->live_count, sizeof *next->live, by_id);
     uint32_t count = base->gone_count;
     for (uint32_t i = 0; i < base->live_count; i++)

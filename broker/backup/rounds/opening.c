@@ -65,22 +65,24 @@ static bool is_surveyed(const struct backup_survey *survey, const struct uuid *g
     return false;
 }
 
-static bool tier_look(void *context, const struct catalog_topic *topic)
+static void tiers_search(struct tier_search *search)
 {
-    struct tier_search *search = context;
-    for (uint32_t i = 0; tiers_topic_is_tiered(topic) && i < topic->partition_count; i++) {
-        struct manifest_head head =
-            manifest_head_of(search->rounds->broker->catalog, &topic->id, (int32_t)i);
-        if (uuid_is_zero(&head.id))
-            continue;
-        if (is_surveyed(search->survey, &head.generation)) {
-            search->has_records_here = true;
-        } else {
-            search->found = topic;
-            search->generation = head.generation;
+    catalog_for_held(topic, search->rounds->broker->catalog) {
+        for (uint32_t i = 0; tiers_topic_is_tiered(topic) && i < topic->partition_count; i++) {
+            struct manifest_head head =
+                manifest_head_of(search->rounds->broker->catalog, &topic->id, (int32_t)i);
+            if (uuid_is_zero(&head.id))
+                continue;
+            if (is_surveyed(search->survey, &head.generation)) {
+                search->has_records_here = true;
+            } else {
+                search->found = topic;
+                search->generation = head.generation;
+            }
         }
+        if (search->found != NULL)
+            return;
     }
-    return search->found == NULL;
 }
 
 static enum error refuse_tiers(struct rounds *rounds, const struct uuid *generation,
@@ -194,7 +196,7 @@ static enum error generation_plan(struct rounds *rounds, const struct backup_sur
      * belongs in that prefix, even if it has never written there. */
     struct tier_search search = {.rounds = rounds, .survey = survey};
     if (is_first)
-        catalog_held_each(catalog, tier_look, &search);
+        tiers_search(&search);
     rounds->opening.sees_stranger = stranger != NULL && !search.has_records_here;
     if (rounds->opening.sees_stranger)
         return refuse_prefix(stranger, survey->generation_count > 1, failure);
@@ -342,7 +344,7 @@ static enum error generation_open_await(struct procedure *self, struct rounds *r
         *failure = why;
         return why.code;
     case FORMAT_MISSING:
-        catalog_held_each(rounds->broker->catalog, tier_look, &search);
+        tiers_search(&search);
         if (search.found == NULL || saves_want_reading(rounds))
             return generation_make_await(self, rounds, failure);
         return refuse_tiers(rounds, &opening->noted, "the cluster's", search.found, failure);

@@ -158,9 +158,8 @@ void status_settle(struct rounds *rounds, const struct failure *failure, bool is
 
 /* ---- the controller tells ---- */
 
-static void node_tell(void *context, const struct catalog_node *node)
+static void node_tell(struct rounds *rounds, const struct catalog_node *node)
 {
-    struct rounds *rounds = context;
     const struct backup_status *status = &rounds->backup->service.status;
     const struct failure *why =
         status->round.code != ERROR_NONE ? &status->round : &rounds->telling.setting;
@@ -235,7 +234,8 @@ static void telling_run(struct procedure *self)
     telling->is_due = false;
     telling->told_ms = rounds_now_ms(rounds);
     client_gather_init(&telling->gather, rounds->broker, SLICE_NULL);
-    catalog_node_each(rounds->broker->catalog, node_tell, rounds);
+    catalog_for_nodes(node, rounds->broker->catalog)
+        node_tell(rounds, node);
     if (client_gather_await(self, &telling->gather) == ERROR_NONE)
         answers_take(rounds);
     client_gather_done(&telling->gather);

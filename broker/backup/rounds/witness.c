@@ -121,22 +121,19 @@ bool witness_review(struct rounds *rounds)
 
 /* ---- the generation opens and closes ---- */
 
-struct setback_search {
-    const struct catalog *catalog, *image;
-    bool is_found;
-};
-
-static bool setback_find(void *context, const struct catalog_topic *topic)
+static bool has_setback_since(const struct catalog *catalog, const struct catalog *image)
 {
-    struct setback_search *search = context;
-    const struct catalog_topic *saved = catalog_held_find_id(search->image, &topic->id);
-    for (int32_t i = 0; i < (int32_t)topic->partition_count && !search->is_found; i++) {
-        struct catalog_partition then = {.leader_epoch = 0};
-        if (saved != NULL)
-            (void)catalog_partition_find(search->image, saved, i, &then);
-        search->is_found = catalog_setback_epoch(search->catalog, topic, i) > then.leader_epoch;
+    catalog_for_held(topic, catalog) {
+        const struct catalog_topic *saved = catalog_held_find_id(image, &topic->id);
+        for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+            struct catalog_partition then = {.leader_epoch = 0};
+            if (saved != NULL)
+                (void)catalog_partition_find(image, saved, i, &then);
+            if (catalog_setback_epoch(catalog, topic, i) > then.leader_epoch)
+                return true;
+        }
     }
-    return !search->is_found;
+    return false;
 }
 
 /* Whether the bucket has gone back, or a log may have lost records since the last checkpoint. */
@@ -151,14 +148,11 @@ static bool leaves_gap(struct rounds *rounds)
     if (strcmp(last, base->name.text) > 0)
         return true;
     /* A gap too many costs only a listing with each check. */
-    struct setback_search search = {.catalog = rounds->broker->catalog, .is_found = true};
-    if (checkpoint_image_open(rounds->executor, base, &image, &failure) == ERROR_NONE) {
-        search = (struct setback_search){.catalog = search.catalog, .image = image};
-        catalog_held_each(search.catalog, setback_find, &search);
-    }
+    bool has_gap = checkpoint_image_open(rounds->executor, base, &image, &failure) != ERROR_NONE ||
+                   has_setback_since(rounds->broker->catalog, image);
     if (image != NULL)
         catalog_free(image);
-    return search.is_found;
+    return has_gap;
 }
 
 void witness_begin(struct rounds *rounds)

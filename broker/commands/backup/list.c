@@ -129,18 +129,11 @@ static void width_note(struct listing *listing, const char *name)
         listing->name_width = (int)strlen(name);
 }
 
-static bool topic_measure(void *context, const struct catalog_topic *topic)
+static void topic_print(const struct listing *listing, const struct catalog_topic *topic)
 {
-    width_note(context, topic->name);
-    return true;
-}
-
-static bool topic_print(void *context, const struct catalog_topic *topic)
-{
-    const struct listing *listing = context;
     unsigned long long offsets = 0;
     if (!backup_saves(topic))
-        return true;
+        return;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
         const struct checkpoint_row *row = checkpoint_row_find(listing->checkpoint, &topic->id, i);
         offsets += row == NULL ? 0 : (unsigned long long)(row->end_offset - row->start_offset);
@@ -152,11 +145,10 @@ static bool topic_print(void *context, const struct catalog_topic *topic)
         output_number(listing->json, "offsets", (int64_t)offsets);
         output_flag(listing->json, "in_trash", topic->deleted_ms != 0);
         output_close(listing->json, '}');
-        return true;
+        return;
     }
     tool_print("  %-*s  %10u  %12llu%s\n", listing->name_width, topic->name, topic->partition_count,
                offsets, topic->deleted_ms != 0 ? "  in the trash" : "");
-    return true;
 }
 
 static void gone_print(const struct listing *listing, const struct checkpoint *checkpoint,
@@ -197,7 +189,8 @@ static void tables_output(struct listing *listing, struct catalog *catalog,
 {
     output_text(listing->json, "checkpoint", name->text);
     output_open(listing->json, "topics", '[');
-    catalog_held_each(catalog, topic_print, listing);
+    catalog_for_held(topic, catalog)
+        topic_print(listing, topic);
     output_close(listing->json, ']');
     gone_output(listing->json, listing->checkpoint, false, "deleted_topics");
     gone_output(listing->json, listing->checkpoint, true, "partitions_with_losses");
@@ -208,12 +201,14 @@ static void tables_print(struct listing *listing, struct catalog *catalog,
 {
     const struct checkpoint *checkpoint = listing->checkpoint;
     width_note(listing, "TOPIC");
-    catalog_held_each(catalog, topic_measure, listing);
+    catalog_for_held(topic, catalog)
+        width_note(listing, topic->name);
     for (uint32_t i = 0; i < checkpoint->gone_count; i++)
         width_note(listing, checkpoint->gone[i].name);
     tool_print("topics of checkpoint %s:\n  %-*s  PARTITIONS       OFFSETS\n", name->text,
                listing->name_width, "TOPIC");
-    catalog_held_each(catalog, topic_print, listing);
+    catalog_for_held(topic, catalog)
+        topic_print(listing, topic);
     gone_print(listing, checkpoint, false, "deleted topics, and the last checkpoint that has each");
     gone_print(listing, checkpoint, true,
                "partitions that have lost records, and the last checkpoint that has those");

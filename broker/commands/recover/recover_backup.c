@@ -25,9 +25,8 @@ bool recover_backup_is_configured(const struct config_set *config)
            !config_node_boolean(config, "topicfs.backup.read.only");
 }
 
-static bool topic_compare(void *context, const struct catalog_topic *saved)
+static void topic_compare(struct comparison *comparison, const struct catalog_topic *saved)
 {
-    struct comparison *comparison = context;
     bool is_known = catalog_held_find_id(comparison->recovery->catalog, &saved->id) != NULL;
     uint64_t offsets = 0;
     for (int32_t i = 0; i < (int32_t)saved->partition_count; i++) {
@@ -41,20 +40,18 @@ static bool topic_compare(void *context, const struct catalog_topic *saved)
                 (uint64_t)(row->end_offset - (end > row->start_offset ? end : row->start_offset));
     }
     if (is_known ? offsets == 0 : !comparison->has_newer_metadata)
-        return true;
+        return;
     comparison->count++;
     text_add(comparison->text, "  %s: %s %llu offsets\n", saved->name,
              is_known ? "up to" : "the topic, with", (unsigned long long)offsets);
-    return true;
 }
 
-static bool deletion_describe(void *context, const struct catalog_topic *topic)
+static void deletion_describe(const struct comparison *comparison,
+                              const struct catalog_topic *topic)
 {
-    const struct comparison *comparison = context;
     if (survivors_missed_deletion(comparison->image, comparison->checkpoint->name.time_ms, topic))
         text_add(comparison->text, "  %s: its deletion, so the topic goes into the trash\n",
                  topic->name);
-    return true;
 }
 
 static enum error checkpoint_compare(struct comparison *comparison, struct failure *failure)
@@ -73,10 +70,12 @@ static enum error checkpoint_compare(struct comparison *comparison, struct failu
             comparison->text,
             "\nThe backup's newest checkpoint is %s of %s.\nIt has this beyond the node's disk:\n",
             checkpoint->name.text, text_time(checkpoint->name.time_ms, time));
-        catalog_topic_each(image, topic_compare, comparison);
+        catalog_for_topics(saved, image)
+            topic_compare(comparison, saved);
         comparison->image = image;
         if (comparison->has_newer_metadata && recovery->refills)
-            catalog_topic_each(recovery->catalog, deletion_describe, comparison);
+            catalog_for_topics(topic, recovery->catalog)
+                deletion_describe(comparison, topic);
         if (comparison->has_newer_metadata)
             text_add(comparison->text,
                      "  newer metadata: settings, users, access rules and mirrors\n");

@@ -270,9 +270,8 @@ static void count_partition(struct cluster_view *view, const struct catalog_part
     view->under_replicated += cluster_partition_under_replicated(partition);
 }
 
-static bool count_topic(void *context, const struct catalog_topic *topic)
+static void count_topic(struct cluster_view *view, const struct catalog_topic *topic)
 {
-    struct cluster_view *view = context;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct catalog_partition partition;
         bool found = catalog_partition_find(view->catalog, topic, (int32_t)i, &partition);
@@ -281,7 +280,6 @@ static bool count_topic(void *context, const struct catalog_topic *topic)
         if (topic->deleted_ms == 0)
             count_partition(view, &partition);
     }
-    return true;
 }
 
 void view_count(struct cluster_view *view)
@@ -300,7 +298,8 @@ void view_count(struct cluster_view *view)
         node->leaders = 0;
         node->replicas = 0;
     }
-    catalog_held_each(view->catalog, count_topic, view);
+    catalog_for_held(topic, view->catalog)
+        count_topic(view, topic);
 }
 
 void cluster_view_partitions(struct cluster_view *view, uint32_t *ret_offline,
@@ -329,22 +328,16 @@ int64_t cluster_view_unwell_since(const struct cluster_view *view, const struct 
 
 /* ---- life ---- */
 
-struct take_up {
-    struct cluster_view *view;
-    bool refused;
-};
-
-static void take_up_node(void *context, const struct catalog_node *node)
+/* False without memory. */
+static bool take_up(struct cluster_view *view)
 {
-    struct take_up *up = context;
-    up->refused = up->refused || view_node_make(up->view, node) == NULL;
-}
-
-static bool take_up_topic(void *context, const struct catalog_topic *topic)
-{
-    struct take_up *up = context;
-    up->refused = topic_make(up->view, topic, NULL) == NULL;
-    return !up->refused;
+    catalog_for_nodes(node, view->catalog)
+        if (view_node_make(view, node) == NULL)
+            return false;
+    catalog_for_topics(topic, view->catalog)
+        if (topic_make(view, topic, NULL) == NULL)
+            return false;
+    return true;
 }
 
 enum error cluster_view_new(struct executor *executor, struct catalog *catalog,
@@ -363,11 +356,7 @@ enum error cluster_view_new(struct executor *executor, struct catalog *catalog,
                                              .nodes_changed = nodes_changed,
                                              .applied = applied};
     catalog_watch(catalog, &view->watcher);
-    struct take_up up = {.view = view};
-    catalog_node_each(catalog, take_up_node, &up);
-    if (!up.refused)
-        catalog_topic_each(catalog, take_up_topic, &up);
-    if (up.refused) {
+    if (!take_up(view)) {
         cluster_view_free(view);
         return ERROR_OUT_OF_MEMORY;
     }

@@ -9,34 +9,29 @@
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 
-struct nodes {
-    struct request *request;
-    struct describe_cluster_response_describe_cluster_broker *answers;
-    uint32_t count;
-    bool refused;
-};
-
-static void fill_node(void *context, const struct catalog_node *node)
+/* False without memory. */
+static bool fill_nodes(struct request *request, struct describe_cluster_response *response)
 {
-    struct nodes *nodes = context;
-    const struct request *request = nodes->request;
     const struct describe_cluster_request *body = request->body;
-    struct node_address address;
-    if (node->fenced && !(request->version >= 2 && body->include_fenced_brokers))
-        return;
-    if (!roles_is_broker(request->broker->catalog, node->id) ||
-        !node_address_find(request, node, &address))
-        return;
-    struct describe_cluster_response_describe_cluster_broker *answer =
-        &nodes->answers[nodes->count++];
-    answer->broker_id = node->id;
-    answer->host = arena_copy(&nodes->request->arena, slice_of(address.host));
-    answer->port = address.port;
-    bool racked = node->rack[0] != '\0';
-    answer->rack = racked ? arena_copy(&nodes->request->arena, slice_of(node->rack)) : SLICE_NULL;
-    answer->is_fenced = node->fenced;
-    nodes->refused =
-        nodes->refused || answer->host.data == NULL || (racked && answer->rack.data == NULL);
+    catalog_for_nodes(node, request->broker->catalog) {
+        struct node_address address;
+        if (node->fenced && !(request->version >= 2 && body->include_fenced_brokers))
+            continue;
+        if (!roles_is_broker(request->broker->catalog, node->id) ||
+            !node_address_find(request, node, &address))
+            continue;
+        struct describe_cluster_response_describe_cluster_broker *answer =
+            &response->brokers[response->brokers_count++];
+        answer->broker_id = node->id;
+        answer->host = arena_copy(&request->arena, slice_of(address.host));
+        answer->port = address.port;
+        bool racked = node->rack[0] != '\0';
+        answer->rack = racked ? arena_copy(&request->arena, slice_of(node->rack)) : SLICE_NULL;
+        answer->is_fenced = node->fenced;
+        if (answer->host.data == NULL || (racked && answer->rack.data == NULL))
+            return false;
+    }
+    return true;
 }
 
 /* Kafka's AuthHelper.computeDescribeClusterResponse, and its words. */
@@ -67,21 +62,14 @@ void handle_describe_cluster(struct request *request)
         return;
     }
     struct cluster_name cluster_id = broker_cluster_id(request->broker);
-    struct nodes nodes = {.request = request};
     uint32_t capacity = catalog_node_count(request->broker->catalog);
-    nodes.answers = arena_allocate_array(&request->arena, capacity, sizeof *nodes.answers);
+    response->brokers = arena_allocate_array(&request->arena, capacity, sizeof *response->brokers);
     response->cluster_id = arena_copy(&request->arena, slice_of(cluster_id.text));
-    if (nodes.answers == NULL || response->cluster_id.data == NULL) {
+    if (response->brokers == NULL || response->cluster_id.data == NULL ||
+        !fill_nodes(request, response)) {
         request_fail(request);
         return;
     }
-    catalog_node_each(request->broker->catalog, fill_node, &nodes);
-    if (nodes.refused) {
-        request_fail(request);
-        return;
-    }
-    response->brokers = nodes.answers;
-    response->brokers_count = nodes.count;
     response->controller_id = broker_controller_for_clients(request->broker);
     if (body->include_cluster_authorized_operations)
         response->cluster_authorized_operations =

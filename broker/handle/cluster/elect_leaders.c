@@ -194,9 +194,8 @@ static void need_topic(struct needs *needs, const struct catalog_topic *topic)
     needs->refused = needs->refused || result->topic.data == NULL;
 }
 
-static bool add_needs(void *context, const struct catalog_topic *topic)
+static void add_needs(struct needs *needs, const struct catalog_topic *topic)
 {
-    struct needs *needs = context;
     const struct catalog *catalog = needs->gathering->request->broker->catalog;
     bool any = false;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
@@ -213,7 +212,6 @@ static bool add_needs(void *context, const struct catalog_topic *topic)
             need_one(needs, topic, (int32_t)i);
         any = true;
     }
-    return true;
 }
 
 static bool gather_all(struct gathering *gathering)
@@ -221,7 +219,8 @@ static bool gather_all(struct gathering *gathering)
     struct request *request = gathering->request;
     struct elect_leaders_response *response = request->response;
     struct needs needs = {.gathering = gathering};
-    catalog_topic_each(request->broker->catalog, add_needs, &needs);
+    catalog_for_topics(topic, request->broker->catalog)
+        add_needs(&needs, topic);
     response->replica_election_results = arena_allocate_array(
         &request->arena, needs.topics, sizeof *response->replica_election_results);
     needs.next = arena_allocate_array(&request->arena, needs.partitions, sizeof *needs.next);
@@ -229,7 +228,8 @@ static bool gather_all(struct gathering *gathering)
         !gathering_begin(gathering, needs.partitions))
         return false;
     needs.response = response;
-    catalog_topic_each(request->broker->catalog, add_needs, &needs);
+    catalog_for_topics(topic, request->broker->catalog)
+        add_needs(&needs, topic);
     return !needs.refused;
 }
 

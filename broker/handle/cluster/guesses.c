@@ -23,10 +23,6 @@ struct guess {
     UT_hash_handle hh;
 };
 
-struct next_node {
-    int32_t own_id, after_id, found_id;
-};
-
 static struct guess_key key_of(const struct client_target *target)
 {
     return (struct guess_key){target->topic_id, target->partition,
@@ -57,15 +53,6 @@ static struct guess *guess_add(struct cluster_view *view, const struct client_ta
     return NULL;
 }
 
-/* The unsigned distance wraps, so the lowest id follows the highest. */
-static void next_node_consider(void *context, const struct catalog_node *node)
-{
-    struct next_node *next = context;
-    uint32_t first = (uint32_t)next->after_id + 1;
-    if (node->id != next->own_id && (uint32_t)node->id - first < (uint32_t)next->found_id - first)
-        next->found_id = node->id;
-}
-
 static bool may_be_elsewhere(enum error error)
 {
     return error == ERROR_NOT_LEADER_OR_FOLLOWER || error == ERROR_LEADER_NOT_AVAILABLE ||
@@ -84,13 +71,17 @@ void guesses_note_failure(struct broker *broker, const struct client_target *tar
 {
     if (!may_be_elsewhere(error) || !is_guessed(broker, target))
         return;
-    struct next_node next = {.own_id = broker->node_id, .after_id = node_id, .found_id = node_id};
-    catalog_node_each(broker->catalog, next_node_consider, &next);
+    uint32_t first = (uint32_t)node_id + 1;
+    int32_t next_id = node_id;
+    /* The unsigned distance wraps, so the lowest id follows the highest. */
+    catalog_for_nodes(node, broker->catalog)
+        if (node->id != broker->node_id && (uint32_t)node->id - first < (uint32_t)next_id - first)
+            next_id = node->id;
     struct guess *guess = guess_find(broker->cluster_view, target);
     if (guess == NULL)
         guess = guess_add(broker->cluster_view, target);
     if (guess != NULL)
-        guess->node_id = next.found_id;
+        guess->node_id = next_id;
 }
 
 void guesses_apply(const struct broker *broker, const struct client_target *target,

@@ -61,21 +61,16 @@ static void add_partition(struct moves *moves, const struct catalog_topic *topic
     moves->in_topic = true;
 }
 
-static bool add_topic(void *context, const struct catalog_topic *topic)
-{
-    struct moves *moves = context;
-    moves->in_topic = false;
-    for (uint32_t i = 0; i < topic->partition_count; i++)
-        add_partition(moves, topic, (int32_t)i);
-    return true;
-}
-
 static void add_asked(struct moves *moves)
 {
     const struct list_partition_reassignments_request *body = moves->request->body;
     const struct catalog *catalog = moves->request->broker->catalog;
     if (body->topics == NULL) {
-        catalog_topic_each(catalog, add_topic, moves);
+        catalog_for_topics(topic, catalog) {
+            moves->in_topic = false;
+            for (uint32_t i = 0; i < topic->partition_count; i++)
+                add_partition(moves, topic, (int32_t)i);
+        }
         return;
     }
     for (uint32_t i = 0; i < body->topics_count; i++) {

@@ -104,25 +104,15 @@ static bool topic_by_id(void *context, const struct uuid *id, struct group_topic
     return describe(catalog_topic_find_id(broker->catalog, id), ret_topic);
 }
 
-struct walk {
-    void (*each)(void *argument, const struct group_topic *topic);
-    void *argument;
-};
-
-static bool visit(void *context, const struct catalog_topic *topic)
-{
-    const struct walk *walk = context;
-    struct group_topic described;
-    if (describe(topic, &described))
-        walk->each(walk->argument, &described);
-    return true;
-}
-
 static void topic_each(void *context, void (*each)(void *argument, const struct group_topic *topic),
                        void *argument)
 {
     const struct broker *broker = context;
-    catalog_topic_each(broker->catalog, visit, &(struct walk){.each = each, .argument = argument});
+    catalog_for_topics(topic, broker->catalog) {
+        struct group_topic described;
+        if (describe(topic, &described))
+            each(argument, &described);
+    }
 }
 
 static uint64_t topics_version(void *context)

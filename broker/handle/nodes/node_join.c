@@ -10,34 +10,23 @@ struct node_join {
     struct membership_join join;
 };
 
-struct told_members {
-    struct request *request;
-    struct node_join_response *response;
-    bool refused;
-};
-
-static void tell_member(void *context, const struct catalog_node *node)
-{
-    struct told_members *members = context;
-    struct node_join_response *response = members->response;
-    struct node_join_response_member *told = &response->members[response->members_count++];
-    node_join_response_member_init(told);
-    told->node_id = node->id;
-    told->host = arena_copy(&members->request->arena, slice_of(node->host));
-    told->port = node->port;
-    members->refused = members->refused || told->host.data == NULL;
-}
-
 static bool tell_members(struct request *request, struct node_join_response *response)
 {
     const struct catalog *catalog = request->broker->catalog;
-    struct told_members members = {.request = request, .response = response};
     response->members = arena_allocate_array(&request->arena, catalog_node_count(catalog),
                                              sizeof *response->members);
     if (response->members == NULL)
         return false;
-    catalog_node_each(catalog, tell_member, &members);
-    return !members.refused;
+    catalog_for_nodes(node, catalog) {
+        struct node_join_response_member *told = &response->members[response->members_count++];
+        node_join_response_member_init(told);
+        told->node_id = node->id;
+        told->host = arena_copy(&request->arena, slice_of(node->host));
+        told->port = node->port;
+        if (told->host.data == NULL)
+            return false;
+    }
+    return true;
 }
 
 static void join_answer(struct request *request, enum error error, const char *reason,

@@ -66,38 +66,28 @@ static unsigned kinds_needed(const struct acl_rule *rule)
            1U << NAMING_KERBEROS_USER;
 }
 
-struct comparison {
-    const struct broker *broker;
-    const struct naming *model;
-    unsigned kinds;
-    struct naming_difference found;
-};
-
-static void node_compare(void *context, const struct catalog_node *node)
-{
-    struct comparison *comparison = context;
-    const struct broker *broker = comparison->broker;
-    struct cluster_node_report report = {.naming = broker->naming};
-    if (node->id != broker->node_id &&
-        (broker->cluster_view == NULL ||
-         !cluster_view_reported(broker->cluster_view, node->id, &report)))
-        return;
-    for (unsigned kind = 0; kind < NAMING_KINDS && comparison->found.keys == NULL; kind++) {
-        int32_t model = comparison->model->digests[kind], its = report.naming.digests[kind];
-        if ((comparison->kinds & 1U << kind) != 0 && model != NAMING_UNKNOWN &&
-            its != NAMING_UNKNOWN && model != its)
-            comparison->found = (struct naming_difference){node->id, keys_of[kind]};
-    }
-}
-
 static bool some_node_differs(const struct broker *broker, const struct naming *model,
                               unsigned kinds, struct naming_difference *ret_difference)
 {
-    struct comparison comparison = {.broker = broker, .model = model, .kinds = kinds};
-    if (kinds != 0)
-        catalog_node_each(broker->catalog, node_compare, &comparison);
-    *ret_difference = comparison.found;
-    return comparison.found.keys != NULL;
+    *ret_difference = (struct naming_difference){0};
+    if (kinds == 0)
+        return false;
+    catalog_for_nodes(node, broker->catalog) {
+        struct cluster_node_report report = {.naming = broker->naming};
+        if (node->id != broker->node_id &&
+            (broker->cluster_view == NULL ||
+             !cluster_view_reported(broker->cluster_view, node->id, &report)))
+            continue;
+        for (unsigned kind = 0; kind < NAMING_KINDS; kind++) {
+            int32_t wanted = model->digests[kind], its = report.naming.digests[kind];
+            if ((kinds & 1U << kind) != 0 && wanted != NAMING_UNKNOWN && its != NAMING_UNKNOWN &&
+                wanted != its) {
+                *ret_difference = (struct naming_difference){node->id, keys_of[kind]};
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 bool denial_may_be_lost(const struct broker *broker, const struct naming *source,

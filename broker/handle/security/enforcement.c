@@ -94,46 +94,32 @@ bool enforcement_is_kept(enum enforcement_stance stance)
     return stance == ENFORCEMENT_ON || stance == ENFORCEMENT_HELD;
 }
 
-struct search {
-    const struct broker *broker;
-    struct enforcement_note own;
-    bool is_new;
-    int32_t holder;
-};
-
-static bool holds(const struct search *search, int32_t node_id)
+static bool holds(const struct broker *broker, struct enforcement_note own, bool is_new,
+                  int32_t node_id)
 {
-    const struct catalog *catalog = search->broker->catalog;
+    const struct catalog *catalog = broker->catalog;
     struct enforcement_note note = enforcement_note_of(catalog, node_id);
-    int32_t reported = enforcement_reported(search->broker, node_id);
+    int32_t reported = enforcement_reported(broker, node_id);
     bool enforces = enforcement_is_kept(note.stance), is_broker = roles_is_broker(catalog, node_id);
     bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
     /* A silent broker of an older release may have the key. */
-    if (search->own.stance == ENFORCEMENT_OFF)
+    if (own.stance == ENFORCEMENT_OFF)
         return enforces || (is_older && reported != NAMING_OFF);
     if (!is_broker)
         return false;
     /* The file of a separate controller seldom has the key, but its mount reaches every topic. */
-    if (search->is_new || !roles_is_broker(catalog, search->broker->node_id))
+    if (is_new || !roles_is_broker(catalog, broker->node_id))
         return enforces || (is_older && reported == NAMING_ON);
     return note.stance == ENFORCEMENT_ON && note.is_first;
 }
 
-static void holder_find(void *context, const struct catalog_node *node)
-{
-    struct search *search = context;
-    if (search->holder < 0 && node->id != search->broker->node_id && holds(search, node->id))
-        search->holder = node->id;
-}
-
 int32_t enforcement_holder(const struct broker *broker, bool is_new)
 {
-    struct search search = {.broker = broker,
-                            .own = enforcement_note_of(broker->catalog, broker->node_id),
-                            .is_new = is_new,
-                            .holder = -1};
-    catalog_node_each(broker->catalog, holder_find, &search);
-    return search.holder;
+    struct enforcement_note own = enforcement_note_of(broker->catalog, broker->node_id);
+    catalog_for_nodes(node, broker->catalog)
+        if (node->id != broker->node_id && holds(broker, own, is_new, node->id))
+            return node->id;
+    return -1;
 }
 
 bool enforcement_is_due(const struct broker *broker, bool is_new)
@@ -143,27 +129,18 @@ bool enforcement_is_due(const struct broker *broker, bool is_new)
            enforcement_holder(broker, is_new) >= 0;
 }
 
-struct choices {
-    const struct broker *broker;
-    bool has_open, has_closed;
-};
-
-static void choice_note(void *context, const struct catalog_node *node)
-{
-    struct choices *choices = context;
-    const struct catalog *catalog = choices->broker->catalog;
-    enum enforcement_stance stance = enforcement_note_of(catalog, node->id).stance;
-    if (node->id == choices->broker->node_id || !roles_is_broker(catalog, node->id))
-        return;
-    choices->has_open |= stance == ENFORCEMENT_OFF;
-    choices->has_closed |= enforcement_is_kept(stance);
-}
-
 bool enforcement_is_declined(const struct broker *broker)
 {
-    struct choices choices = {.broker = broker};
-    catalog_node_each(broker->catalog, choice_note, &choices);
-    return choices.has_open && !choices.has_closed;
+    const struct catalog *catalog = broker->catalog;
+    bool has_open = false, has_closed = false;
+    catalog_for_nodes(node, catalog) {
+        enum enforcement_stance stance = enforcement_note_of(catalog, node->id).stance;
+        if (node->id == broker->node_id || !roles_is_broker(catalog, node->id))
+            continue;
+        has_open |= stance == ENFORCEMENT_OFF;
+        has_closed |= enforcement_is_kept(stance);
+    }
+    return has_open && !has_closed;
 }
 
 bool enforcement_is_on(const struct broker *broker)

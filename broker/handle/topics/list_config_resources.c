@@ -39,21 +39,13 @@ static void add(struct resources *resources, struct slice name)
                                                                 .resource_type = resources->type};
 }
 
-static bool add_topic(void *context, const struct catalog_topic *topic)
+static void add_node(struct resources *resources, const struct catalog_node *node)
 {
-    struct resources *resources = context;
-    add(resources, slice_of(topic->name));
-    return !resources->refused;
-}
-
-static void add_node(void *context, const struct catalog_node *node)
-{
-    const struct resources *resources = context;
     char name[16];
     if (!roles_is_broker(resources->request->broker->catalog, node->id))
         return;
     (void)snprintf(name, sizeof name, "%d", node->id);
-    add(context, slice_of(name));
+    add(resources, slice_of(name));
 }
 
 static void add_group(void *context, struct slice group, const struct config_set *kept)
@@ -68,11 +60,16 @@ static enum error add_type(struct resources *resources, int8_t type)
     resources->type = type;
     switch (type) {
     case RESOURCE_TOPIC:
-        catalog_topic_each(catalog, add_topic, resources);
+        catalog_for_topics(topic, catalog) {
+            add(resources, slice_of(topic->name));
+            if (resources->refused)
+                break;
+        }
         return ERROR_NONE;
     case RESOURCE_NODE:
     case RESOURCE_LOGGER:
-        catalog_node_each(catalog, add_node, resources);
+        catalog_for_nodes(node, catalog)
+            add_node(resources, node);
         return ERROR_NONE;
     case RESOURCE_GROUP:
         catalog_resource_each(catalog, CATALOG_RESOURCE_GROUP, add_group, resources);

@@ -218,12 +218,6 @@ static bool topic_step(struct request_walk *walk, uint32_t index)
     return true;
 }
 
-struct node_fill {
-    struct request *request;
-    struct metadata_response *response;
-    bool failed;
-};
-
 /* It cannot learn that it is fenced. While it lists itself, clients keep asking it for metadata,
  * and miss new topics and partitions. */
 static bool is_left_behind(const struct broker *broker, int32_t node_id)
@@ -232,37 +226,30 @@ static bool is_left_behind(const struct broker *broker, int32_t node_id)
     return node_id == broker->node_id && cluster_goes_on_without(broker, &controller_id);
 }
 
-static void fill_node(void *context, const struct catalog_node *node)
-{
-    struct node_fill *fill = context;
-    struct request *request = fill->request;
-    struct node_address address;
-    if (node->fenced || is_left_behind(request->broker, node->id) ||
-        !roles_is_broker(request->broker->catalog, node->id) ||
-        !node_address_find(request, node, &address))
-        return;
-    struct metadata_response_broker *answer =
-        &fill->response->brokers[fill->response->brokers_count++];
-    metadata_response_broker_init(answer);
-    answer->node_id = node->id;
-    answer->host = arena_copy(&request->arena, slice_of(address.host));
-    answer->port = address.port;
-    bool racked = node->rack[0] != '\0';
-    if (racked)
-        answer->rack = arena_copy(&request->arena, slice_of(node->rack));
-    fill->failed =
-        fill->failed || answer->host.data == NULL || (racked && answer->rack.data == NULL);
-}
-
 static bool fill_nodes(struct request *request, struct metadata_response *response)
 {
     uint32_t count = catalog_node_count(request->broker->catalog);
     response->brokers = arena_allocate_array(&request->arena, count, sizeof *response->brokers);
     if (response->brokers == NULL)
         return false;
-    struct node_fill fill = {.request = request, .response = response};
-    catalog_node_each(request->broker->catalog, fill_node, &fill);
-    return !fill.failed;
+    catalog_for_nodes(node, request->broker->catalog) {
+        struct node_address address;
+        if (node->fenced || is_left_behind(request->broker, node->id) ||
+            !roles_is_broker(request->broker->catalog, node->id) ||
+            !node_address_find(request, node, &address))
+            continue;
+        struct metadata_response_broker *answer = &response->brokers[response->brokers_count++];
+        metadata_response_broker_init(answer);
+        answer->node_id = node->id;
+        answer->host = arena_copy(&request->arena, slice_of(address.host));
+        answer->port = address.port;
+        bool racked = node->rack[0] != '\0';
+        if (racked)
+            answer->rack = arena_copy(&request->arena, slice_of(node->rack));
+        if (answer->host.data == NULL || (racked && answer->rack.data == NULL))
+            return false;
+    }
+    return true;
 }
 
 /* v0 says "all" with an empty list, v1+ with null (MetadataRequest.isAllTopics). */

@@ -123,18 +123,12 @@ struct trash_keeper {
     char reason[REASON_BYTES];
 };
 
-static bool mark_add(void *context, const struct catalog_topic *topic)
-{
-    struct future_stamps *found = context;
-    found->mark += future_stamps_mark(found->limit_ms, topic->deleted_ms);
-    return true;
-}
-
 static void future_stamps_find(struct trash_keeper *keeper)
 {
     struct executor *executor = keeper->broker->executor;
     struct future_stamps found = {.limit_ms = future_stamps_limit_ms(executor)};
-    catalog_trash_each(keeper->broker->catalog, mark_add, &found);
+    catalog_for_trash(topic, keeper->broker->catalog)
+        found.mark += future_stamps_mark(found.limit_ms, topic->deleted_ms);
     future_stamps_update(&keeper->future, executor, found.limit_ms, found.mark);
 }
 
@@ -149,24 +143,13 @@ static bool is_older(const struct trash_keeper *keeper, const struct catalog_top
     return other == NULL || deleted_ms_of(keeper, topic) < deleted_ms_of(keeper, other);
 }
 
-struct oldest {
-    const struct trash_keeper *keeper;
-    const struct catalog_topic *topic;
-};
-
-static bool consider(void *context, const struct catalog_topic *topic)
-{
-    struct oldest *oldest = context;
-    if (is_older(oldest->keeper, topic, oldest->topic))
-        oldest->topic = topic;
-    return true;
-}
-
 static const struct catalog_topic *find_oldest(const struct trash_keeper *keeper)
 {
-    struct oldest oldest = {.keeper = keeper};
-    catalog_trash_each(keeper->broker->catalog, consider, &oldest);
-    return oldest.topic;
+    const struct catalog_topic *oldest = NULL;
+    catalog_for_trash(topic, keeper->broker->catalog)
+        if (is_older(keeper, topic, oldest))
+            oldest = topic;
+    return oldest;
 }
 
 /* ---- making room ---- */
@@ -220,13 +203,12 @@ struct shares {
     uint32_t count;
 };
 
-static bool share_add(void *context, const struct catalog_topic *topic)
+static void share_add(struct shares *shares, const struct catalog_topic *topic)
 {
-    struct shares *shares = context;
     int64_t weight = shares->weigh(shares->keeper->broker, topic);
     struct slice user = user_of(topic);
     if (weight == 0)
-        return true;
+        return;
     uint32_t at = 0;
     while (at < shares->count && at < USERS_MAX - 1 && !slice_equals(shares->each[at].user, user))
         at++;
@@ -236,7 +218,6 @@ static bool share_add(void *context, const struct catalog_topic *topic)
     share->weight += weight;
     if (is_older(shares->keeper, topic, share->oldest))
         share->oldest = topic;
-    return true;
 }
 
 /* One user's clean-up must not push out what another has deleted by mistake. NULL: no topic in the
@@ -246,7 +227,8 @@ static const struct catalog_topic *find_fairest(struct trash_keeper *keeper, con
                                                                  const struct catalog_topic *topic))
 {
     struct shares shares = {.keeper = keeper, .weigh = weigh};
-    catalog_trash_each(keeper->broker->catalog, share_add, &shares);
+    catalog_for_trash(topic, keeper->broker->catalog)
+        share_add(&shares, topic);
     const struct user_share *most = &shares.each[0];
     for (uint32_t i = 1; i < shares.count; i++) {
         const struct user_share *share = &shares.each[i];
