@@ -30,7 +30,7 @@ MARKS = {"quick", "ci", "all", "long", "heavy", "alone", "idle", "power"}
 TURNS = 6
 TURNS_OF_LONG = 3
 # The scripts that take a release, and the first data format that has their subject.
-UPGRADES = {"node/upgrade": 1, "cluster/upgrade": 1, "mirror/upgrade": 5}
+UPGRADES = {"node/upgrade": 1, "cluster/upgrade": 1, "crash/journal_upgrade": 4, "mirror/upgrade": 5}
 # The README names these, Debian 12 and 13.
 DEBIANS = ("bookworm", "trixie")
 # A change to one of these may change the verdict on any file.
@@ -96,8 +96,6 @@ def script_tests(name: str) -> list[Test]:
         return [Test(f"{name}@{row[0]}") for row in read_table(TESTS / "sim/scenarios.txt")]
     if name == "sim/planted":
         return [Test(f"{name}@{folder.name.removeprefix('planted_')}") for folder in sorted(TESTS.glob("sim/planted_*/"))]
-    if named := re.search(r"^older_release=(\w+)", script_text(name), re.MULTILINE):
-        return [Test(name), Test(f"{name}@{named[1]}")]
     return [Test(name)]
 
 
@@ -162,24 +160,16 @@ def files_to_lint() -> list[str]:
 def releases_started_by(test: Test) -> set[str]:
     name, _, argument = test.name.partition("@")
     text = script_text(name)
-    if argument and "older_release.sh" in text:
-        return {argument}
     if "released.sh" not in text and "upgrade" not in name:
         return set()
     return {one for one in releases() if one == argument or f"release={one}" in text} or {releases()[-1]}
-
-
-def without_parts(tests: list[Test]) -> list[Test]:
-    """NAME@COMMIT includes NAME (older_release.sh)."""
-    parts = {test.name.partition("@")[0] for test in tests if "@" in test.name}
-    return [test for test in tests if test.name not in parts]
 
 
 def without_older_builds(tests: list[Test]) -> list[Test]:
     """A release takes minutes to build. This keeps the tests of the last one, and of those that are built already."""
     cache = pathlib.Path(os.environ.get("TEST_HISTORY", "")).parent
     at_hand = {releases()[-1], *(one for one in releases() if (cache / f"topicfs-{one}").exists())}
-    return without_parts([test for test in tests if releases_started_by(test) <= at_hand])
+    return [test for test in tests if releases_started_by(test) <= at_hand]
 
 
 def choose_for_ci(tests: list[Test]) -> list[Test]:
@@ -211,7 +201,7 @@ def choose_shard(tests: list[Test], shard: str) -> list[Test]:
 
 
 def choose_for_all(tests: list[Test], options: list[str]) -> list[Test]:
-    tests = [test for test in without_parts(tests) if test.name != "tidy/changes"]  # tidy/lint includes it.
+    tests = [test for test in tests if test.name != "tidy/changes"]  # tidy/lint includes it.
     if shard := " ".join(option for option in options if option != "--resume"):
         tests = choose_shard(tests, shard)
     if "--resume" not in options:
@@ -278,7 +268,7 @@ def main(arguments: list[str]) -> None:
     elif arguments == ["ci"]:
         chosen = choose_for_ci(tests)
     else:
-        chosen = without_parts(list({test.name: test for name in arguments for test in choose_named(tests, name)}.values()))
+        chosen = list({test.name: test for name in arguments for test in choose_named(tests, name)}.values())
     # Begun last, a long test would run alone at the end.
     for test in sorted(chosen, key=lambda test: "long" not in test.marks):
         print(test.turn(), test.name)

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Seven clients with default settings read each shape of a log. logs/README.md has the options for $TABLE.
 limit_seconds=900
-older_release=abed9fd9
+release=abed9fd9
 . "$(dirname "$0")/connect.sh"
-. "$source_root/tests/older_release.sh"
+. "$source_root/tests/released.sh"
 . "$suite_dir/logs/table.bash"
 
 read -ra options <<< "${TABLE:-}"

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # All clients of logs.sh read its hardest logs.
 limit_seconds=300
-older_release=abed9fd9
+release=abed9fd9
 . "$(dirname "$0")/connect.sh"
-. "$source_root/tests/older_release.sh"
+. "$source_root/tests/released.sh"
 . "$suite_dir/logs/table.bash"
 
 run_table --slice

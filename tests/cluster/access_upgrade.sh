@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Release 56603a3b stores rules for ranges and groups without effect. Its upgrade widens no rights unasked, and accepts
-# no denial that an older node would ignore.
+# Release 56603a3b stores rules for ranges and groups without effect. Its upgrade widens no rights unasked.
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+. "$(dirname "$0")/stop_all.bash"
 release=56603a3b . "$(dirname "$0")/../released.sh"
 needs openssl
 
@@ -25,8 +25,6 @@ transact() {
     printf '{"topic":"%s","payload":"x"}\ncommit\n' "$1" | "$TOPICFS" files -b "$cluster_net.1:9093" -X security.protocol=SASL_PLAINTEXT \
         -X sasl.mechanism=OAUTHBEARER -X "sasl.oauthbearer.token.location=$TEST_DIR/member" write .tx
 }
-upgrade() { member_stop "$1" && member_start "$@"; }
-has_level() { awk '$1 == "topicfs.version" && $2 >= 13 { found = 1 } END { exit !found }' "$(mount_of "$1")/.cluster/features"; }
 
 cluster_open 3
 client keys "$TEST_DIR"
@@ -43,20 +41,14 @@ check_equal 'also for ranges and groups' '0 0 0 0' \
 for topic in allowed denied team closed open; do make_placed $topic 3; done
 check_equal 'and ignores those' denied "$(verdicts 3)"
 
-upgrade 1 $claim
-check_equal 'an upgraded node follows the DENY, and no ALLOW' none "$(verdicts 1)"
-check 'it reports the old ALLOW range' wait_for 10 grep -q 'access_rule_dead.*allowed ALLOW.*make it again' "$TEST_DIR/1/node.log"
-check 'and that older nodes ignore the DENY' wait_for 10 grep -q 'access_rule_dead.*denied DENY.*older nodes' "$TEST_DIR/1/node.log"
-check_equal 'it refuses new rules that older nodes would ignore' '35 35 0' \
-    "$(rules "x DENY $range User:ann" 'x DENY * Group:shop' 'x DENY * User:ann')"
-check_error 'also in .acls' 'Invalid argument' append_line "$(mount_of 1)/.acls" "TOPIC LITERAL x DENY READ $range User:ann"
-check 'an older leader serves a user with groups' transact open
-check_error "and still holds the DENY for that user's address" 'Permission denied' transact closed
-
-upgrade 2
-upgrade 3 $claim
-for node in 1 2 3; do check "node $node has the new level" wait_for 60 has_level $node; done
-check_equal 'the group counts only where the key asks for it' 'team none team' "$(verdicts 1) $(verdicts 2) $(verdicts 3)"
+cluster_stop
+member_launch 2 "$cluster_list"
+for node in 1 3; do member_launch $node "$cluster_list" $claim; done
+for node in 1 2 3; do member_await $node || finish; done
+check 'a node reports the old ALLOW range' wait_for 10 grep -q 'access_rule_dead.*allowed ALLOW.*make it again' "$TEST_DIR/1/node.log"
+check 'a user with groups is served through another node' transact open
+check_error "and the DENY for that user's address holds" 'Permission denied' transact closed
+check_equal 'the DENY range counts, and the group only where the key asks for it' 'team none team' "$(verdicts 1) $(verdicts 2) $(verdicts 3)"
 check_equal 'wrong ranges are refused, and the old one is made again' '42 42 0' \
     "$(rules 'x DENY 10.0.0.0/33 User:ann' 'x DENY ::ffff:10.0.0.0/104 User:ann' "allowed ALLOW $range User:ann")"
 check_equal 'then it allows' 'allowed team' "$(verdicts 1)"

@@ -6,7 +6,6 @@ limit_seconds=600
 . "$source_root/tests/cluster/cluster.sh"
 . "$source_root/tests/web/requests.bash"
 . "$source_root/tests/http_logins.sh"
-older_release=11230b2b . "$source_root/tests/older_release.sh"
 cd "$TEST_DIR" || exit 1
 
 # listed CONDITION [FILE]: exactly one line meets jq's condition.
@@ -15,24 +14,12 @@ listed() { jq -se "map(select($1)) | length == 1" "${2:-$root/.cluster/clients}"
 as() {
     "${@:3}" -b "$cluster_net.2:9093" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X "sasl.username=$1" -X "sasl.password=$2"
 }
-upgrade() {
-    local host=$cluster_net.$1
-    member_stop "$1" && member_start "$1" "advertised.listeners=PLAINTEXT://$host:9092,SASL_PLAINTEXT://$host:9093,SASL_SSL://$host:9094"
-}
 http_status() { get "$@" -o /dev/null -w '%{http_code}' 2> /dev/null; }
-check_incomplete() {
-    check_error "grep fails while node 3 $1" 'Input/output error' grep nobody "$root/.cluster/clients"
-    check_error 'and a cat that uses sendfile' 'Input/output error' busybox cat "$root/.cluster/clients"
-    check_not 'and so does HTTP' get .cluster/clients -u admin:secret -o /dev/null
-    check_error 'and topicfs files' incomplete "$TOPICFS" files -b "$(address_of 1)" cat .cluster/clients
-    check 'the partial list names the node' listed ".node == 3 and (.incomplete | contains(\"$1\"))" "$root/.cluster/clients-partial"
-    check 'and has the rest' listed '.client_id == "shop"' "$root/.cluster/clients-partial"
-}
 
 make_credentials
 curl_options=(--insecure) # The certificate lacks the addresses of the nodes.
 cluster_open 3
-TOPICFS=$TOPICFS_OLD cluster_start listeners=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093,SASL_SSL://:9094 \
+cluster_start listeners=PLAINTEXT://:9092,SASL_PLAINTEXT://:9093,SASL_SSL://:9094 \
     topicfs.files.listener=SASL_SSL://:8082 "ssl.keystore.location=$PWD/node.pem" \
     'super.users=User:ANONYMOUS;User:admin' authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
     group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=3 transaction.state.log.num.partitions=3
@@ -41,11 +28,7 @@ for user in admin ann bob; do wait_for 60 append_line "$root/.users/$user/passwo
 printf '%s * User:ann\n' 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE' 'TOPIC LITERAL orders ALLOW DESCRIBE' > "$root/.acls"
 make_placed orders 1 2 3
 for topic in hidden keyed; do make_placed $topic 1; done
-for node in 1 2; do upgrade $node; done
 echo one | kcat -b "$BOOTSTRAP" -P -t hidden -X client.id=shop
-! has_older_release || check_incomplete 'runs an older release'
-upgrade 3
-wait_for 60 first_replicas_lead orders
 
 for partition in 0 1 2; do printf '%10000s\n' x | kcat -b "$BOOTSTRAP" -P -t orders -p $partition -X client.id=shop; done
 check 'a producer that has left is one line, with the sum of all nodes' wait_for 20 listed '.client_id == "shop" and .via == "kafka" and
@@ -107,5 +90,10 @@ check_empty 'and the metrics have none' grep -aE 'odd"|odd\\|long000' "$root/.me
 member_pause 3
 check 'a frozen node is named' listed '.incomplete and .node == 3' "$root/.cluster/clients-partial"
 member_kill 3
-check_incomplete 'does not answer'
+check_error 'grep fails while node 3 does not answer' 'Input/output error' grep nobody "$root/.cluster/clients"
+check_error 'and a cat that uses sendfile' 'Input/output error' busybox cat "$root/.cluster/clients"
+check_not 'and so does HTTP' get .cluster/clients -u admin:secret -o /dev/null
+check_error 'and topicfs files' incomplete "$TOPICFS" files -b "$(address_of 1)" cat .cluster/clients
+check 'the partial list names the node' listed '.node == 3 and (.incomplete | contains("does not answer"))' "$root/.cluster/clients-partial"
+check 'and has the rest' listed '.client_id == "shop"' "$root/.cluster/clients-partial"
 finish

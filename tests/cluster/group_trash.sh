@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Deleted offsets follow their partition from coordinator to coordinator, and a node of an older release passes over them.
+# Deleted offsets follow their partition from coordinator to coordinator.
 limit_seconds=200
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
-older_release=d7456f18 . "$source_root/tests/older_release.sh"
 
 cluster_open 3
 cluster_start offsets.topic.num.partitions=6
@@ -19,7 +18,7 @@ check 'groups of all coordinators are deleted' rmdir "$one"/.groups/g?
 check_equal 'every node lists them' 6 "$(find "$two/.trash/.groups" -maxdepth 1 -name '*@*' | wc -l)"
 
 member_stop 3
-TOPICFS=$TOPICFS_OLD member_start 3
+member_start 3
 check 'node 3 is back' wait_for 30 is_replicated "$one"
 member_stop 2
 member_start 2

@@ -6,7 +6,6 @@ limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 needs jq python3
-older_release=11230b2b . "$source_root/tests/older_release.sh"
 
 cluster_open 3
 one=$(mount_of 1)
@@ -54,24 +53,6 @@ for setting in min.insync.replicas=2 default.replication.factor=3; do
     cluster_start "$setting"
     check_grown "with $setting"
 done
-
-if has_older_release; then
-    TOPICFS=$TOPICFS_OLD run_alone
-    TOPICFS=$TOPICFS_OLD cluster_start min.insync.replicas=2
-    check 'release 0.4.0 replicates only internal topics' wait_for 30 isr_is_full __transaction_state 0 3
-    for number in 1 2 3; do
-        member_stop "$number"
-        member_start "$number" || finish
-        check "node $number is upgraded" wait_for 30 grep -qx ok "$one/.health"
-    done
-    mkdir "$one/new"
-    check_equal 'the upgrade gives only new topics three replicas' '1 3' "$(cat "$one"/{old,new}/.config/replication.factor | xargs)"
-    check_equal 'the status names the old one' '["old"]' "$(unreplicated)"
-    read -ra advice < <("$TOPICFS" status -b "$BOOTSTRAP" | sed -n 's/.*lost disk: topicfs //p')
-    check 'with a command' "$TOPICFS" -b "$BOOTSTRAP" "${advice[@]}"
-    check 'that replicates it' wait_for 30 isr_is_full old 0 3
-    erase
-fi
 
 mkdir "$TEST_DIR/bucket"
 run_alone "topicfs.backup.url=$TEST_DIR/bucket"

@@ -4,6 +4,7 @@
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+. "$(dirname "$0")/stop_all.bash"
 release=d7456f18 . "$(dirname "$0")/../released.sh"
 causes difference 'the older release compacts while a node is away'
 causes damage 'it removes a directory'
@@ -68,12 +69,8 @@ TOPICFS=$TOPICFS_OLD member_start 3
 check 'node 3 returns, and serves the aborted record' wait_for 30 state_is 3 accounts 'ann=ABORTED other=1 robert=leaves'
 wait_for 30 all_are_in_sync
 
-for number in 1 2; do
-    member_stop $number && member_start $number
-    wait_for 30 all_are_in_sync
-done
-check_not 'an older node refuses the order' order 3 'copy-anew accounts/0'
-member_stop 3 && member_start 3
+cluster_stop
+cluster_start "${cluster_settings[@]}"
 check 'after the upgrade every node names both partitions' wait_for 60 all_name 'accounts/0 users/0'
 check 'with the offset and the nodes' grep -q '^replicas differ: users/0 at offset 1, where a record is valid on node 3, but not on nodes 1,2' "$MOUNT/.health"
 check 'so does the log' wait_for 10 grep -q 'event=replicas_differ .*accounts.* offset=0 .*not on node 3' "$TEST_DIR"/[123]/node.log

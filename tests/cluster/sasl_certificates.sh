@@ -1,14 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# On a SASL_SSL listener ssl.client.auth without a prefix still requires certificates of nodes: new nodes work with one
-# of release 922f401, and the token alone lets no node in. The new nodes have their keys in separate files.
-limit_seconds=600 # The release may have to be built.
+# On a SASL_SSL listener ssl.client.auth without a prefix still requires certificates of nodes, so the token alone
+# lets no node in. The nodes have their keys in separate files.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
-# shellcheck source=tests/older_release.sh
-older_release=922f401 . "$source_root/tests/older_release.sh"
 needs openssl
 cd "$TEST_DIR" || exit 1
 
@@ -26,11 +23,8 @@ launch() {
 
 cluster_open 3
 issue ours && issue node ours && issue stranger
-cat node.key node.crt > node.pem
 cluster_settings=(topicfs.insecure=false ssl.client.auth=required "ssl.truststore.location=$PWD/ours.crt")
-launch 1 node
-launch 2 node
-TOPICFS=$TOPICFS_OLD launch 3 node "ssl.keystore.location=$PWD/node.pem"
+for number in "${NODES[@]}"; do launch "$number" node; done
 for number in "${NODES[@]}"; do member_await "$number" || finish; done
 check 'a topic is made' wait_for 20 mkdir "$(mount_of 1)/orders"
 check 'and written' wait_for 20 append_line "$(mount_of 1)/orders/0" first

@@ -1,14 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Steps of a change of the token that are done too early or wrongly are reported, and can be put right. Node 3 runs
-# release 922f401, which knows one token only.
-limit_seconds=600 # The release may have to be built.
+# Steps of a change of the token that are done too early or wrongly are reported, and can be put right.
+limit_seconds=300
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
-# shellcheck source=tests/older_release.sh
-older_release=922f401 . "$source_root/tests/older_release.sh"
 
 # Restarts node $1 with the token file $2 and, if given, the retiring token $3.
 restart_with() {
@@ -33,18 +30,12 @@ writes_everywhere() {
 
 cluster_open 3
 (umask 077 && echo 'the new token of the cluster' > "$TEST_DIR/new" && echo 'made on another machine' > "$TEST_DIR/other")
-member_launch 1 "$cluster_list"
-member_launch 2 "$cluster_list"
-TOPICFS=$TOPICFS_OLD member_launch 3 "$cluster_list"
-for number in "${NODES[@]}"; do member_await "$number" || finish; done
+cluster_start
 check 'a topic is made' wait_for 20 mkdir "$(mount_of 1)/orders"
 
 restart_with 1 new token
 check 'a node with two tokens works with the others' wait_for 30 writes_everywhere
-! has_older_release || check 'which the change has to wait for' has 1 .cluster/token $'^3\tunknown'
 
-member_stop 3
-member_start 3
 restart_with 2 other token
 check 'a second new token is in .health' wait_for 30 has 3 .health '^token change: nodes 1 and 2 have different tokens'
 

@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A cluster of an older release is upgraded node by node while producers and groups work: no record and no committed
-# offset is lost, the metadata level rises with the last node, and clients are told by listener from then on.
-# Before and after that load, nodes go back in place where the guide says so.
+# A cluster of an older release is upgraded while producers and groups work. No record and no committed offset is lost,
+# and all its other data and its backup open whole. From 0.7.0 on it goes node by node, and one node first goes back.
+# The nodes of an earlier release all stop.
 # Usage: upgrade.sh RELEASE
 limit_seconds=500
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+. "$(dirname "$0")/stop_all.bash"
 . "$(dirname "$0")/clients.sh"
 
 release=${1:-} . "$(dirname "$0")/../released.sh"
-. "$source_root/tests/manual/way_back.bash"
+. "$source_root/tests/stored_data.bash"
 new=$TOPICFS
 clients_build
 cluster_open 3
-TOPICFS=$TOPICFS_OLD cluster_start
+TOPICFS=$TOPICFS_OLD cluster_start "${stored_settings[@]}"
+MOUNT=$(mount_of 1)
 
 steps=0
 has_all_steps() {
@@ -29,12 +31,14 @@ replace_program() {
     check "and shows all records $3" wait_for 20 has_all_steps "$1"
 }
 make_topic steps 1
-if goes_back_while_mixed; then
+stored_write
+! release_has_backup || stored_save
+if release_rolls; then
     replace_program 2 "$new" 'on trial'
     replace_program 2 "$TOPICFS_OLD" 'after the trial'
 fi
 
-plain_kind=unordered # journal.h: the leaders that stop are of the old release, which does not prepare a move
+plain_kind=unordered # journal.h: without idempotence a retry may be overtaken when a leader stops
 clients_begin
 # The first release kept groups with a negative hash in another partition than Apache Kafka: these two, not `readers`.
 consumer_begin port billing b1
@@ -53,9 +57,6 @@ offsets_stand() {
 }
 offsets_stand 'on the old release'
 
-level() {
-    awk '$1 == "topicfs.version" { print $2 }' "$(mount_of "$1")/.cluster/features"
-}
 # The second column is the level in use, and the last is the highest that the node knows.
 level_is_newest() {
     awk '$1 == "topicfs.version" { newest = $2 == $NF } END { exit !newest }' "$(mount_of "$1")/.cluster/features"
@@ -76,38 +77,37 @@ committed_are() {
     [ "$(timeout 10 kcat -C -b "$BOOTSTRAP" -t once -X isolation.level=read_committed -e -q)" = "$1" ]
 }
 make_topic once 1
-# The first release has no levels, no transactions, and cannot hand its mount over.
-old_level=0 committed=late
+committed=late
+# The first release has no transactions.
 if [ "$release_format" -gt 1 ]; then
-    old_level=$(level 1) committed=$'old\nearly\nlate'
+    committed=$'old\nlate'
     check 'the old release commits a transaction' transaction 30 old
 fi
-for number in 2 3 1; do
-    if [ "$old_level" -gt 0 ] && [ "$number" = 3 ]; then
-        exec 7< "$(mount_of 3)/once/0"
-        kill -USR2 "$(pid_of 3)"
-        check 'the old program hands over its mount' wait "$(pid_of 3)"
-    else
-        member_stop "$number"
-    fi
-    TOPICFS=$new member_start "$number" || finish
-    [ "$number" = 1 ] || check_equal "the level waits for all after node $number" "$old_level" "$(level "$number")"
-    if [ "$number" = 2 ] && [ "$old_level" -lt 8 ]; then
-        check_equal 'the new types of group wait too' 0 "$(group_features 2)"
-        check_not 'and so do the settings of groups' limit_deliveries 2> /dev/null
-        check_not 'and checks of schemas' check_schemas true 2> /dev/null
-        check 'the old nodes keep that key while it is false' check_schemas false
-    fi
-    if [ "$number" = 3 ] && [ "$old_level" = 0 ]; then
-        check_not 'no transaction begins while a node does not know them' transaction 3 early
-    elif [ "$number" = 3 ]; then
-        check_equal 'a file that was open is read through the new program' old "$(timeout 30 head -n 1 <&7)"
-        exec 7<&-
-        check 'nodes of both releases commit a transaction' transaction 30 early
-    fi
-    clients_work 1000 "with node $number upgraded"
-    offsets_stand "with node $number upgraded"
-done
+if release_rolls; then
+    committed=$'old\nearly\nlate'
+    for number in 2 3 1; do
+        if [ "$number" = 3 ]; then
+            exec 7< "$(mount_of 3)/once/0"
+            kill -USR2 "$(pid_of 3)"
+            check 'the old program hands over its mount' wait "$(pid_of 3)"
+        else
+            member_stop "$number"
+        fi
+        member_start "$number" || finish
+        if [ "$number" = 3 ]; then
+            check_equal 'a file that was open is read through the new program' old "$(timeout 30 head -n 1 <&7)"
+            exec 7<&-
+            check 'nodes of both releases commit a transaction' transaction 30 early
+        fi
+        clients_work 1000 "with node $number upgraded"
+        offsets_stand "with node $number upgraded"
+    done
+else
+    cluster_stop
+    cluster_start "${stored_settings[@]}"
+    offsets_stand 'after the stop of all nodes'
+fi
+stored_check upgraded
 for number in "${NODES[@]}"; do check "node $number has the newest level" wait_for 20 level_is_newest "$number"; done
 for number in "${NODES[@]}"; do check_equal "node $number has the new types of group" 3 "$(group_features "$number")"; done
 check 'a group takes a setting' limit_deliveries
@@ -123,10 +123,11 @@ for number in "${NODES[@]}"; do
     offsets_stand "after another restart of node $number"
 done
 clients_end
-if goes_back_afterwards; then
-    for number in "${NODES[@]}"; do replace_program "$number" "$TOPICFS_OLD" 'back on the old release'; done
-    offsets_stand 'back on the old release'
-    check 'the old release reads the transactions of the new one' wait_for 20 committed_are "$committed"
+cluster_stop
+if release_has_backup; then
+    rm -r "$TEST_DIR"/[123]/data
+    cluster_start "${stored_settings[@]}"
+    stored_restore
+    cluster_stop
 fi
-for number in "${NODES[@]}"; do member_stop "$number"; done
 finish

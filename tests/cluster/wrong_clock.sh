@@ -2,12 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # One node of three has a wrong clock, while it runs and when it starts. Nothing expires early, its records get the true
 # time, and .health names it. The node is the only replica of one topic, so it leads that topic all the time.
-# With the argument c8bb96ed, node 3 runs release 0.5.0 at first, and the majority needs its clock.
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
-older_release=c8bb96ed
-. "$(dirname "$0")/../older_release.sh"
 causes stepping_back 'the clock of one node is wrong'
 
 library=$(find /usr/lib -name libfaketimeMT.so.1 2> /dev/null | head -n 1)
@@ -46,7 +43,7 @@ cluster_settings=(log.retention.ms=7d log.retention.check.interval.ms=300 offset
 set_clock +0
 launch_with_clock
 member_launch 2 "$cluster_list"
-TOPICFS=$TOPICFS_OLD member_launch 3 "$cluster_list"
+member_launch 3 "$cluster_list"
 for number in "${NODES[@]}"; do member_await "$number" || finish; done
 mounted=$(mount_of 1) lines=0
 make_placed orders 2,1,3

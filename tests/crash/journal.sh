@@ -1,13 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The journal of a killed node: it restores the newest records, a bad one is named, and an older release keeps out.
-limit_seconds=600 # The release may have to be built.
+# The journal of a killed node: it restores the newest records, and a bad one is named.
+limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/holes.bash"
 . "$(dirname "$0")/refusal.sh"
 causes damage 'it damages the journal and cuts a segment'
-# The last release without a journal.
-older_release=922f401 . "$source_root/tests/older_release.sh"
 
 data=$TEST_DIR/data
 segment=$data/orders-0/00000000000000000000.log
@@ -46,9 +44,7 @@ crash_into other
 crash_into killed
 
 restore
-if has_older_release; then
-    TOPICFS=$TOPICFS_OLD check 'the older program refuses a directory that needs its journal' refuses_to_start meta.properties
-fi
+check 'its mark keeps out a program that knows no journal' grep -qx version=4 "$data/meta.properties"
 start_node
 check_same 'the replay restores the records' "$TEST_DIR/sent" "$MOUNT/orders/0"
 check 'and says so' grep -q 'event=journal_replayed entries=[1-9]' "$NODE_LOG"
@@ -56,11 +52,6 @@ check 'the node makes a new journal' wait_for 20 has_journal
 append
 stop_node
 check_not 'a clean stop removes it' compgen -G "$data/topicfs.journal.*"
-if has_older_release; then
-    TOPICFS=$TOPICFS_OLD start_node
-    check_same 'and the older program has all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
-    stop_node
-fi
 
 restore
 rm "$data/topicfs.journal.0"

@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A journal that has seen load is kept and reused. After a clean stop nothing depends on it, and a full disk gets it back.
-limit_seconds=600 # The release may have to be built.
+limit_seconds=400
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
 causes damage "it damages the journal's files"
-# The last release that made a new journal at each start.
-older_release=11230b2b . "$source_root/tests/older_release.sh"
 
 cd "$TEST_DIR" || exit 1
 segment=data/orders-0/00000000000000000000.log
@@ -38,10 +36,10 @@ check_start() {
 
 mkdir first second
 : > sent
-TOPICFS=$TOPICFS_OLD start
+start
 mkdir "$MOUNT/orders" "$MOUNT/load"
 crash
-check_start 'the journal of the killed release is replayed whole'
+check_start 'a new journal is replayed whole'
 load
 append
 made=$(inodes data)
@@ -54,20 +52,12 @@ check_start 'a reused journal is replayed'
 crash
 check_start 'also with the records of an earlier run in it'
 check_equal 'they are still the same files' "$made" "$(inodes data)"
-crash
-TOPICFS=$TOPICFS_OLD check_start 'the release replays it too'
 stop_node
 
 start
 load
 stop_node
 cp -a data sent first/ && mv first copy && mkdir first
-echo crashed | tee data/topicfs.crash > data/topicfs.crash.new # The release does not know these reports.
-TOPICFS=$TOPICFS_OLD check_start 'the release starts beside a kept journal'
-! has_older_release || check_not 'and frees its space' test -e data/topicfs.journal.5
-crash
-check_start 'the next upgrade has all records'
-stop_node
 
 restore() { rm -r data && cp -a copy/{data,sent} .; }
 restore
@@ -92,11 +82,6 @@ check_start 'and can replay them' "topicfs.journal.dir=$PWD/first"
 stop_node
 check_equal 'they were reused' "$made" "$(inodes first)"
 check_empty 'and have no records' grep -ral -e orders-0 -e load-0 first
-restore
-TOPICFS=$TOPICFS_OLD check_start 'the release starts beside them too' "topicfs.journal.dir=$PWD/first"
-crash
-check_start 'and its journal is replayed' "topicfs.journal.dir=$PWD/first"
-stop_node
 check_start 'the key may change' "topicfs.journal.dir=$PWD/second"
 stop_node
 check_start 'or go'

@@ -5,8 +5,6 @@
 limit_seconds=240
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=tests/older_release.sh
-older_release=922f401 . "$source_root/tests/older_release.sh"
 # shellcheck source=tests/manual/machines.bash
 . "$source_root/tests/manual/machines.bash"
 
@@ -91,13 +89,6 @@ for number in 2 3; do
     check "old node $number ends" wait_for 20 member_ended "$number"
     check 'and is told why' grep -q "recovered without node $number" "$TEST_DIR/$number/node.log"
 done
-if has_older_release; then
-    on 3 install "$TOPICFS_OLD" /usr/bin/topicfs
-    member_launch 3 "$cluster_list"
-    check 'release 922f401 is told too' wait_for 20 grep -q 'refuses this node: this cluster was recovered' "$TEST_DIR/3/node.log"
-    member_kill 3
-    on 3 install "$TOPICFS" /usr/bin/topicfs
-fi
 check_equal 'they have changed nothing' 1 "$(ls "$one/.brokers")"
 
 for number in 2 3; do rm -r "$TEST_DIR/$number/data"; done

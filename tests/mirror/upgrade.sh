@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A mirror that a release has started goes on copying while its three nodes are upgraded one by one, and then switches.
+# A mirror that a release has started goes on copying after its three nodes are upgraded, and then switches.
+# From 0.7.0 they are upgraded one by one, and before that all at once.
 # Usage: upgrade.sh RELEASE
 limit_seconds=240
 . "$(dirname "$0")/../clients/connect.sh"
 # shellcheck source=tests/mirror/mirror.bash
 . "$(dirname "$0")/mirror.bash"
 release=${1:-} . "$source_root/tests/released.sh"
+. "$source_root/tests/stored_data.bash"
 
 mount=yes site_start old num.partitions=3 offsets.topic.num.partitions=1
 old=$TEST_DIR/old/mount
@@ -34,13 +36,14 @@ follows 0
 # The read is the writer's pace: it ends when the pipe is closed.
 exec 6> >(while read -r -t 0.1 || [ $? -gt 128 ]; do echo "$EPOCHREALTIME" >> "$old/busy/$((RANDOM % 3))"; done)
 writer=$!
-for node in 1 2 3; do
-    pid=$(< "$TEST_DIR/cluster/$node.pid")
-    kill "$pid"
-    wait "$pid" || fail "node $node stops in good order"
-    start_cluster_node $node 6>&-
+steps=(1 2 3)
+release_rolls || steps=('1 2 3')
+for nodes in "${steps[@]}"; do
+    for node in $nodes; do kill "$(< "$TEST_DIR/cluster/$node.pid")"; done
+    for node in $nodes; do wait "$(< "$TEST_DIR/cluster/$node.pid")" || fail "node $node stops in good order"; done
+    for node in $nodes; do start_cluster_node "$node" 6>&-; done
     check "node $node is back" wait_for 60 cluster_is_in_sync
-    follows $node
+    follows "$node"
 done
 exec 6>&-
 wait $writer

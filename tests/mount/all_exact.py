@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stories of all_exact.sh: all_exact.py removal|restart|upgrade MOUNT [OTHER_MOUNT...]
+"""The stories of all_exact.sh: all_exact.py removal|restart MOUNT [OTHER_MOUNT...]
 
 Each story has a topic of its own. It yields where the node may restart, so all share the restarts.
 """
@@ -258,36 +258,6 @@ def half_read_job(topic: Topic) -> Story:
     assert b"third" in os.read(file, BLOCK)
 
 
-def goes_on_in_the_middle(topic: Topic) -> Story:
-    topic.add(1200)
-    file = topic.open()
-    got = read_count(file, 1000000)
-    yield
-    got += read_count(file, 700000)
-    yield
-    topic.add(1)
-    judge(got + read_through(file, topic.lines(1200)), topic.lines(), topic.lines())
-
-
-def goes_on_at_the_end(topic: Topic) -> Story:
-    file = topic.open()
-    for _ in range(3):
-        topic.add(5)
-        assert sorted(read_through(file, topic.lines()).splitlines(True)) == topic.lines()
-        topic.remove(topic.count)
-        yield
-
-
-def goes_on_after_a_seek(topic: Topic) -> Story:
-    topic.add(5)
-    file = topic.open()
-    topic.add(1)
-    os.lseek(file, 0, os.SEEK_END)
-    yield
-    topic.add(5)
-    assert len(read_rest(file)) == len(b"".join(topic.lines(6)))
-
-
 Cast = list[tuple[Callable[[Topic], Story], str]]
 ON_EACH_MOUNT: Cast = [
     (stated_sizes_are_readable, ".all .json/all .all@-10"),
@@ -301,12 +271,8 @@ CASTS: dict[str, Cast] = {
     "restart": [*ON_EACH_MOUNT, (large_record_is_finished, ".all .follow/all"), (compacted_meanwhile, ".all"),
                 (last_records_stay_the_same, ".all@-10"), (removal_overtakes_the_open, ".all@-50000"),
                 (more_sizes_than_are_remembered, ".all"), (half_read_job, "next take claim")],
-    "upgrade": [(goes_on_in_the_middle, ".all .json/all@-9999 .follow/all@start"),
-                (goes_on_at_the_end, ".all .json/all .follow/all"), (goes_on_after_a_seek, ".all")],
 }
-TWICE = ["KILL TOPICFS", "USR2 TOPICFS"]
-RESTARTS: dict[str, list[list[str]]] = {
-    "removal": [], "restart": [TWICE, TWICE[:1]], "upgrade": [TWICE, ["USR2 TOPICFS_OLD"], TWICE[:1]]}
+RESTARTS: dict[str, list[list[str]]] = {"removal": [], "restart": [["KILL", "USR2"], ["KILL"]]}
 
 
 def advance(title: str, topic: Topic, story: Story) -> bool:

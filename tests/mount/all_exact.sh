@@ -5,7 +5,6 @@ limit_seconds=240
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/foreign/mounts.bash"
-older_release=d7456f18 . "$source_root/tests/older_release.sh"
 needs python3
 
 settings=(offsets.topic.num.partitions=1 group.initial.rebalance.delay.ms=0 log.cleaner.backoff.ms=100)
@@ -22,7 +21,7 @@ play() {
         *)
             kill "-$verb" "$NODE_PID"
             wait "$NODE_PID" 2> /dev/null
-            TOPICFS=${!rest} start_node "${settings[@]}" 7<&- 8>&-
+            start_node "${settings[@]}" 7<&- 8>&-
             echo >&8
             ;;
         esac
@@ -32,8 +31,7 @@ play() {
 }
 
 mkfifo "$TEST_DIR"/{orders,answers}
-TOPICFS=$TOPICFS_OLD start_node "${settings[@]}"
-if has_older_release; then play upgrade "$MOUNT"; fi
+start_node "${settings[@]}"
 mount_remote far "$BOOTSTRAP" -o sizes
 mount_remote any "$BOOTSTRAP" -o compat,sizes
 play removal "$MOUNT" "$TEST_DIR"/{far,any}

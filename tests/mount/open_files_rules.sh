@@ -5,8 +5,8 @@
 TEST_LOGS=/tmp # Other users must be able to reach the mount.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=tests/older_release.sh
-older_release=abed9fd9 . "$source_root/tests/older_release.sh"
+# shellcheck source=tests/released.sh
+release=abed9fd9 . "$source_root/tests/released.sh"
 
 needs python3
 [ "$(id -u)" -eq 0 ] || skip_all 'only root can call as other users'

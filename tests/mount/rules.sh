@@ -2,11 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # A rule that .acls takes has its effect, a rule that it refuses fails the write, and its listing can be written back.
 # shellcheck disable=SC2034,SC2317 # The harness reads variables and calls functions.
-limit_seconds=600 # The release may have to be built.
+limit_seconds=300
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=/dev/null
-older_release=922f401 . "$(dirname "$0")/../older_release.sh"
 needs kcat iconv
 
 authorizer=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -19,41 +17,16 @@ reads() { [ "$(kcat -C -e -q -b "${2:-$BOOTSTRAP}" -t "$1" 2> "$TEST_DIR/kcat.er
 is_denied() { ! reads "$@" && grep -qi authorization "$TEST_DIR/kcat.err"; }
 topic() { mkdir "$MOUNT/$1" && echo secret >> "$MOUNT/$1/0"; }
 reason_has() { grep -v 'event=' "$MOUNT/.errors" | tail -n 1 | grep -qF -- "$1"; }
-dead_are() { [ "$(grep -c 'event=access_rule_dead' "$NODE_LOG")" -eq "$1" ]; }
 remove_all() { sed 's/^/remove /' "$1" > "$acls"; }
 has_rule() { rule "$1" 2> /dev/null && grep -q . "$acls"; }
 
 choose_port
-
-# ---- rules that release 922f401 stored ----
-if has_older_release; then
-    TOPICFS=$TOPICFS_OLD start_node "$authorizer"
-    check_error 'topicfs files says that this release is too old' 'an older topicfs' "$TOPICFS" files -b "$BOOTSTRAP" ls
-    check 'release 922f401 takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
-    for dead in 'User:eve\r' 'User:eve  # since May' 'user:eve' 'User: eve'; do
-        rule "TOPIC LITERAL old DENY READ * $dead"
-    done
-    rule 'TOPIC PREFIXED orders-* DENY READ * User:eve'
-    check_equal 'also dead ones' 6 "$(wc -l < "$acls")"
-    stop_node
-fi
-
 listeners=PLAINTEXT://127.0.0.1:$PORT
 if grep -qs '^0*1 ' /proc/net/if_inet6; then
     listeners+=",SIX://[::1]:$PORT"
 fi
 start_node "$authorizer" "listeners=$listeners" listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SIX:PLAINTEXT
-if has_older_release; then
-    check 'each dead rule is reported' wait_for 10 dead_are 5
-    check 'with its text' grep -qF 'rule="TOPIC LITERAL old DENY READ * User:eve\x0d"' "$NODE_LOG"
-    cat "$acls" > "$saved"
-    check 'the listing can be written back with them' cp "$saved" "$acls"
-    check_same 'and changes nothing' "$saved" "$acls"
-    check 'they are removed as they are shown' remove_all <(grep DENY "$saved")
-    check_equal 'and the good rule stays' $'TOPIC PREFIXED pay\tALLOW READ * User:*' "$(cat "$acls")"
-else
-    check 'a rule is taken' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
-fi
+check 'a rule is taken' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
 
 # ---- taken: it denies ----
 number=0
@@ -136,6 +109,6 @@ check 'both rules of a write are audited' wait_for 20 grep -q 'ordered.*ALLOW' "
 check_equal 'a DENY is stored before the ALLOW that it limits' DENY "$(grep -m 1 ordered "$MOUNT/__audit/0" | grep -ow 'ALLOW\|DENY')"
 rule 'remove TOPIC LITERAL ordered DENY READ * User:tom\nTOPIC LITERAL ordered DENY READ * User:tom'
 check 'the last line still decides' grep -q 'ordered.DENY' "$acls"
-! has_older_release || check 'no good rule was reported' dead_are 5
+check_not 'no good rule was reported' grep event=access_rule_dead "$NODE_LOG"
 stop_node
 finish

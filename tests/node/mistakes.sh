@@ -3,8 +3,6 @@
 # A misspelt guard or a retention without a clear unit stops a node, unless the node has run with it: then health names it.
 # The many spellings are in tests/config/node/mistakes_test.c.
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=../older_release.sh
-older_release=d7456f18 . "$source_root/tests/older_release.sh"
 mount=no
 choose_port
 typo=ssl.client.auht=required
@@ -22,14 +20,9 @@ health() { "$TOPICFS" files -b "$BOOTSTRAP" cat .health; }
 refused 'a new node is refused, with the line and the right key' "line 3: $right" $typo
 check_not 'and makes no data directory' test -e "$TEST_DIR/data"
 
-if has_older_release; then
-    TOPICFS=$TOPICFS_OLD start_node $typo log.retention.ms=6M
-    stop_node
-else
-    start_node
-    stop_node
-    rm "$TEST_DIR/data/topicfs.ignored" # Release 0.6.0 did not write it.
-fi
+start_node
+stop_node
+rm "$TEST_DIR/data/topicfs.ignored" # Releases before 0.7.0 did not write it.
 for start in first second; do
     start_node $typo log.retention.ms=6M
     said=$(health)

@@ -5,8 +5,8 @@
 # A second user stays out until the documented command. Under systemd, 0.7.0 is upgraded while its pipes run.
 limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
-older_release=abed9fd9
-. "$source_root/tests/older_release.sh"
+release=abed9fd9
+. "$source_root/tests/released.sh"
 
 needs unshare setpriv curl ss kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a system of its own"
@@ -31,11 +31,11 @@ pack_release() {
     find "$tree" -path '*/systemd/*' -type f ! -name '*.service' -delete
     for file in $(find "$tree" -name '*.service') "$tree/usr/lib/sysusers.d/topicfs.conf"; do
         source=${file##*/}
-        git -C "$source_root" show "$older_release:examples/debian/${source/.conf/.sysusers}" > "$file" || return
+        git -C "$source_root" show "$release:examples/debian/${source/.conf/.sysusers}" > "$file" || return
     done
     dpkg-deb -Znone -b "$tree" "$TEST_DIR/released.deb" > /dev/null
 }
-! has_older_release || check 'the package of 0.7.0 is made' pack_release
+check 'the package of 0.7.0 is made' pack_release
 check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-load.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs-pipes.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
 check_equal "it recommends the authorities for S3, and the programs of the manual's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
@@ -272,13 +272,8 @@ dpkg -P topicfs
 rm -rf /var/lib/topicfs /var/lib/private/topicfs-pipes /etc/topicfs
 groupdel topicfs-users
 
-if [ -e /released.deb ]; then
-    say '0.7.0 installs' dpkg -i /released.deb
-    say 'a user is admitted before the upgrade' sh -c 'groupadd --system topicfs-users && usermod -aG topicfs-users nobody'
-else
-    say 'the release before installs' dpkg -i /before.deb
-    usermod -aG topicfs-users nobody
-fi
+say '0.7.0 installs' dpkg -i /released.deb
+say 'a user is admitted before the upgrade' sh -c 'groupadd --system topicfs-users && usermod -aG topicfs-users nobody'
 mkdir /mnt/kafka/logs
 say 'its pipes start' start_pipes
 say "and the guide's" start_pipe_of_guide

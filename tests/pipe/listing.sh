@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# topicfs pipes and the metrics show each pipe's topics, counts and failure, also beside a released worker.
+# topicfs pipes and the metrics show each pipe's topics, counts and failure.
 # shellcheck disable=SC2016 # The programs expand them.
 . "$(dirname "$0")/../harness.sh"
-older_release=d7456f18
-. "$source_root/tests/older_release.sh"
 . "$source_root/tests/pipe/pipes.bash"
 
 pipes_begin
@@ -66,22 +64,6 @@ odd=$'it\'s \e[31m"red"'
 check 'a group may have any name' pipe in --group "$odd" --view values -- cat
 check_empty 'the table has no control character' grep $'\e' <(pipes)
 check_equal 'JSON has the name' "$odd" "$(pipes list "$odd" --json | jq -r '.pipes[0].group')"
-
-if has_older_release; then
-    old_pipe() { TOPICFS=$TOPICFS_OLD pipe "$@"; }
-    event 5 240
-    check 'a released worker goes on from a newer one' old_pipe "${minutes[@]}" --dead late
-    check_equal 'and stores no counts or topics' '[null,null,["events"],0]' "$(shown events:minutes '[.late, .outputs, .inputs, .lag]')"
-    event 6 360
-    check 'a newer worker goes on from it' pipe "${minutes[@]}" --dead late
-    check_equal 'and knows only its own count' '[null,1]' "$(shown events:minutes '[.late, .late_at_least]')"
-    check_equal 'each window is there once' '1 1 1' "$(jq .count "$MOUNT/minutes/0" | xargs)"
-    check_error 'a new pipe fails at its start' 'no topic none' pipe in second --table none=.key -- cat
-    check 'a released worker takes it for a new one' old_pipe in second --view values -- cat
-    check_equal 'and reads all' '1 2 secret 4' "$(values second)"
-    check_error 'its reset needs the word of the user' 'reset in:second second -b '"$BOOTSTRAP"' --accept unknown' pipes reset in:second
-    check 'and gets it' pipes reset in:second second --accept unknown
-fi
 
 # The released form has 61 bytes, and the counts take 17 more.
 for limit in 80 64; do

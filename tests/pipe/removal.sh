@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # topicfs pipes resets and deletes a pipe as a whole, or removes nothing. An edited command line does not repeat output.
 . "$(dirname "$0")/../harness.sh"
-older_release=d7456f18
-. "$source_root/tests/older_release.sh"
 . "$source_root/tests/pipe/pipes.bash"
 
 pipes_begin
@@ -56,7 +54,6 @@ head -c $((65536 - ${#first} - 1)) /dev/zero >&7
 check 'a deletion has removed the state' wait_for 30 test ! -e "$MOUNT/last"
 kill -KILL $! && wait $!
 check_error 'a worker refuses after the interruption' 'has not finished' pipe "${job[@]}"
-TOPICFS=$TOPICFS_OLD check_error 'so does a released one' 'has not finished' pipe "${job[@]}"
 check 'the list says so' grep -q 'in:out  *failed .* has not finished' <(pipes)
 check_equal 'the output is as it was' '1 2' "$(values out)"
 check 'the same command finishes' pipes delete in:out last out letters
@@ -68,7 +65,7 @@ check 'its deletion asks for no topic' grep -q 'stay: other' <(pipes delete in:o
 
 topic eu && topic us && topic asia
 echo 1 >> "$MOUNT/eu/0" && echo 2 >> "$MOUNT/us/0" && echo 3 >> "$MOUNT/asia/0"
-TOPICFS=$TOPICFS_OLD check 'a pipe merges two inputs' pipe eu,us orders -- cat
+check 'a pipe merges two inputs' pipe eu,us orders -- cat
 for inputs in eu,us,asia us,eu eu asia,us; do
     check_error "$inputs does not repeat its output" 'add --group eu,us:orders' pipe "$inputs" orders -- cat
 done
@@ -120,7 +117,7 @@ pipe "${copy_back[@]}"
 refused 'a proposal says what it cannot know' 'cannot know whether other producers' reset bad:source
 check 'a pipe gains an output with records' pipe bad source,asia --view json -- cat
 refused 'which is spared' 'asia had records before' reset bad:source
-TOPICFS=$TOPICFS_OLD check 'a released pipe writes a topic' pipe asia mixed -- cat
+check 'a pipe writes a topic' pipe asia mixed -- cat
 printf 'id\n1\n' > rows.csv && "$TOPICFS" load rows.csv mixed -b "$BOOTSTRAP"
 refused 'whose loaded rows are spared' 'mixed has rows of topicfs load' reset asia:mixed
 

@@ -49,12 +49,12 @@ check_empty 'ci has the first depth' lacking "$quick" . < <(chosen ci)
 tests/run.sh --list all | awk '$1 == "light" && $2 != "tidy/lint" { print $2 }' | sort > "$TEST_DIR/light"
 check 'most tests are light' test "$(wc -l < "$TEST_DIR/light")" -gt $(($(wc -l < "$all") / 2))
 check_equal 'ci builds only the last release' "release $release" "$(tests/run.sh --list ci | grep ^release)"
-check_equal 'and runs the part of a script that needs no older one' crash/journal "$(chosen ci | grep -w crash/journal)"
+check_not 'and leaves out a script that needs an older one' grep -x mount/rules_upgrade <(chosen ci)
 awk -v cache="${history%/*}" '!/^#/ { print cache "/topicfs-" $1 }' tests/releases.txt | xargs -d '\n' touch
-check_equal 'or all of it, once that release is built' crash/journal@922f401 "$(chosen ci | grep -w crash/journal)"
+check 'until that release is built' grep -x mount/rules_upgrade <(chosen ci)
 check_empty 'ci then has every light test' lacking "$TEST_DIR/light" . < <(chosen ci)
 check_empty 'and the sanitizers, the package and the last release' lacking "$all" "^(asan|tsan|fuzz|package)|upgrade@$release" < <(chosen ci)
-check_equal 'the releases of a run are named' "release 922f401" "$(tests/run.sh --list crash/journal mount/read | grep ^release)"
+check_equal 'the releases of a run are named' "release 922f401" "$(tests/run.sh --list mount/rules_upgrade mount/read | grep ^release)"
 
 # ---- turns ----
 
@@ -123,11 +123,11 @@ without_history() (
     # shellcheck source=../outcomes.sh
     . tests/outcomes.sh
     run_test mount/keys echo 'ok - one'
-    run_test crash/journal tests/crash/journal.sh 922f401
+    run_test mount/rules_upgrade tests/mount/rules_upgrade.sh
     conclude
 ) > "$TEST_DIR/printed"
 check 'a test that needs a release does not fail CI' without_history
-check_equal 'but it is named and counted' $'skipped, since this checkout has no git history: crash/journal\n1 passed, 0 failed, 1 skipped' \
+check_equal 'but it is named and counted' $'skipped, since this checkout has no git history: mount/rules_upgrade\n1 passed, 0 failed, 1 skipped' \
     "$(tail -n 2 "$TEST_DIR/printed")"
 
 # ---- names ----

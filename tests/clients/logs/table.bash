@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Builds the readers, and runs table.py with the nodes that it asks for. Read it after connect.sh and older_release.sh.
+# Builds the readers, and runs table.py with the nodes that it asks for. Read it after connect.sh and released.sh.
 # shellcheck shell=bash disable=SC2034,SC2154 # The harness and these fragments share the variables.
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/kafkajs/prepare.sh"
