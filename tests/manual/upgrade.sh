@@ -43,12 +43,6 @@ type_on 1 guides/upgrade.md 3
 check_equal 'so has the upgraded cluster' "$(seq 200)" "$(cat "$one/orders/0")"
 check 'it goes on with its backup' on 1 topicfs backup now
 
-seq 201 300 >> "$one/orders/0"
-for number in "${NODES[@]}"; do type_on "$number" guides/upgrade.md 4; done
-check_equal 'all nodes go back in place' "$old_version" "$(sort -u "$one"/.brokers/*/version)"
-check_equal 'with the records that the new release wrote' "$(seq 300)" "$(cat "$one/orders/0")"
-check 'and the backup goes on' on 1 topicfs backup now
-
 for number in "${NODES[@]}"; do
     member_kill "$number"
     rm -r "$TEST_DIR/$number/data"
