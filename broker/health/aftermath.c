@@ -17,15 +17,14 @@ struct short_topics {
     uint32_t count;
 };
 
-static bool add_short_topic(void *context, const struct catalog_topic *topic)
+static void add_short_topic(struct short_topics *topics, const struct catalog_topic *topic)
 {
-    struct short_topics *topics = context;
     struct catalog_partition partition;
     if (topic->internal != topics->lists_internal)
-        return true;
+        return;
     uint32_t wanted = survivors_replicas_owed(topics->catalog, topic);
     if (wanted == 0)
-        return true;
+        return;
     /* As in any small cluster, an internal topic has no more replicas than there are nodes. */
     uint32_t nodes = catalog_placeable_count(topics->catalog);
     if (topic->internal && wanted > nodes)
@@ -35,20 +34,21 @@ static bool add_short_topic(void *context, const struct catalog_topic *topic)
         if (partition.replica_count - partition.adding_count < least)
             least = partition.replica_count - partition.adding_count;
     if (least >= wanted || topics->count++ >= SHORT_TOPICS_MAX)
-        return true;
+        return;
     if (topics->finding == NULL)
         topics->finding = health_add(topics->lines, HEALTH_REPLICAS_MISSING);
     text_add(topics->finding, "%s%s has %u of %u", topics->count == 1 ? "" : ", ", topic->name,
              least, wanted);
-    return true;
 }
 
 static void add_missing_replicas(struct health_lines *lines, const struct catalog *catalog)
 {
     struct short_topics topics = {.lines = lines, .catalog = catalog};
-    catalog_topic_each(catalog, add_short_topic, &topics);
+    catalog_for_topics(topic, catalog)
+        add_short_topic(&topics, topic);
     topics.lists_internal = true;
-    catalog_topic_each(catalog, add_short_topic, &topics);
+    catalog_for_topics(topic, catalog)
+        add_short_topic(&topics, topic);
     if (topics.count == 0)
         return;
     if (topics.count > SHORT_TOPICS_MAX)

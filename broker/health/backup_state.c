@@ -94,65 +94,42 @@ static void add_damages(struct health_lines *lines, const struct broker *broker)
     }
 }
 
-struct bucket_need {
-    struct health_lines *lines;
-    const struct broker *broker;
-};
-
 /* Other topics need no bucket: the backup may have been switched off on purpose. */
-static bool add_bucket_need(void *context, const struct catalog_topic *topic)
+static void add_bucket_need(struct health_lines *lines, const struct broker *broker)
 {
-    const struct bucket_need *need = context;
-    if (!tier_keys_enabled(topic->config))
-        return true;
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        struct catalog_note note = {NOTE_MANIFEST, topic->id, i};
-        if (catalog_note_find(need->broker->catalog, note) == NULL)
+    catalog_for_topics(topic, broker->catalog) {
+        if (!tier_keys_enabled(topic->config))
             continue;
-        text_add(health_add(need->lines, HEALTH_BACKUP_FAILS),
-                 "reads, on node %d: it was started without topicfs.backup.url, and cannot read "
-                 "the old records of tiered topics such as %s",
-                 need->broker->node_id, topic->name);
-        text_add(health_remedy(need->lines, "; "), "set it and restart the node");
-        return false;
+        for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+            struct catalog_note note = {NOTE_MANIFEST, topic->id, i};
+            if (catalog_note_find(broker->catalog, note) == NULL)
+                continue;
+            text_add(
+                health_add(lines, HEALTH_BACKUP_FAILS),
+                "reads, on node %d: it was started without topicfs.backup.url, and cannot read "
+                "the old records of tiered topics such as %s",
+                broker->node_id, topic->name);
+            text_add(health_remedy(lines, "; "), "set it and restart the node");
+            return;
+        }
     }
-    return true;
-}
-
-static bool user_topic_find(void *context, const struct catalog_topic *topic)
-{
-    bool *is_found = context;
-    *is_found = topic->name[0] != '_';
-    return !*is_found;
 }
 
 /* An empty cluster beside another cluster's backup is how a restore begins. With topics of its own
  * the same state is a fault, because nothing saves them. */
 static bool awaits_restore(const struct broker *broker, enum backup_job job)
 {
-    bool has_topics = false;
     if (!broker->backup->status.found_stranger[job])
         return false;
-    catalog_topic_each(broker->catalog, user_topic_find, &has_topics);
-    return !has_topics;
-}
-
-struct closed_count {
-    const struct catalog *catalog;
-    uint32_t count;
-};
-
-static bool closed_count(void *context, const struct catalog_topic *topic)
-{
-    struct closed_count *closed = context;
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
-        closed->count += catalog_is_restoring(closed->catalog, &topic->id, i);
+    catalog_for_topics(topic, broker->catalog)
+        if (topic->name[0] != '_')
+            return false;
     return true;
 }
 
 static void add_closed(struct health_lines *lines, const struct broker *broker)
 {
-    struct closed_count closed = {.catalog = broker->catalog};
+    uint32_t closed = 0;
     const char *advice = broker->backup == NULL ? "set topicfs.backup.url and restart this node"
                                                 : "see topicfs backup status";
     if (catalog_awaits_refill(broker->catalog)) {
@@ -162,44 +139,40 @@ static void add_closed(struct health_lines *lines, const struct broker *broker)
         return;
     }
     if (catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_RESTORE)) != NULL)
-        catalog_topic_each(broker->catalog, closed_count, &closed);
-    if (closed.count > 0) {
+        catalog_for_topics(topic, broker->catalog)
+            for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+                closed += catalog_is_restoring(broker->catalog, &topic->id, i);
+    if (closed > 0) {
         text_add(health_add(lines, HEALTH_RESTORING),
-                 "%u partition%s closed until the backup's records are copied", closed.count,
-                 closed.count == 1 ? " is" : "s are");
+                 "%u partition%s closed until the backup's records are copied", closed,
+                 closed == 1 ? " is" : "s are");
         text_add(health_remedy(lines, "; "), "%s", advice);
     }
 }
 
-struct accepted_list {
-    const struct catalog *catalog;
-    struct text *text;
-    uint32_t count;
-};
-
-static bool accepted_add(void *context, const struct catalog_topic *topic)
+static void accepted_add(struct text *text, const struct catalog *catalog)
 {
-    struct accepted_list *list = context;
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        const struct catalog_note place = {NOTE_ACCEPTED, topic->id, i};
-        struct accepted_note note;
-        if (note_find(list->catalog, place, &note) == NOTE_FOUND && ++list->count <= DAMAGES_SHOWN)
-            text_add(list->text, "%s %s/%d@%lld:%lld",
-                     list->count == 1 ? "; losses were accepted in" : ",", topic->name, i,
-                     (long long)note.offset, (long long)note.end_offset);
+    uint32_t count = 0;
+    catalog_for_held(topic, catalog) {
+        for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+            const struct catalog_note place = {NOTE_ACCEPTED, topic->id, i};
+            struct accepted_note note;
+            if (note_find(catalog, place, &note) == NOTE_FOUND && ++count <= DAMAGES_SHOWN)
+                text_add(text, "%s %s/%d@%lld:%lld", count == 1 ? "; losses were accepted in" : ",",
+                         topic->name, i, (long long)note.offset, (long long)note.end_offset);
+        }
     }
-    return true;
+    if (count > DAMAGES_SHOWN)
+        text_add(text, " and %u more", count - DAMAGES_SHOWN);
 }
 
 static void add_ahead(struct health_lines *lines, const struct broker *broker)
 {
     const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
     if (ahead != NULL) {
-        struct accepted_list list = {broker->catalog, health_add(lines, HEALTH_BACKUP_AHEAD), 0};
-        text_add(list.text, "%s", ahead);
-        catalog_held_each(broker->catalog, accepted_add, &list);
-        if (list.count > DAMAGES_SHOWN)
-            text_add(list.text, " and %u more", list.count - DAMAGES_SHOWN);
+        struct text *text = health_add(lines, HEALTH_BACKUP_AHEAD);
+        text_add(text, "%s", ahead);
+        accepted_add(text, broker->catalog);
         text_add(health_remedy(lines, "; "),
                  "topicfs backup list names all such partitions. Restore them, with topicfs "
                  "set-aside restore if a node has set them aside, and end this with topicfs backup "
@@ -221,7 +194,7 @@ void backup_write_health(struct health_lines *lines, const struct broker *broker
 {
     add_closed(lines, broker);
     if (broker->backup == NULL) {
-        catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){lines, broker});
+        add_bucket_need(lines, broker);
         return;
     }
     bool waits = false;

@@ -39,23 +39,17 @@ static void add_wrong(struct health_lines *lines, const struct broker *broker,
              is_confirmed ? "its clock" : "the wrong one of the two clocks");
 }
 
-struct listing {
-    struct health_lines *lines;
-    const struct broker *broker;
-};
-
 /* This node does not compare all clocks of a large cluster, and a verdict outlasts its cause. */
-static void add_stepped_back(void *context, const struct catalog_node *node)
+static void add_stepped_back(struct health_lines *lines, const struct broker *broker,
+                             const struct catalog_node *node)
 {
-    const struct listing *listing = context;
-    const struct broker *broker = listing->broker;
     struct verdict verdict = verdict_of(broker->cluster_view, node->id);
     char name[CLUSTER_NODE_NAME_BYTES];
     if (verdict.cause != VERDICT_CLOCK || clock_state_ahead_ms(broker->clock, node->id) != 0)
         return;
-    text_add(health_add(listing->lines, HEALTH_CLOCK_WRONG), "%s has reported a wrong clock",
+    text_add(health_add(lines, HEALTH_CLOCK_WRONG), "%s has reported a wrong clock",
              cluster_node_name(broker->catalog, node->id, name));
-    text_add(health_remedy(listing->lines, "; "),
+    text_add(health_remedy(lines, "; "),
              "it returns by itself once its clock has been right for a while");
 }
 
@@ -66,7 +60,8 @@ void clocks_write_health(struct health_lines *lines, const struct broker *broker
         return;
     for (uint32_t i = 0; i < state->wrong_count; i++)
         add_wrong(lines, broker, &state->wrong[i]);
-    catalog_node_each(broker->catalog, add_stepped_back, &(struct listing){lines, broker});
+    catalog_for_nodes(node, broker->catalog)
+        add_stepped_back(lines, broker, node);
     int64_t waited_ms = executor_monotonic_ms(broker->executor) - state->doubt_since_ms;
     long long minutes = (state->wait_ms - waited_ms + MINUTE_MS - 1) / MINUTE_MS;
     if (state->doubt == CLOCK_DOUBT_JUMPED) {

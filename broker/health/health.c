@@ -196,9 +196,8 @@ struct health {
     uint32_t lost;                      /* Partitions whose last current copy is gone. */
 };
 
-static void add_node_health(void *context, const struct catalog_node *node)
+static void add_node_health(struct health *health, const struct catalog_node *node)
 {
-    struct health *health = context;
     struct broker *broker = health->broker;
     struct cluster_node_view view;
     char name[CLUSTER_NODE_NAME_BYTES];
@@ -249,9 +248,8 @@ static bool has_too_few_in_sync(const struct catalog_partition *partition, int32
            (int64_t)partition->isr_count < min_insync;
 }
 
-static bool count_topic_health(void *context, const struct catalog_topic *topic)
+static void count_topic_health(struct health *health, const struct catalog_topic *topic)
 {
-    struct health *health = context;
     int32_t min_insync = broker_min_insync_replicas(health->broker, topic->config);
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct catalog_partition partition;
@@ -269,37 +267,30 @@ static bool count_topic_health(void *context, const struct catalog_topic *topic)
                 down_id >= 0 && !bad_links_node_runs(health->broker->cluster_view, down_id);
         }
     }
-    return true;
 }
 
-struct awaited {
-    const struct catalog *catalog;
-    int32_t node_id;
-    uint32_t partitions;
-};
-
-static bool count_awaited(void *context, const struct catalog_topic *topic)
+static uint32_t count_awaited(const struct catalog *catalog, int32_t node_id)
 {
-    struct awaited *awaited = context;
+    uint32_t count = 0;
     struct catalog_partition partition;
-    for (int32_t i = 0; catalog_partition_find(awaited->catalog, topic, i, &partition); i++)
-        for (uint32_t k = 0; partition.leader < 0 && k < partition.elr_count; k++)
-            awaited->partitions += partition.elr[k] == awaited->node_id;
-    return true;
+    catalog_for_topics(topic, catalog)
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
+            for (uint32_t k = 0; partition.leader < 0 && k < partition.elr_count; k++)
+                count += partition.elr[k] == node_id;
+    return count;
 }
 
-static void add_awaited(void *context, const struct catalog_node *node)
+static void add_awaited(const struct health *health, const struct catalog_node *node)
 {
-    const struct health *health = context;
-    struct awaited awaited = {.catalog = health->broker->catalog, .node_id = node->id};
+    const struct catalog *catalog = health->broker->catalog;
+    uint32_t awaited = 0;
     char name[CLUSTER_NODE_NAME_BYTES];
-    if (node->fenced && !lost_node_is_gone(awaited.catalog, node->id))
-        catalog_topic_each(awaited.catalog, count_awaited, &awaited);
-    if (awaited.partitions > 0) {
+    if (node->fenced && !lost_node_is_gone(catalog, node->id))
+        awaited = count_awaited(catalog, node->id);
+    if (awaited > 0) {
         text_add(health_add(health->lines, HEALTH_WAITING),
                  "for %s, which has all acknowledged records of %u partition%s without a leader",
-                 cluster_node_name(awaited.catalog, node->id, name), awaited.partitions,
-                 awaited.partitions == 1 ? "" : "s");
+                 cluster_node_name(catalog, node->id, name), awaited, awaited == 1 ? "" : "s");
         text_add(health_remedy(health->lines, ": "),
                  bad_links_node_runs(health->broker->cluster_view, node->id)
                      ? "it runs, so check its network"
@@ -349,9 +340,8 @@ static bool add_partition_health(const struct health *health, const struct catal
     return true;
 }
 
-static bool add_topic_health(void *context, const struct catalog_topic *topic)
+static bool add_topic_health(struct health *health, const struct catalog_topic *topic)
 {
-    struct health *health = context;
     if (topic->internal != health->lists_internal)
         return true;
     uint32_t *left = health->lists_offline ? &health->offline_left : &health->under_replicated_left;
@@ -372,7 +362,9 @@ static void add_each_partition(struct health *health)
         health->lists_internal = pass >= 2;
         health->lists_offline = pass % 2 == 0;
         if ((health->lists_offline ? health->offline : health->under_replicated) > 0)
-            catalog_topic_each(health->broker->catalog, add_topic_health, health);
+            catalog_for_topics(topic, health->broker->catalog)
+                if (!add_topic_health(health, topic))
+                    break;
     }
 }
 
@@ -385,7 +377,8 @@ static void add_partitions(struct health *health)
     cluster_view_partitions(broker->cluster_view, &offline, &under_replicated);
     if (offline == 0 && under_replicated == 0 && !cluster_view_has_eligible(broker->cluster_view))
         return;
-    catalog_topic_each(broker->catalog, count_topic_health, health);
+    catalog_for_topics(topic, broker->catalog)
+        count_topic_health(health, topic);
     if (health->too_few > 0) {
         text_add(health_add(health->lines, HEALTH_WRITES_REFUSED),
                  "by %u partition%s with fewer replicas in sync than min.insync.replicas",
@@ -402,7 +395,8 @@ static void add_partitions(struct health *health)
         text_add(health_remedy(health->lines, "; "), "this ends within 30 seconds");
     }
     if (health->offline > 0)
-        catalog_node_each(broker->catalog, add_awaited, health);
+        catalog_for_nodes(node, broker->catalog)
+            add_awaited(health, node);
     if (health->lost > 0) {
         text_add(health_add(health->lines, HEALTH_DISK_LOST),
                  "the last current copy of %u offline partition%s was on a node that was replaced "
@@ -486,7 +480,8 @@ static void add_nodes(struct health_survey *survey, struct broker *broker)
     hanging_write_health(lines, &survey->hanging);
     standing_write_health(lines, broker);
     if (broker_controller_id(broker) >= 0) { /* Else the state of other nodes is unknown. */
-        catalog_node_each(broker->catalog, add_node_health, &health);
+        catalog_for_nodes(node, broker->catalog)
+            add_node_health(&health, node);
         obstacles_write_health(lines, broker);
     }
 }

@@ -49,9 +49,8 @@ static int32_t enforcement_of(const struct broker *broker, const struct catalog_
                : enforcement_reported(broker, node->id);
 }
 
-static void survey_node(void *context, const struct catalog_node *node)
+static void survey_node(struct rules_survey *survey, const struct catalog_node *node)
 {
-    struct rules_survey *survey = context;
     const struct catalog *catalog = survey->broker->catalog;
     struct enforcement_note note = enforcement_note_of(catalog, node->id);
     int32_t reported = enforcement_of(survey->broker, node);
@@ -67,27 +66,16 @@ static void survey_node(void *context, const struct catalog_node *node)
     first_note(&survey->held, node->id, is_broker && note.stance == ENFORCEMENT_HELD);
 }
 
-struct open_list {
-    const struct broker *broker;
-    struct text *text;
-    uint32_t shown;
-};
-
-static void open_node_add(void *context, const struct catalog_node *node)
-{
-    struct open_list *list = context;
-    if (list->shown < NODES_SHOWN && enforcement_of(list->broker, node) == NAMING_OFF)
-        text_add(list->text, "%s%d", list->shown++ == 0 ? " " : ",", node->id);
-}
-
 /* "nodes 1,2" */
 static void open_nodes_add(struct text *text, const struct rules_survey *survey)
 {
-    struct open_list list = {.broker = survey->broker, .text = text};
+    uint32_t shown = 0;
     text_add(text, "node%s", survey->open_count > 1 ? "s" : "");
-    catalog_node_each(survey->broker->catalog, open_node_add, &list);
-    if (survey->open_count > list.shown)
-        text_add(text, " and %u more", survey->open_count - list.shown);
+    catalog_for_nodes(node, survey->broker->catalog)
+        if (shown < NODES_SHOWN && enforcement_of(survey->broker, node) == NAMING_OFF)
+            text_add(text, "%s%d", shown++ == 0 ? " " : ",", node->id);
+    if (survey->open_count > shown)
+        text_add(text, " and %u more", survey->open_count - shown);
 }
 
 static void add_difference(struct health_lines *lines, const struct rules_survey *survey)
@@ -122,7 +110,8 @@ static struct rules_survey rules_survey_take(const struct broker *broker)
 {
     struct rules_survey survey = {
         .broker = broker, .enforcing = -1, .open = -1, .with_key = -1, .held = -1};
-    catalog_node_each(broker->catalog, survey_node, &survey);
+    catalog_for_nodes(node, broker->catalog)
+        survey_node(&survey, node);
     return survey;
 }
 

@@ -17,16 +17,7 @@ enum {
 struct survey {
     struct health_lines *lines;
     const struct broker *broker;
-    const char *host;
-    int32_t node_id; /* The node that has this host; -1: none. */
 };
-
-static void node_match(void *context, const struct catalog_node *node)
-{
-    struct survey *survey = context;
-    if (strcmp(node->host, survey->host) == 0)
-        survey->node_id = node->id;
-}
 
 /* The process may have looked a name up in several families. */
 static bool is_listed(const struct health_lines *lines, const char *host)
@@ -45,20 +36,21 @@ static bool trouble_add(void *context, const struct host_trouble *trouble)
     const struct broker *broker = survey->broker;
     bool has_address = trouble->address[0] != '\0';
     char when[TIME_TEXT_BYTES];
-    survey->host = trouble->host;
-    survey->node_id = -1;
-    catalog_node_each(broker->catalog, node_match, survey);
-    if (survey->node_id < 0 && trouble->unused_ms >= (has_address ? IN_USE_MS : RETRIED_MS))
+    int32_t node_id = -1; /* The node that has this host. */
+    catalog_for_nodes(node, broker->catalog)
+        if (strcmp(node->host, trouble->host) == 0)
+            node_id = node->id;
+    if (node_id < 0 && trouble->unused_ms >= (has_address ? IN_USE_MS : RETRIED_MS))
         return false;
     if (trouble->lasted_ms < QUIET_MS || is_listed(lines, trouble->host))
         return true;
     uint32_t before = lines->count;
     struct text *text = health_add_about(lines, HEALTH_NAME_TROUBLE, trouble->host);
     lines->notice_count +=
-        lines->count > before && (survey->node_id < 0 || trouble->lasted_ms < HEALTH_NOTICE_MS);
+        lines->count > before && (node_id < 0 || trouble->lasted_ms < HEALTH_NOTICE_MS);
     text_add(text, "%s ", trouble->host);
-    if (survey->node_id >= 0)
-        text_add(text, "(node %d) ", survey->node_id);
+    if (node_id >= 0)
+        text_add(text, "(node %d) ", node_id);
     text_add(text, "%s on node %d since %s",
              trouble->reason == NULL ? "resolves to a wrong address" : "does not resolve",
              broker->node_id,

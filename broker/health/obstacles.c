@@ -5,11 +5,6 @@
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 
-struct writing {
-    struct health_lines *lines;
-    const struct broker *broker;
-};
-
 static const struct {
     enum write_obstacle obstacle;
     const char *finding, *remedy;
@@ -25,10 +20,9 @@ static const struct {
      "start it, and check the disks of the voters"},
 };
 
-static void add_obstacle(void *context, const struct catalog_node *node)
+static void add_obstacle(struct health_lines *lines, const struct broker *broker,
+                         const struct catalog_node *node)
 {
-    const struct writing *writing = context;
-    const struct broker *broker = writing->broker;
     enum write_obstacle obstacle = OBSTACLE_NONE;
     char name[CLUSTER_NODE_NAME_BYTES];
     if (node->id == broker->node_id)
@@ -37,21 +31,22 @@ static void add_obstacle(void *context, const struct catalog_node *node)
         obstacle = cluster_view_obstacle(broker->cluster_view, node->id);
     if (obstacle == OBSTACLE_NONE)
         return;
-    struct text *finding = health_add(writing->lines, HEALTH_WRITES_REFUSED);
+    struct text *finding = health_add(lines, HEALTH_WRITES_REFUSED);
     text_add(finding, "by partitions that %s leads",
              cluster_node_name(broker->catalog, node->id, name));
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
         if (obstacles[i].obstacle != obstacle)
             continue;
         text_add(finding, ": %s", obstacles[i].finding);
-        text_add(health_remedy(writing->lines, "; "), "%s", obstacles[i].remedy);
+        text_add(health_remedy(lines, "; "), "%s", obstacles[i].remedy);
         return;
     }
-    text_add(health_remedy(writing->lines, ": "), "its own %s says why",
-             HEALTH_FILE(writing->lines, "cat", ".health"));
+    text_add(health_remedy(lines, ": "), "its own %s says why",
+             HEALTH_FILE(lines, "cat", ".health"));
 }
 
 void obstacles_write_health(struct health_lines *lines, const struct broker *broker)
 {
-    catalog_node_each(broker->catalog, add_obstacle, &(struct writing){lines, broker});
+    catalog_for_nodes(node, broker->catalog)
+        add_obstacle(lines, broker, node);
 }

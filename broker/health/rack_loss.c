@@ -60,14 +60,12 @@ static void count_partition(struct survey *survey, const struct catalog_partitio
     }
 }
 
-static bool count_topic(void *context, const struct catalog_topic *topic)
+static void count_topic(struct survey *survey, const struct catalog_topic *topic)
 {
-    struct survey *survey = context;
     uint32_t min_insync = (uint32_t)broker_min_insync_replicas(survey->broker, topic->config);
     struct catalog_partition partition;
     for (int32_t i = 0; catalog_partition_find(survey->broker->catalog, topic, i, &partition); i++)
         count_partition(survey, &partition, min_insync);
-    return true;
 }
 
 static void count_voters(struct survey *survey)
@@ -91,7 +89,8 @@ static bool survey_take(struct survey *survey, const struct broker *broker, uint
     if (survey->racks.count < racks_min)
         return false;
     count_voters(survey);
-    catalog_topic_each(broker->catalog, count_topic, survey);
+    catalog_for_topics(topic, broker->catalog)
+        count_topic(survey, topic);
     return true;
 }
 

@@ -54,29 +54,21 @@ static enum stage stage_of(const struct survey *survey, const struct catalog_nod
     return tokens.retiring == model->retiring ? STAGE_BOTH : STAGE_DIFFERENT;
 }
 
-static void choose_model(void *context, const struct catalog_node *node)
-{
-    struct survey *survey = context;
-    struct token_ids tokens = tokens_of(survey->broker, node);
-    if (survey->model.retiring != 0 || tokens.retiring == 0)
-        return;
-    survey->model = tokens;
-    survey->model_node_id = node->id;
-}
-
-static void note_stage(void *context, const struct catalog_node *node)
-{
-    struct survey *survey = context;
-    survey->node_at[stage_of(survey, node)] = node->id;
-}
-
 static struct survey survey_make(struct text *text, const struct broker *broker)
 {
     struct survey survey = {.broker = broker, .text = text};
     for (int stage = 0; stage < STAGES; stage++)
         survey.node_at[stage] = -1;
-    catalog_node_each(broker->catalog, choose_model, &survey);
-    catalog_node_each(broker->catalog, note_stage, &survey);
+    catalog_for_nodes(node, broker->catalog) {
+        struct token_ids tokens = tokens_of(broker, node);
+        if (tokens.retiring == 0)
+            continue;
+        survey.model = tokens;
+        survey.model_node_id = node->id;
+        break;
+    }
+    catalog_for_nodes(node, broker->catalog)
+        survey.node_at[stage_of(&survey, node)] = node->id;
     return survey;
 }
 
@@ -86,7 +78,7 @@ static bool all_have_new_token(const struct survey *survey)
            survey->node_at[STAGE_DIFFERENT] < 0;
 }
 
-static void add_row(void *context, const struct catalog_node *node)
+static void add_row(struct survey *survey, const struct catalog_node *node)
 {
     static const char *const columns[STAGES] = {
         [STAGE_UNKNOWN] = "unknown\tstart, upgrade or remove it",
@@ -96,7 +88,6 @@ static void add_row(void *context, const struct catalog_node *node)
         [STAGE_NEW] = "new\t-",
         [STAGE_DIFFERENT] = "different\tgive all nodes the same token files",
     };
-    struct survey *survey = context;
     enum stage stage = stage_of(survey, node);
     bool waits = stage == STAGE_BOTH && !all_have_new_token(survey);
     text_add(survey->text, "%d\t%s\n", node->id,
@@ -109,7 +100,8 @@ void token_change_write(struct text *text, const struct broker *broker)
     if (broker->tokens.current == 0)
         return;
     struct survey survey = survey_make(text, broker);
-    catalog_node_each(broker->catalog, add_row, &survey);
+    catalog_for_nodes(node, broker->catalog)
+        add_row(&survey, node);
 }
 
 void token_change_health(struct health_lines *lines, const struct broker *broker)

@@ -123,16 +123,12 @@ static void put_disk(struct sampler *sampler, uint64_t reserved_bytes)
                 used > 0 ? 100 * used / (used + available) : 0);
 }
 
-static void count_up(void *count, const struct catalog_node *node)
-{
-    *(uint32_t *)count += !node->fenced;
-}
-
 /* Inside the monitor. */
 static void put_counters(struct sampler *sampler)
 {
     uint32_t up = 0;
-    catalog_node_each(sampler->broker->catalog, count_up, &up);
+    catalog_for_nodes(node, sampler->broker->catalog)
+        up += !node->fenced;
     history_put(sampler->history, HISTORY_NODES_UP, up);
     sampler->traffic = (struct partition_traffic){0};
     sampler->has_writes = false;

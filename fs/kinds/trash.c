@@ -14,20 +14,15 @@
 
 /* ---- .trash/.list ---- */
 
-static bool add_line(void *context, const struct catalog_topic *topic)
-{
-    struct node_op *op = context;
-    char name[FILE_NAME_BYTES_MAX + 1], deleted[TIME_TEXT_BYTES], until[TIME_TEXT_BYTES];
-    name_of_topic(topic->name, name);
-    text_add(&op->text, "%s\t%s\t%s\t%s\n", name, text_time(topic->deleted_ms, deleted),
-             text_time(trash_until_ms(op->op.tree->broker, topic), until), topic->deleted_by);
-    return true;
-}
-
 static void list_render(struct node_op *op)
 {
     text_add(&op->text, "topic\tdeleted\tkept until\tby\n");
-    catalog_trash_each(op->op.tree->broker->catalog, add_line, op);
+    catalog_for_trash(topic, op->op.tree->broker->catalog) {
+        char name[FILE_NAME_BYTES_MAX + 1], deleted[TIME_TEXT_BYTES], until[TIME_TEXT_BYTES];
+        name_of_topic(topic->name, name);
+        text_add(&op->text, "%s\t%s\t%s\t%s\n", name, text_time(topic->deleted_ms, deleted),
+                 text_time(trash_until_ms(op->op.tree->broker, topic), until), topic->deleted_by);
+    }
     node_op_done(op, ERROR_NONE);
 }
 
@@ -68,18 +63,13 @@ static void trash_lookup(struct node_op *op)
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static bool list_one(void *context, const struct catalog_topic *topic)
-{
-    struct node_op *op = context;
-    char name[FILE_NAME_BYTES_MAX + 1];
-    name_of_topic(topic->name, name);
-    listing_add(&op->listing, true, name);
-    return true;
-}
-
 static void trash_list(struct node_op *op)
 {
-    catalog_trash_each(op->op.tree->broker->catalog, list_one, op);
+    catalog_for_trash(topic, op->op.tree->broker->catalog) {
+        char name[FILE_NAME_BYTES_MAX + 1];
+        name_of_topic(topic->name, name);
+        listing_add(&op->listing, true, name);
+    }
     node_op_done(op, ERROR_NONE);
 }
 

@@ -62,16 +62,8 @@ struct plan {
 
 /* ---- counting ---- */
 
-static void count_node(void *context, const struct catalog_node *node)
+static void take_node(struct plan *plan, const struct catalog_node *node)
 {
-    struct plan *plan = context;
-    (void)node;
-    plan->place_count++;
-}
-
-static void take_node(void *context, const struct catalog_node *node)
-{
-    struct plan *plan = context;
     struct place *place = &plan->places[plan->place_count++];
     place->id = node->id;
     place->rack = node->rack;
@@ -232,9 +224,8 @@ static void forget_topic(struct load *load)
     load->replicas[OF_TOPIC] = load->preferred[OF_TOPIC] = 0;
 }
 
-static bool pass_topic(void *context, const struct catalog_topic *topic)
+static void pass_topic(struct plan *plan, const struct catalog_topic *topic)
 {
-    struct plan *plan = context;
     struct catalog_partition partition;
     for (uint32_t i = 0; i < plan->place_count; i++)
         forget_topic(&plan->places[i].load);
@@ -250,7 +241,6 @@ static bool pass_topic(void *context, const struct catalog_topic *topic)
         ASSERT(found);
         plan->partition(plan, topic, &partition);
     }
-    return plan->count < plan->capacity;
 }
 
 static void pass(struct plan *plan,
@@ -258,8 +248,11 @@ static void pass(struct plan *plan,
                                    const struct catalog_partition *partition))
 {
     plan->partition = partition;
-    if (plan->count < plan->capacity)
-        catalog_held_each(plan->catalog, pass_topic, plan);
+    catalog_for_held(topic, plan->catalog) {
+        if (plan->count >= plan->capacity)
+            break;
+        pass_topic(plan, topic);
+    }
 }
 
 /* ---- moves ---- */
@@ -545,12 +538,12 @@ static void spread_preferred(struct plan *plan, const struct catalog_topic *topi
 static enum error plan_begin(struct plan *plan)
 {
     plan->calm = true;
-    catalog_node_each(plan->catalog, count_node, plan);
-    plan->places = memory_allocate_array(plan->place_count, sizeof *plan->places);
+    plan->places = memory_allocate_array(catalog_node_count(plan->catalog), sizeof *plan->places);
     if (plan->places == NULL)
         return ERROR_OUT_OF_MEMORY;
     plan->place_count = 0;
-    catalog_node_each(plan->catalog, take_node, plan);
+    catalog_for_nodes(node, plan->catalog)
+        take_node(plan, node);
     plan->capacity = 1; /* Counting plans nothing. */
     pass(plan, count_partition);
     uint32_t most = plan->options->in_flight_max < BALANCE_MOVES_MAX ? plan->options->in_flight_max

@@ -6,13 +6,6 @@
 #include "catalog/ids.h"
 #include "catalog/unclean.h"
 
-struct leaders {
-    const struct catalog *catalog;
-    struct catalog_partition_name *partitions;
-    uint32_t count;
-    uint32_t capacity;
-};
-
 static bool may_lead(const struct catalog *catalog, const struct catalog_partition *partition)
 {
     const struct catalog_node *node = catalog_node_find(catalog, partition->replicas[0]);
@@ -20,27 +13,22 @@ static bool may_lead(const struct catalog *catalog, const struct catalog_partiti
            ids_contain(partition->isr, partition->isr_count, node->id);
 }
 
-static bool find_unpreferred(void *context, const struct catalog_topic *topic)
-{
-    struct leaders *leaders = context;
-    for (uint32_t i = 0; i < topic->partition_count && leaders->count < leaders->capacity; i++) {
-        struct catalog_partition partition;
-        bool found = catalog_partition_find(leaders->catalog, topic, (int32_t)i, &partition);
-        ASSERT(found);
-        if (partition.leader != partition.replicas[0] && may_lead(leaders->catalog, &partition))
-            leaders->partitions[leaders->count++] =
-                (struct catalog_partition_name){topic->id, (int32_t)i};
-    }
-    return leaders->count < leaders->capacity;
-}
-
 uint32_t balance_plan_leaders(const struct catalog *catalog,
                               struct catalog_partition_name *ret_partitions, uint32_t capacity)
 {
-    struct leaders leaders = {
-        .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
-    catalog_topic_each(catalog, find_unpreferred, &leaders);
-    return leaders.count;
+    uint32_t count = 0;
+    catalog_for_topics(topic, catalog) {
+        for (uint32_t i = 0; i < topic->partition_count && count < capacity; i++) {
+            struct catalog_partition partition;
+            bool found = catalog_partition_find(catalog, topic, (int32_t)i, &partition);
+            ASSERT(found);
+            if (partition.leader != partition.replicas[0] && may_lead(catalog, &partition))
+                ret_partitions[count++] = (struct catalog_partition_name){topic->id, (int32_t)i};
+        }
+        if (count >= capacity)
+            break;
+    }
+    return count;
 }
 
 static bool has_running_replica(const struct catalog *catalog,
@@ -54,79 +42,49 @@ static bool has_running_replica(const struct catalog *catalog,
     return false;
 }
 
-static bool find_offline(void *context, const struct catalog_topic *topic)
-{
-    struct leaders *leaders = context;
-    struct catalog_partition partition;
-    if (config_set_get(topic->config, UNCLEAN_KEY) != NULL)
-        return true;
-    for (int32_t i = 0; leaders->count < leaders->capacity &&
-                        catalog_partition_find(leaders->catalog, topic, i, &partition);
-         i++)
-        if (partition.leader < 0 && has_running_replica(leaders->catalog, &partition))
-            leaders->partitions[leaders->count++] = (struct catalog_partition_name){topic->id, i};
-    return leaders->count < leaders->capacity;
-}
-
 uint32_t balance_plan_unclean(const struct catalog *catalog,
                               struct catalog_partition_name *ret_partitions, uint32_t capacity)
 {
-    struct leaders leaders = {
-        .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
-    catalog_topic_each(catalog, find_offline, &leaders);
-    return leaders.count;
-}
-
-struct sharing {
-    const struct catalog *catalog;
-    int32_t node_id;
-    struct balance_share share;
-};
-
-static bool share_topic(void *context, const struct catalog_topic *topic)
-{
-    struct sharing *sharing = context;
-    int32_t id = sharing->node_id;
-    for (uint32_t i = 0; i < topic->partition_count; i++) {
+    uint32_t count = 0;
+    catalog_for_topics(topic, catalog) {
         struct catalog_partition partition;
-        bool found = catalog_partition_find(sharing->catalog, topic, (int32_t)i, &partition);
-        ASSERT(found);
-        sharing->share.leaders += partition.leader == id;
-        sharing->share.replicas += ids_contain(partition.replicas, partition.replica_count, id);
-        sharing->share.offline +=
-            partition.leader < 0 && ids_contain(partition.replicas, partition.replica_count, id);
-        sharing->share.in_sync += ids_contain(partition.isr, partition.isr_count, id);
+        if (config_set_get(topic->config, UNCLEAN_KEY) != NULL)
+            continue;
+        for (int32_t i = 0;
+             count < capacity && catalog_partition_find(catalog, topic, i, &partition); i++)
+            if (partition.leader < 0 && has_running_replica(catalog, &partition))
+                ret_partitions[count++] = (struct catalog_partition_name){topic->id, i};
+        if (count >= capacity)
+            break;
     }
-    return true;
+    return count;
 }
 
 void balance_share(const struct catalog *catalog, int32_t node_id, struct balance_share *ret_share)
 {
-    struct sharing sharing = {.catalog = catalog, .node_id = node_id};
-    catalog_held_each(catalog, share_topic, &sharing);
-    *ret_share = sharing.share;
-}
-
-struct search {
-    const struct catalog *catalog;
-    int32_t node_id;
-    bool lagging, found;
-};
-
-static bool search_topic(void *context, const struct catalog_topic *topic)
-{
-    struct search *search = context;
-    struct catalog_partition now;
-    for (int32_t i = 0; !search->found && catalog_partition_find(search->catalog, topic, i, &now);
-         i++)
-        search->found = ids_contain(now.replicas, now.replica_count, search->node_id) &&
-                        !(search->lagging && ids_contain(now.isr, now.isr_count, search->node_id));
-    return !search->found;
+    *ret_share = (struct balance_share){0};
+    catalog_for_held(topic, catalog) {
+        for (uint32_t i = 0; i < topic->partition_count; i++) {
+            struct catalog_partition partition;
+            bool found = catalog_partition_find(catalog, topic, (int32_t)i, &partition);
+            ASSERT(found);
+            ret_share->leaders += partition.leader == node_id;
+            ret_share->replicas +=
+                ids_contain(partition.replicas, partition.replica_count, node_id);
+            ret_share->offline += partition.leader < 0 &&
+                                  ids_contain(partition.replicas, partition.replica_count, node_id);
+            ret_share->in_sync += ids_contain(partition.isr, partition.isr_count, node_id);
+        }
+    }
 }
 
 bool balance_has_replica(const struct catalog *catalog, int32_t node_id, bool lagging)
 {
-    struct search search = {.catalog = catalog, .node_id = node_id, .lagging = lagging};
-    catalog_held_each(catalog, search_topic, &search);
-    return search.found;
+    struct catalog_partition now;
+    catalog_for_held(topic, catalog)
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &now); i++)
+            if (ids_contain(now.replicas, now.replica_count, node_id) &&
+                !(lagging && ids_contain(now.isr, now.isr_count, node_id)))
+                return true;
+    return false;
 }

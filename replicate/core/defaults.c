@@ -21,45 +21,36 @@
 
 enum { DEFAULT_REPLICAS = 3 };
 
-struct shortage {
-    const struct catalog *catalog;
-    uint32_t wanted;
-    bool found;
-};
-
 /* Fewer replicas than wanted, and it can still get them: one whose nodes are all gone for good
  * cannot. */
-static bool is_short(const struct shortage *shortage, const struct catalog_partition *partition)
+static bool is_short(const struct catalog *catalog, uint32_t wanted,
+                     const struct catalog_partition *partition)
 {
-    if (partition->placed || reassignment_target_count(partition) >= shortage->wanted)
+    if (partition->placed || reassignment_target_count(partition) >= wanted)
         return false;
     for (uint32_t i = 0; i < partition->replica_count; i++) {
-        if (catalog_node_find(shortage->catalog, partition->replicas[i]) != NULL)
+        if (catalog_node_find(catalog, partition->replicas[i]) != NULL)
             return true;
     }
     return false;
 }
 
-static bool look_for_short(void *context, const struct catalog_topic *topic)
-{
-    struct shortage *shortage = context;
-    struct catalog_partition partition;
-    for (uint32_t i = 0; !topic->internal && !shortage->found && i < topic->partition_count; i++) {
-        bool found = catalog_partition_find(shortage->catalog, topic, (int32_t)i, &partition);
-        ASSERT(found);
-        shortage->found = is_short(shortage, &partition);
-    }
-    return !shortage->found;
-}
-
 static bool any_short(const struct catalog *catalog, int16_t replication_factor)
 {
     uint32_t nodes = roles_broker_count(catalog);
-    struct shortage shortage = {.catalog = catalog, .wanted = (uint32_t)replication_factor};
-    if (shortage.wanted > nodes)
-        shortage.wanted = nodes;
-    catalog_held_each(catalog, look_for_short, &shortage);
-    return shortage.found;
+    uint32_t wanted = (uint32_t)replication_factor;
+    if (wanted > nodes)
+        wanted = nodes;
+    catalog_for_held(topic, catalog) {
+        struct catalog_partition partition;
+        for (uint32_t i = 0; !topic->internal && i < topic->partition_count; i++) {
+            bool found = catalog_partition_find(catalog, topic, (int32_t)i, &partition);
+            ASSERT(found);
+            if (is_short(catalog, wanted, &partition))
+                return true;
+        }
+    }
+    return false;
 }
 
 static void decided(struct controller *controller, int32_t node_id,
@@ -85,26 +76,22 @@ static void set_mark(struct controller *controller, int16_t level)
 }
 
 struct brokers {
-    const struct catalog *catalog;
     uint32_t serving;
     bool have_own_factor, have_own_minimum;
 };
 
-static void count_broker(void *context, const struct catalog_node *node)
-{
-    struct brokers *brokers = context;
-    int16_t roles = roles_of(brokers->catalog, node->id);
-    brokers->serving += !node->fenced && roles_is_broker(brokers->catalog, node->id);
-    if ((roles & ROLES_ONLY_MINIMUM) != 0)
-        brokers->have_own_minimum = true;
-    else if ((roles & ROLES_OWN_DEFAULTS) != 0)
-        brokers->have_own_factor = true;
-}
-
 static struct brokers brokers_of(const struct controller *controller)
 {
-    struct brokers brokers = {.catalog = controller->options.catalog};
-    catalog_node_each(brokers.catalog, count_broker, &brokers);
+    const struct catalog *catalog = controller->options.catalog;
+    struct brokers brokers = {0};
+    catalog_for_nodes(node, catalog) {
+        int16_t roles = roles_of(catalog, node->id);
+        brokers.serving += !node->fenced && roles_is_broker(catalog, node->id);
+        if ((roles & ROLES_ONLY_MINIMUM) != 0)
+            brokers.have_own_minimum = true;
+        else if ((roles & ROLES_OWN_DEFAULTS) != 0)
+            brokers.have_own_factor = true;
+    }
     return brokers;
 }
 
@@ -223,27 +210,23 @@ int16_t defaults_factor_for_all(const struct controller *controller)
     return (int16_t)chosen(controller, GROWTH_FACTOR_KEY);
 }
 
-static bool minimum_raise(void *context, const struct catalog_topic *topic)
-{
-    struct controller *controller = context;
-    const char *minimum = growth_minimum_of(topic, *controller->options.config);
-    if (minimum == NULL)
-        return true;
-    struct catalog_pair pair = {slice_of(GROWTH_MINIMUM_KEY), slice_of(minimum)};
-    struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
-                                      .resource = CATALOG_RESOURCE_TOPIC,
-                                      .resource_name = slice_of(topic->name),
-                                      .pairs = &pair,
-                                      .pair_count = 1};
-    decide(controller, &command);
-    return false;
-}
-
 void defaults_look_for_end(struct controller *controller, int16_t factor)
 {
     if (controller->defaulting || any_short(controller->options.catalog, factor))
         return;
-    catalog_topic_each(controller->options.catalog, minimum_raise, controller);
+    catalog_for_topics(topic, controller->options.catalog) {
+        const char *minimum = growth_minimum_of(topic, *controller->options.config);
+        if (minimum == NULL)
+            continue;
+        struct catalog_pair pair = {slice_of(GROWTH_MINIMUM_KEY), slice_of(minimum)};
+        struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
+                                          .resource = CATALOG_RESOURCE_TOPIC,
+                                          .resource_name = slice_of(topic->name),
+                                          .pairs = &pair,
+                                          .pair_count = 1};
+        decide(controller, &command);
+        break;
+    }
     if (controller->defaulting)
         return;
     report(REPORT_NOTICE, "topics_replicated", "", "replicas=%d", factor);

@@ -58,9 +58,8 @@ struct look {
     uint32_t count;
 };
 
-static void look_at(void *context, const struct catalog_node *node)
+static void look_at(struct look *look, const struct catalog_node *node)
 {
-    struct look *look = context;
     look->count++;
     if (uuid_equals(&node->directory_id, &look->join->node_uuid))
         look->same_uuid = node;
@@ -249,7 +248,8 @@ static bool moved(const struct membership_join *join, const struct catalog_node 
 static void take_in(struct controller *controller, struct membership_join *join)
 {
     struct look look = {.join = join};
-    catalog_node_each(controller->options.catalog, look_at, &look);
+    catalog_for_nodes(node, controller->options.catalog)
+        look_at(&look, node);
     const struct catalog_node *holder =
         catalog_node_find(controller->options.catalog, join->wanted_node_id);
     if (look.same_uuid != NULL && (join->wanted_node_id < 0 || holder == look.same_uuid)) {

@@ -6,26 +6,15 @@
 
 enum { SURVIVOR_WAIT_MS = 5000 };
 
-struct waiting {
-    const struct controller *controller;
-    bool waits;
-};
-
-static void look_for_awaited(void *context, const struct catalog_node *node)
-{
-    struct waiting *waiting = context;
-    const struct controller *controller = waiting->controller;
-    const struct session *session = session_find(controller, node->id);
-    if (session != NULL && survivors_awaited(controller->options.catalog, node) &&
-        controller_now_ms(controller) - session->heard_ms < SURVIVOR_WAIT_MS)
-        waiting->waits = true;
-}
-
 bool regrowth_awaits_survivors(const struct controller *controller)
 {
-    struct waiting waiting = {.controller = controller};
-    catalog_node_each(controller->options.catalog, look_for_awaited, &waiting);
-    return waiting.waits;
+    catalog_for_nodes(node, controller->options.catalog) {
+        const struct session *session = session_find(controller, node->id);
+        if (session != NULL && survivors_awaited(controller->options.catalog, node) &&
+            controller_now_ms(controller) - session->heard_ms < SURVIVOR_WAIT_MS)
+            return true;
+    }
+    return false;
 }
 
 static void note_removed(struct controller *controller, int32_t node_id,

@@ -67,35 +67,25 @@ static bool may_vote(const struct voters *voters, int32_t node_id)
     return is_controller(voters, node_id) || roles_brokers_vote(voters->options->catalog);
 }
 
-struct node_count {
-    const struct voters *voters;
-    uint32_t count;
-    uint32_t only_brokers;
-};
-
-static void count_node(void *context, const struct catalog_node *node)
-{
-    struct node_count *nodes = context;
-    if (superseded(nodes->voters, node->id))
-        return;
-    nodes->count++;
-    nodes->only_brokers += !is_controller(nodes->voters, node->id);
-}
-
 static uint32_t wanted_voters(const struct voters *voters)
 {
-    struct node_count nodes = {.voters = voters};
-    catalog_node_each(voters->options->catalog, count_node, &nodes);
+    uint32_t count = 0, only_brokers = 0;
+    catalog_for_nodes(node, voters->options->catalog) {
+        if (superseded(voters, node->id))
+            continue;
+        count++;
+        only_brokers += !is_controller(voters, node->id);
+    }
     for (uint32_t i = 0; i < voters->count; i++) {
         int32_t id = voters->members[i].node_id;
-        nodes.count += known(voters, id) == NULL &&
-                       away_ms(voters, id) < voters->options->replace_ms; /* A founder. */
+        count += known(voters, id) == NULL &&
+                 away_ms(voters, id) < voters->options->replace_ms; /* A founder. */
     }
     struct racks racks;
     racks_read_for_voters(voters->options->catalog, &racks);
     if (racks_are_lopsided(&racks))
         return 3;
-    return nodes.count - nodes.only_brokers >= 5 ? 5 : nodes.count >= 3 ? 3 : 1;
+    return count - only_brokers >= 5 ? 5 : count >= 3 ? 3 : 1;
 }
 
 static bool make(struct voters *voters, enum quorum_change_kind kind, int32_t node_id)
@@ -172,28 +162,19 @@ static bool remove_gone(struct voters *voters)
     return false;
 }
 
-struct newcomer {
-    struct voters *voters;
-    bool found;
-};
-
-static void find_newcomer(void *context, const struct catalog_node *node)
-{
-    struct newcomer *newcomer = context;
-    struct quorum_change *change = newcomer->voters->change;
-    if (newcomer->found || member(newcomer->voters, node->id) != NULL ||
-        superseded(newcomer->voters, node->id))
-        return;
-    newcomer->found = make(newcomer->voters, QUORUM_ADD_SPARE, node->id);
-    snprintf(change->host, sizeof change->host, "%s", node->host);
-    change->port = node->port;
-}
-
 static bool add_newcomer(struct voters *voters)
 {
-    struct newcomer newcomer = {.voters = voters};
-    catalog_node_each(voters->options->catalog, find_newcomer, &newcomer);
-    return newcomer.found;
+    struct quorum_change *change = voters->change;
+    catalog_for_nodes(node, voters->options->catalog) {
+        if (member(voters, node->id) != NULL || superseded(voters, node->id))
+            continue;
+        bool is_made = make(voters, QUORUM_ADD_SPARE, node->id);
+        snprintf(change->host, sizeof change->host, "%s", node->host);
+        change->port = node->port;
+        if (is_made)
+            return true;
+    }
+    return false;
 }
 
 /* Also one that is fenced: it must follow the log to be taken in. */

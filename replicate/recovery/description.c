@@ -33,9 +33,8 @@ static void metadata_describe(const struct recovery *recovery, struct text *text
 
 /* ---- nodes ---- */
 
-static void survivor_describe(void *context, const struct catalog_node *node)
+static void survivor_describe(struct description *description, const struct catalog_node *node)
 {
-    struct description *description = context;
     const struct recovery *recovery = description->recovery;
     const struct survey_place *place = recovery_answer_of(recovery, node);
     struct text *text = description->text;
@@ -55,15 +54,6 @@ static void survivor_describe(void *context, const struct catalog_node *node)
                  place->metadata_index, (int)place->metadata_term);
     else
         text_add(text, "follows by itself%s\n", place->is_old ? "; its disk is old" : "");
-}
-
-static void lost_describe(void *context, const struct catalog_node *node)
-{
-    const struct description *description = context;
-    const struct recovery *recovery = description->recovery;
-    if (node->id != recovery->founding.node_id && recovery_answer_of(recovery, node) == NULL)
-        text_add(description->text, "  node %d (%s:%d): does not answer\n", (int)node->id,
-                 node->host, node->port);
 }
 
 static void strangers_describe(const struct recovery *recovery, struct text *text)
@@ -104,9 +94,8 @@ static bool has_share(const struct description *description, const struct catalo
 }
 
 /* "  orders: 0-2,5" */
-static bool topic_describe(void *context, const struct catalog_topic *topic)
+static void topic_describe(struct description *description, const struct catalog_topic *topic)
 {
-    struct description *description = context;
     bool named = false;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         uint32_t first = i;
@@ -125,7 +114,6 @@ static bool topic_describe(void *context, const struct catalog_topic *topic)
     if (named)
         text_add(description->text, "\n");
     description->count += named;
-    return true;
 }
 
 static void partitions_describe(struct description *description, enum survivors_share share,
@@ -134,7 +122,8 @@ static void partitions_describe(struct description *description, enum survivors_
     description->share = share;
     description->count = 0;
     text_add(description->text, "\n%s\n", title);
-    catalog_held_each(description->recovery->catalog, topic_describe, description);
+    catalog_for_held(topic, description->recovery->catalog)
+        topic_describe(description, topic);
     if (description->count == 0)
         text_add(description->text, "  none\n");
 }
@@ -153,9 +142,13 @@ void recovery_describe(const struct recovery *recovery, struct text *text)
     struct description description = {.recovery = recovery, .text = text};
     metadata_describe(recovery, text);
     text_add(text, "\nThese nodes stay:\n");
-    catalog_node_each(recovery->catalog, survivor_describe, &description);
+    catalog_for_nodes(node, recovery->catalog)
+        survivor_describe(&description, node);
     text_add(text, "\nThese nodes are given up for good (to keep one, start it and plan again):\n");
-    catalog_node_each(recovery->catalog, lost_describe, &description);
+    catalog_for_nodes(node, recovery->catalog)
+        if (node->id != recovery->founding.node_id && recovery_answer_of(recovery, node) == NULL)
+            text_add(text, "  node %d (%s:%d): does not answer\n", (int)node->id, node->host,
+                     node->port);
     strangers_describe(recovery, text);
     partitions_describe(&description, SURVIVORS_BEHIND,
                         "Partitions with no survivor in sync (their last records may be lost):");

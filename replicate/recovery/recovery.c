@@ -68,15 +68,6 @@ void recovery_free(struct recovery *recovery)
 
 /* ---- the other nodes ---- */
 
-static void node_ask(void *context, const struct catalog_node *node)
-{
-    struct recovery *recovery = context;
-    struct bootstrap_address address = {.port = (uint16_t)node->port};
-    (void)snprintf(address.host, sizeof address.host, "%s", node->host);
-    if (node->id != recovery->founding.node_id)
-        survey_ask(&recovery->survey, &address);
-}
-
 void recovery_ask(struct recovery *recovery, struct caller *caller,
                   const struct bootstrap_address *addresses, uint32_t address_count,
                   void (*done)(void *context), void *context)
@@ -87,7 +78,12 @@ void recovery_ask(struct recovery *recovery, struct caller *caller,
     survey->founding = &recovery->founding;
     survey->done = done;
     survey->context = context;
-    catalog_node_each(recovery->catalog, node_ask, recovery);
+    catalog_for_nodes(node, recovery->catalog) {
+        struct bootstrap_address address = {.port = (uint16_t)node->port};
+        (void)snprintf(address.host, sizeof address.host, "%s", node->host);
+        if (node->id != recovery->founding.node_id)
+            survey_ask(survey, &address);
+    }
     for (uint32_t i = 0; i < address_count; i++)
         survey_ask(survey, &addresses[i]);
     survey_wait(survey);
@@ -132,15 +128,6 @@ static const char *objection_of(const struct recovery *recovery, const struct su
         return "is the controller, so the cluster has its majority: start this node";
     return place->metadata_index < 0 ? "runs an older release: upgrade it, or stop it to give it up"
                                      : NULL;
-}
-
-static void survivor_add(void *context, const struct catalog_node *node)
-{
-    struct recovery *recovery = context;
-    if (node->id != recovery->founding.node_id && recovery_answer_of(recovery, node) == NULL)
-        return;
-    ASSERT(recovery->survivor_count < LINEAGE_SURVIVORS_MAX);
-    recovery->survivors[recovery->survivor_count++] = node->id;
 }
 
 /* With `current`, only those whose disk is not old. A voter need not be registered yet. */
@@ -218,7 +205,12 @@ enum error recovery_plan(struct recovery *recovery, struct failure *failure)
                                "(%.100s:%u)",
                                (int)current->node_id, current->address.host, current->address.port);
     recovery->survivor_count = 0;
-    catalog_node_each(recovery->catalog, survivor_add, recovery);
+    catalog_for_nodes(node, recovery->catalog) {
+        if (node->id != recovery->founding.node_id && recovery_answer_of(recovery, node) == NULL)
+            continue;
+        ASSERT(recovery->survivor_count < LINEAGE_SURVIVORS_MAX);
+        recovery->survivors[recovery->survivor_count++] = node->id;
+    }
     /* Below that level another survivor may run a release that would not wait. */
     recovery->refills =
         !recovery->lacks_backup &&

@@ -55,12 +55,6 @@ TEST(a_registration_gives_a_new_epoch)
     assert_error(f, &command, ERROR_INVALID_REQUEST);
 }
 
-static void append_id(void *context, const struct catalog_node *node)
-{
-    char *ids = context;
-    ids[strlen(ids)] = (char)('0' + node->id);
-}
-
 /* Nodes are fenced, come back, and go; listed by id. */
 TEST(nodes_are_fenced_and_unregistered)
 {
@@ -78,7 +72,8 @@ TEST(nodes_are_fenced_and_unregistered)
     assert_error(f, &unregister, ERROR_BROKER_ID_NOT_REGISTERED);
     assert_error(f, &fence, ERROR_BROKER_ID_NOT_REGISTERED);
     char ids[8] = "";
-    catalog_node_each(f->catalog, append_id, ids);
+    catalog_for_nodes(node, f->catalog)
+        ids[strlen(ids)] = (char)('0' + node->id);
     assert_string_equal(ids, "013");
 }
 

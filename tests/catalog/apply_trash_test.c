@@ -35,13 +35,6 @@ static const struct catalog_topic *held(const struct catalog_fixture *f, uint8_t
     return catalog_held_find_id(f->catalog, &id);
 }
 
-static bool count_one(void *context, const struct catalog_topic *topic)
-{
-    (void)topic;
-    ++*(int *)context;
-    return true;
-}
-
 FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
 
 /* By name, by id, in lists and in counts the topic is gone. Its replicas are looked after. */
@@ -61,9 +54,12 @@ TEST(a_deleted_topic_is_invisible_and_whole)
     assert_null(catalog_topic_find_id(f->catalog, &id));
     assert_null(catalog_topic_find(f->catalog, slice_of("orders@2026-08-23T10:11:12Z")));
     assert_string_equal(catalog_topic_next(f->catalog, SLICE_NULL)->name, "payments");
-    catalog_topic_each(f->catalog, count_one, &visible);
-    catalog_held_each(f->catalog, count_one, &all);
-    catalog_trash_each(f->catalog, count_one, &lying);
+    catalog_for_topics(topic, f->catalog)
+        visible++;
+    catalog_for_held(topic, f->catalog)
+        all++;
+    catalog_for_trash(topic, f->catalog)
+        lying++;
     assert_int_equal(visible, 1);
     assert_int_equal(all, 2);
     assert_int_equal(lying, 1);

@@ -301,9 +301,9 @@ static void assert_same_topic(const struct catalog *a, const struct catalog_topi
     }
 }
 
-static void assert_node_known(void *context, const struct catalog_node *node)
+static void assert_node_known(const struct catalog *catalog, const struct catalog_node *node)
 {
-    const struct catalog_node *other = catalog_node_find(context, node->id);
+    const struct catalog_node *other = catalog_node_find(catalog, node->id);
     assert_non_null(other);
     assert_string_equal(other->host, node->host);
     assert_string_equal(other->rack, node->rack);
@@ -341,8 +341,10 @@ void assert_same_image(const struct catalog *a, const struct catalog *b)
         y = catalog_topic_next(b, slice_of(y->name));
     }
     assert_null(y);
-    catalog_node_each(a, assert_node_known, (void *)b);
-    catalog_node_each(b, assert_node_known, (void *)a);
+    catalog_for_nodes(node, a)
+        assert_node_known(b, node);
+    catalog_for_nodes(node, b)
+        assert_node_known(a, node);
     for (int32_t id = -1; id < 8; id++)
         assert_true(config_set_equals(catalog_node_config(a, id), catalog_node_config(b, id)));
     assert_int_equal(catalog_node_id_next(a), catalog_node_id_next(b));

@@ -28,13 +28,6 @@ static void awaited_done(struct catalog_proposal *proposal)
     container_of(proposal, struct awaited, proposal)->done++;
 }
 
-static bool append_name(void *context, const struct catalog_topic *topic)
-{
-    char *text = context;
-    snprintf(text + strlen(text), 100 - strlen(text), "%s ", topic->name);
-    return strcmp(topic->name, "c") != 0;
-}
-
 FIXTURE(catalog_fixture_setup, catalog_fixture_teardown);
 
 /* In byte order, from anywhere, whatever order they were made in. */
@@ -46,7 +39,11 @@ TEST(topics_are_listed_in_name_order)
         make_topic(f, names[i], (uint8_t)(i + 1), 1);
 
     char text[100] = "";
-    catalog_topic_each(f->catalog, append_name, text);
+    catalog_for_topics(topic, f->catalog) {
+        snprintf(text + strlen(text), 100 - strlen(text), "%s ", topic->name);
+        if (strcmp(topic->name, "c") == 0)
+            break;
+    }
     assert_string_equal(text, "B a-1 a.1 b c ");
     assert_string_equal(catalog_topic_next(f->catalog, SLICE_NULL)->name, "B");
     assert_string_equal(catalog_topic_next(f->catalog, SLICE_EMPTY)->name, "B");

@@ -71,5 +71,8 @@ def check_awaits(tidy: Tidy) -> None:
             tidy.say(path, first, f"{name} waits, so its name ends in _await, or in _run for a procedure's body")
         if re.search(r"\berrno\b", code):
             tidy.say(path, first, f"{name} may change its thread, and errno would be the former thread's")
+        for loop in re.finditer(r"^( +)catalog_for_\w+\(.*\n(?:\1 .*\n|\n)*", code, re.MULTILINE):
+            if waits.intersection(re.findall(r"(?<!return )\b(\w+_await)\(", loop.group())):
+                tidy.say(path, first, f"{name} awaits inside a loop over the catalog, which may change meanwhile")
         for pointer in catalog_pointers_across_awaits(code, waits):
             tidy.say(path, first, f"{name} uses {pointer} after an await: look it up again")

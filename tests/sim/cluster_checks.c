@@ -187,9 +187,8 @@ static bool has_lease(const struct cluster_node *node)
            node->core.heartbeat != NULL && heartbeat_lease_held(node->core.heartbeat);
 }
 
-static void fenced_check(void *context, const struct catalog_node *node)
+static void fenced_check(struct cluster *cluster, const struct catalog_node *node)
 {
-    struct cluster *cluster = context;
     int32_t slot = cluster->slots[node->id];
     if (!node->fenced || node->shutting_down || slot < 0)
         return;
@@ -224,7 +223,8 @@ static void leases_check(struct cluster *cluster)
     }
     if (authority == NULL)
         return;
-    catalog_node_each(authority->catalog, fenced_check, cluster);
+    catalog_for_nodes(node, authority->catalog)
+        fenced_check(cluster, node);
     const struct catalog_topic *topic = cluster_topic(authority->catalog);
     for (int32_t i = 0; topic != NULL && i < CLUSTER_PARTITIONS; i++) {
         struct partition_facts *facts = &cluster->facts->partitions[i];
@@ -491,23 +491,6 @@ static void tell_partition(void *context, const struct catalog_topic *topic,
     partition_replica_each(found, tell_replica, NULL);
 }
 
-static bool tell_topic(void *context, const struct catalog_topic *topic)
-{
-    const struct cluster_node *node = context;
-    struct catalog_partition partition;
-    for (int32_t i = 0; catalog_partition_find(node->catalog, topic, i, &partition); i++)
-        tell_partition(context, topic, &partition);
-    return true;
-}
-
-static void tell_member(void *context, const struct catalog_node *node)
-{
-    (void)context;
-    printf("    node %d at %s epoch %" PRId64 "%s%s%s\n", node->id, node->host, node->epoch,
-           node->fenced ? " fenced" : "", node->draining ? " draining" : "",
-           node->shutting_down ? " shutting down" : "");
-}
-
 void cluster_tell(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
@@ -525,9 +508,17 @@ void cluster_tell(struct cluster *cluster)
         for (uint32_t k = 0; k < count; k++)
             printf(" %d:%d", members[k].node_id, (int)members[k].role);
         printf("\n");
-        catalog_node_each(node->catalog, tell_member, NULL);
+        catalog_for_nodes(member, node->catalog)
+            printf("    node %d at %s epoch %" PRId64 "%s%s%s\n", member->id, member->host,
+                   member->epoch, member->fenced ? " fenced" : "",
+                   member->draining ? " draining" : "",
+                   member->shutting_down ? " shutting down" : "");
         uint32_t before = process_memory_select(cluster_node_process(node)); /* It may open logs. */
-        catalog_held_each(node->catalog, tell_topic, node);
+        catalog_for_held(topic, node->catalog) {
+            struct catalog_partition partition;
+            for (int32_t k = 0; catalog_partition_find(node->catalog, topic, k, &partition); k++)
+                tell_partition(node, topic, &partition);
+        }
         (void)process_memory_select(before);
     }
 }

@@ -327,9 +327,8 @@ struct tour {
     bool is_last, is_complete;
 };
 
-static bool topic_compare(void *context, const struct catalog_topic *topic)
+static void topic_compare(struct tour *tour, const struct catalog_topic *topic)
 {
-    struct tour *tour = context;
     struct catalog_partition partition;
     for (int32_t i = 0; catalog_partition_find(tour->catalog, topic, i, &partition); i++) {
         struct comparing comparing = {.cluster = tour->cluster, .topic = topic->name, .index = i};
@@ -343,7 +342,6 @@ static bool topic_compare(void *context, const struct catalog_topic *topic)
             cluster_fail(tour->cluster, "%s-%d is not compared: %s", topic->name, i, obstacle);
         tour->is_complete &= obstacle == NULL;
     }
-    return true;
 }
 
 void cluster_contents_compare(struct cluster *cluster, const struct contents_owed *owed,
@@ -361,7 +359,8 @@ void cluster_contents_compare(struct cluster *cluster, const struct contents_owe
         if (controller >= 0) {
             tour.catalog = cluster->nodes[controller].catalog;
             tour.is_complete = true;
-            catalog_held_each(tour.catalog, topic_compare, &tour);
+            catalog_for_held(topic, tour.catalog)
+                topic_compare(&tour, topic);
             if (tour.is_complete)
                 return;
         }

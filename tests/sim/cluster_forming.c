@@ -42,24 +42,6 @@ int32_t cluster_slot_of_id(const struct cluster_node *node, int32_t node_id)
 
 /* ---- what others are told ---- */
 
-struct member_fill {
-    struct arena *arena;
-    struct cluster_query_response *response;
-};
-
-static void member_add(void *context, const struct catalog_node *node)
-{
-    struct member_fill *fill = context;
-    struct cluster_query_response *response = fill->response;
-    struct cluster_query_response_member *member = &response->members[response->members_count++];
-    cluster_query_response_member_init(member);
-    member->node_id = node->id;
-    member->host = arena_copy(fill->arena, slice_of(node->host));
-    member->port = node->port;
-    member->node_uuid = node->directory_id;
-    ASSERT(member->host.data != NULL);
-}
-
 /* A founder that was not registered yet finds itself among the founders; others are told of the
  * registered nodes. */
 static enum error query_answered(struct formation *formation, struct arena *arena,
@@ -77,11 +59,19 @@ static enum error query_answered(struct formation *formation, struct arena *aren
                        founding_member_of(&node->founding, &request->node_uuid) != NULL))
         return ERROR_NONE;
     ret_response->as_founded = false;
-    struct member_fill fill = {.arena = arena, .response = ret_response};
     ret_response->members = arena_allocate_array(arena, count, sizeof *ret_response->members);
     ASSERT(ret_response->members != NULL);
     ret_response->members_count = 0;
-    catalog_node_each(node->catalog, member_add, &fill);
+    catalog_for_nodes(known, node->catalog) {
+        struct cluster_query_response_member *member =
+            &ret_response->members[ret_response->members_count++];
+        cluster_query_response_member_init(member);
+        member->node_id = known->id;
+        member->host = arena_copy(arena, slice_of(known->host));
+        member->port = known->port;
+        member->node_uuid = known->directory_id;
+        ASSERT(member->host.data != NULL);
+    }
     return ERROR_NONE;
 }
 

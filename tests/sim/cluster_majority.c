@@ -195,32 +195,20 @@ static void surveyed(void *context)
     *(bool *)context = true;
 }
 
-struct shares {
-    const struct recovery *recovery;
-    bool all_in_sync;
-};
-
-static bool share_look(void *context, const struct catalog_topic *topic)
-{
-    struct shares *shares = context;
-    const struct recovery *recovery = shares->recovery;
-    struct catalog_partition p;
-    for (int32_t i = 0; catalog_partition_find(recovery->catalog, topic, i, &p); i++) {
-        if (survivors_share_of(&p, recovery->survivors, recovery->survivor_count) !=
-            SURVIVORS_IN_SYNC)
-            shares->all_in_sync = false;
-    }
-    return true;
-}
-
 static void plan_note(struct strike *strike, const struct recovery *recovery)
 {
     struct cluster *cluster = strike->cluster;
-    struct shares shares = {.recovery = recovery, .all_in_sync = true};
+    bool all_in_sync = true;
     struct catalog_partition p;
-    catalog_held_each(recovery->catalog, share_look, &shares);
-    strike->is_whole = shares.all_in_sync &&
-                       catalog_applied_index(recovery->catalog) == cluster_check_index(cluster);
+    catalog_for_held(topic, recovery->catalog) {
+        for (int32_t i = 0; catalog_partition_find(recovery->catalog, topic, i, &p); i++) {
+            if (survivors_share_of(&p, recovery->survivors, recovery->survivor_count) !=
+                SURVIVORS_IN_SYNC)
+                all_in_sync = false;
+        }
+    }
+    strike->is_whole =
+        all_in_sync && catalog_applied_index(recovery->catalog) == cluster_check_index(cluster);
     strike->survivors = 0;
     for (uint32_t i = 0; i < recovery->survivor_count; i++)
         strike->survivors |= 1U << cluster->slots[recovery->survivors[i]];

@@ -112,19 +112,6 @@ static void put_back(struct cluster_node *node)
 
 /* ---- waiting ---- */
 
-static bool topic_is_in_sync(void *context, const struct catalog_topic *topic)
-{
-    const struct catalog **catalog = context;
-    struct catalog_partition partition;
-    for (int32_t i = 0; catalog_partition_find(*catalog, topic, i, &partition); i++) {
-        if (partition.isr_count < partition.replica_count || partition.comparing) {
-            *catalog = NULL;
-            return false;
-        }
-    }
-    return true;
-}
-
 bool cluster_is_whole(struct cluster *cluster)
 {
     int32_t controller = cluster_controller(cluster);
@@ -144,8 +131,12 @@ bool cluster_is_whole(struct cluster *cluster)
              engine_state(node->engine).is_old))
             return false;
     }
-    catalog_held_each(catalog, topic_is_in_sync, &catalog);
-    return catalog != NULL;
+    struct catalog_partition partition;
+    catalog_for_held(topic, catalog)
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
+            if (partition.isr_count < partition.replica_count || partition.comparing)
+                return false;
+    return true;
 }
 
 static bool becomes_whole(struct cluster *cluster, int64_t within_ms, bool with_clients)

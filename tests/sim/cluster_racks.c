@@ -65,19 +65,14 @@ static uint64_t voters_of(struct cluster_node *node)
     return voters;
 }
 
-struct rest {
-    const struct catalog *catalog;
-    bool rests;
-};
-
-static bool look_for_moves(void *context, const struct catalog_topic *topic)
+static bool has_moves(const struct catalog *catalog)
 {
-    struct rest *rest = context;
     struct catalog_partition p;
-    for (int32_t i = 0; catalog_partition_find(rest->catalog, topic, i, &p); i++)
-        if (p.adding_count > 0 || p.removing_count > 0 || p.isr_count < p.replica_count)
-            rest->rests = false;
-    return rest->rests;
+    catalog_for_topics(topic, catalog)
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &p); i++)
+            if (p.adding_count > 0 || p.removing_count > 0 || p.isr_count < p.replica_count)
+                return true;
+    return false;
 }
 
 /* A node that was unregistered while it was down may never learn of it. */
@@ -105,13 +100,11 @@ bool cluster_racks_moves_ended(struct cluster *cluster)
     if (slot < 0)
         return false;
     struct cluster_node *controller = &cluster->nodes[slot];
-    struct rest rest = {.catalog = controller->catalog,
-                        .rests =
-                            all_serve(cluster, controller->catalog) && cluster_rot_healed(cluster)};
-    catalog_topic_each(controller->catalog, look_for_moves, &rest);
+    bool rests = all_serve(cluster, controller->catalog) && cluster_rot_healed(cluster) &&
+                 !has_moves(controller->catalog);
     int64_t index = catalog_applied_index(controller->catalog);
     uint64_t voters = voters_of(controller);
-    if (!rest.rests || index != racks->index || voters != racks->voters)
+    if (!rests || index != racks->index || voters != racks->voters)
         racks->since_ms = cluster_now_ms(cluster);
     racks->index = index;
     racks->voters = voters;
@@ -126,16 +119,8 @@ struct choice {
     bool needed[RACKS]; /* By a partition as the steward placed it. */
 };
 
-static void note_node(void *context, const struct catalog_node *node)
+static void note_placed(struct choice *choice, const struct catalog_topic *topic)
 {
-    struct choice *choice = context;
-    if (!node->draining)
-        choice->stays[node->rack[0] - 'a'] = true;
-}
-
-static bool note_placed(void *context, const struct catalog_topic *topic)
-{
-    struct choice *choice = context;
     struct catalog_partition p;
     for (int32_t i = 0; catalog_partition_find(choice->catalog, topic, i, &p); i++) {
         uint32_t shares[RACKS] = {0};
@@ -147,15 +132,17 @@ static bool note_placed(void *context, const struct catalog_topic *topic)
                 choice->needed[rack] = true;
         }
     }
-    return true;
 }
 
 /* The promise needs three racks, and does not cover what an operator placed. 0: none may go. */
 static char rack_choose(struct cluster *cluster, const struct catalog *catalog)
 {
     struct choice choice = {.catalog = catalog};
-    catalog_node_each(catalog, note_node, &choice);
-    catalog_topic_each(catalog, note_placed, &choice);
+    catalog_for_nodes(node, catalog)
+        if (!node->draining)
+            choice.stays[node->rack[0] - 'a'] = true;
+    catalog_for_topics(topic, catalog)
+        note_placed(&choice, topic);
     uint32_t staying = 0;
     for (int rack = 0; rack < RACKS; rack++)
         staying += choice.stays[rack];

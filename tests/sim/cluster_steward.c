@@ -69,24 +69,17 @@ int32_t cluster_controller(struct cluster *cluster)
 }
 
 struct node_list {
-    const struct client_steward *steward;
     int32_t ids[CLUSTER_NODE_IDS];
     uint32_t count;
-    bool with_draining;
 };
-
-static void list_node(void *context, const struct catalog_node *node)
-{
-    struct node_list *list = context;
-    if (!list->steward->lost[node->id] && (list->with_draining || !node->draining))
-        list->ids[list->count++] = node->id;
-}
 
 static struct node_list nodes_of(const struct client_steward *steward,
                                  const struct cluster_node *authority, bool with_draining)
 {
-    struct node_list list = {.steward = steward, .with_draining = with_draining};
-    catalog_node_each(authority->catalog, list_node, &list);
+    struct node_list list = {0};
+    catalog_for_nodes(node, authority->catalog)
+        if (!steward->lost[node->id] && (with_draining || !node->draining))
+            list.ids[list.count++] = node->id;
     return list;
 }
 
@@ -139,9 +132,8 @@ static uint32_t sound_ones(const struct survival *survival, const struct catalog
     return sound;
 }
 
-static bool look_at_topic(void *context, const struct catalog_topic *topic)
+static void look_at_topic(struct survival *survival, const struct catalog_topic *topic)
 {
-    struct survival *survival = context;
     struct catalog_partition p;
     for (int32_t i = 0; catalog_partition_find(survival->catalog, topic, i, &p); i++) {
         if (sound_ones(survival, topic, &p) == 0)
@@ -149,7 +141,6 @@ static bool look_at_topic(void *context, const struct catalog_topic *topic)
         if (holds(p.replicas, p.replica_count, survival->victim))
             survival->is_replica = true;
     }
-    return true;
 }
 
 static struct survival survival_without(const struct client_steward *steward,
@@ -160,7 +151,8 @@ static struct survival survival_without(const struct client_steward *steward,
                                 .catalog = authority->catalog,
                                 .victim = victim,
                                 .survives = true};
-    catalog_held_each(authority->catalog, look_at_topic, &survival);
+    catalog_for_held(topic, authority->catalog)
+        look_at_topic(&survival, topic);
     return survival;
 }
 
@@ -237,13 +229,6 @@ static bool may_lose(const struct client_steward *steward, struct cluster_node *
            quorum_survives(steward, authority, victim);
 }
 
-static void look_for_ended(void *context, const struct catalog_node *node)
-{
-    struct survival *survival = context;
-    if (!has_its_records(survival, node->id))
-        survival->survives = false;
-}
-
 /* One at a time: a reassignment may leave two replicas that both count as in sync. */
 bool cluster_can_crash(const struct cluster_node *node)
 {
@@ -255,7 +240,9 @@ bool cluster_can_crash(const struct cluster_node *node)
         return false;
     struct survival survival =
         survival_without(cluster->steward, authority, node->founding.node_id);
-    catalog_node_each(authority->catalog, look_for_ended, &survival);
+    catalog_for_nodes(known, authority->catalog)
+        if (!has_its_records(&survival, known->id))
+            return false;
     return survival.survives;
 }
 
@@ -289,9 +276,8 @@ void cluster_steward_crashed(const struct cluster_node *node)
 
 /* Whoever is in sync or eligible takes over from a leader whose disk failed, also from one that is
  * in sync alone. */
-static bool look_at_spare(void *context, const struct catalog_topic *topic)
+static void look_at_spare(struct survival *survival, const struct catalog_topic *topic)
 {
-    struct survival *survival = context;
     struct catalog_partition p;
     for (int32_t i = 0; catalog_partition_find(survival->catalog, topic, i, &p); i++) {
         if (holds(p.replicas, p.replica_count, survival->victim) &&
@@ -299,14 +285,6 @@ static bool look_at_spare(void *context, const struct catalog_topic *topic)
              sound_ones(survival, topic, &p) == 0 || p.adding_count > 0 || p.removing_count > 0))
             survival->survives = false;
     }
-    return true;
-}
-
-static void look_for_fenced(void *context, const struct catalog_node *node)
-{
-    struct survival *survival = context;
-    if (node->fenced && !survival->steward->lost[node->id])
-        survival->survives = false;
 }
 
 bool cluster_can_spare(const struct cluster_node *node)
@@ -327,8 +305,11 @@ bool cluster_can_spare(const struct cluster_node *node)
                                 .catalog = authority->catalog,
                                 .victim = node->founding.node_id,
                                 .survives = true};
-    catalog_held_each(authority->catalog, look_at_spare, &survival);
-    catalog_node_each(authority->catalog, look_for_fenced, &survival);
+    catalog_for_held(topic, authority->catalog)
+        look_at_spare(&survival, topic);
+    catalog_for_nodes(known, authority->catalog)
+        if (known->fenced && !cluster->steward->lost[known->id])
+            return false;
     return survival.survives;
 }
 

@@ -24,9 +24,8 @@ static void proposed(struct catalog_proposal *proposal)
     memory_free(proposal);
 }
 
-static bool topic_elect(void *context, const struct catalog_topic *topic)
+static void topic_elect(struct catalog *catalog, const struct catalog_topic *topic)
 {
-    struct catalog *catalog = context;
     struct catalog_partition partition;
     for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
         if (!has_lost_its_only_member(catalog, &partition))
@@ -41,7 +40,6 @@ static bool topic_elect(void *context, const struct catalog_topic *topic)
         proposal->done = proposed;
         catalog_propose(catalog, &command, proposal);
     }
-    return true;
 }
 
 void cluster_unwritten_elect(struct cluster *cluster)
@@ -51,6 +49,7 @@ void cluster_unwritten_elect(struct cluster *cluster)
         return;
     struct cluster_node *node = &cluster->nodes[slot];
     uint32_t before = process_memory_select(cluster_node_process(node));
-    catalog_held_each(node->catalog, topic_elect, node->catalog);
+    catalog_for_held(topic, node->catalog)
+        topic_elect(node->catalog, topic);
     (void)process_memory_select(before);
 }

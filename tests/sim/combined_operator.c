@@ -344,38 +344,31 @@ void combined_operate(struct combined *all)
 
 /* ---- waiting ---- */
 
-struct service {
-    struct combined *all;
-    const struct catalog *catalog;
-    bool is_complete;
-};
-
 /* A new leader's high watermark may lag, and a reader would take that for the log's end. */
-static bool topic_serves(void *context, const struct catalog_topic *topic)
+static bool topics_serve(struct combined *all, const struct catalog *catalog)
 {
-    struct service *service = context;
     struct catalog_partition found;
-    for (int32_t i = 0; catalog_partition_find(service->catalog, topic, i, &found); i++) {
-        const struct partition *partition = leader_of(service->all, &topic->id, i, found.leader);
-        if (!is_away(service->all, &found) &&
-            (partition == NULL || found.comparing || !partition_leads(partition) ||
-             (partition->log != NULL &&
-              partition->high_watermark < log_end_offset(partition->log))))
-            service->is_complete = false;
+    catalog_for_topics(topic, catalog) {
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &found); i++) {
+            const struct partition *partition = leader_of(all, &topic->id, i, found.leader);
+            if (!is_away(all, &found) &&
+                (partition == NULL || found.comparing || !partition_leads(partition) ||
+                 (partition->log != NULL &&
+                  partition->high_watermark < log_end_offset(partition->log))))
+                return false;
+        }
     }
-    return service->is_complete;
+    return true;
 }
 
 static bool serves(struct combined *all)
 {
     struct checkpoint_name name;
-    struct service service = {
-        .all = all, .catalog = combined_controller(all)->catalog, .is_complete = true};
-    catalog_topic_each(service.catalog, topic_serves, &service);
+    const struct catalog *catalog = combined_controller(all)->catalog;
     for (uint32_t i = 0; i < COMBINED_NODES; i++)
         if ((all->away >> i & 1) == 0 && all->cluster->nodes[i].state != NODE_SERVING)
             return false;
-    return service.is_complete && !restore_checkpoint(service.catalog, &name);
+    return topics_serve(all, catalog) && !restore_checkpoint(catalog, &name);
 }
 
 static bool has_its_nodes(struct combined *all)

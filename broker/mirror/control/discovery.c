@@ -61,16 +61,6 @@ static void found_add(struct mirror_job *job, struct slice name)
         findings->topics[findings->count++] = found;
 }
 
-static bool source_topic_add(void *context, const struct catalog_topic *topic)
-{
-    struct mirror_job *job = context;
-    struct slice name = slice_of(topic->name);
-    if (!topic_name_internal(name) && !client_topic_is_denied(job->source->broker, name) &&
-        (mirror_wants_topic(job, name) || mirror_patterns_match(job->definition.topics, name)))
-        found_add(job, name);
-    return true;
-}
-
 /* The source's topics that match, the mirror's own topics, and those that the patterns name. */
 static void topics_list(struct mirror_job *job)
 {
@@ -86,7 +76,12 @@ static void topics_list(struct mirror_job *job)
         job->discovery.error = ERROR_OUT_OF_MEMORY;
         return;
     }
-    catalog_topic_each(theirs, source_topic_add, job);
+    catalog_for_topics(topic, theirs) {
+        struct slice name = slice_of(topic->name);
+        if (!topic_name_internal(name) && !client_topic_is_denied(job->source->broker, name) &&
+            (mirror_wants_topic(job, name) || mirror_patterns_match(job->definition.topics, name)))
+            found_add(job, name);
+    }
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
         found_add(job, slice_of(own->name));
     for (struct slice pattern; config_list_next(&patterns, &pattern);)

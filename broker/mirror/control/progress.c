@@ -219,32 +219,23 @@ static enum error answer_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-struct adding {
-    struct client_gather *gather;
-    bool is_whole;
-};
-
-static void node_add(void *context, const struct catalog_node *node)
-{
-    struct adding *adding = context;
-    if (node->fenced && node->id != adding->gather->broker->node_id)
-        return;
-    struct client_request *request = client_gather_add(adding->gather, API_MIRROR_PROGRESS, 0);
-    adding->is_whole = adding->is_whole && request != NULL;
-    if (request == NULL)
-        return;
-    request->target = client_to_node(node->id);
-    request->channel = CALL_READ;
-    request->error_of = answer_error;
-    request->should_retry = client_never_retry;
-}
-
 bool mirror_nodes_gather(struct broker *broker, struct client_gather *gather)
 {
-    struct adding adding = {gather, true};
+    bool is_whole = true;
     client_gather_init(gather, broker, SLICE_NULL);
-    catalog_node_each(broker->catalog, node_add, &adding);
-    return adding.is_whole;
+    catalog_for_nodes(node, broker->catalog) {
+        if (node->fenced && node->id != broker->node_id)
+            continue;
+        struct client_request *request = client_gather_add(gather, API_MIRROR_PROGRESS, 0);
+        is_whole = is_whole && request != NULL;
+        if (request == NULL)
+            continue;
+        request->target = client_to_node(node->id);
+        request->channel = CALL_READ;
+        request->error_of = answer_error;
+        request->should_retry = client_never_retry;
+    }
+    return is_whole;
 }
 
 static void node_answered(struct client_gather *gather, struct client_request *request)

@@ -6,18 +6,16 @@
 /* The note stays, but a later mirror of the same name must not take the topic for its own. So it
  * names "-" and the source's id. A closed topic in the trash is switched, so that it is an ordinary
  * one if it is restored. */
-static bool topic_release(void *context, const struct catalog_topic *topic)
+static void topic_release(struct mirror_job *job, const struct catalog_topic *topic)
 {
-    struct mirror_job *job = context;
     struct mirrored_topic note;
     if (!mirrored_topic_find(job->broker->catalog, &topic->id, &note) ||
         strcmp(note.mirror, job->definition.name) != 0)
-        return true;
+        return;
     if (!note.is_switched)
         mirror_switch_mark(job, topic, true, &note);
     (void)snprintf(note.mirror, sizeof note.mirror, "-%.63s", job->definition.cluster_id);
     mirror_change_topic(job, &topic->id, &note);
-    return true;
 }
 
 static bool check_topics_are_open(struct mirror_job *job)
@@ -57,7 +55,8 @@ bool mirror_remove_await(struct mirror_job *job)
     (void)mirror_lines_end(&left);
 
     mirror_order_store(job);
-    catalog_held_each(job->broker->catalog, topic_release, job);
+    catalog_for_held(topic, job->broker->catalog)
+        topic_release(job, topic);
     if (!mirror_order_changes_await(job))
         return false;
     mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), NULL);

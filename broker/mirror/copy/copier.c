@@ -191,15 +191,13 @@ static void partition_follow(struct mirror_copier *copier, const struct catalog_
     copying_step_soon(copying);
 }
 
-static bool topic_follow(void *context, const struct catalog_topic *topic)
+static void topic_follow(struct mirror_copier *copier, const struct catalog_topic *topic)
 {
-    struct mirror_copier *copier = context;
     if (copier->copyings == NULL &&
         catalog_note_find(copier->broker->catalog, mirrored_note(&topic->id, -1)) == NULL)
-        return true;
+        return;
     for (uint32_t i = 0; i < topic->partition_count; i++)
         partition_follow(copier, topic, (int32_t)i);
-    return true;
 }
 
 /* ---- the catalog ---- */
@@ -211,7 +209,7 @@ static struct mirror_copier *copier_of(struct catalog_watcher *watcher)
 
 static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
 {
-    (void)topic_follow(copier_of(watcher), topic);
+    topic_follow(copier_of(watcher), topic);
 }
 
 static void partitions_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic,
@@ -241,7 +239,7 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
     if (topic == NULL)
         feeds_follow(copier);
     else if (note.partition < 0)
-        (void)topic_follow(copier, topic);
+        topic_follow(copier, topic);
     else
         partition_follow(copier, topic, note.partition);
 }
@@ -255,7 +253,8 @@ static void nodes_changed(struct catalog_watcher *watcher)
 static void all_follow(struct timer *timer)
 {
     struct mirror_copier *copier = container_of(timer, struct mirror_copier, retry_timer);
-    catalog_topic_each(copier->broker->catalog, topic_follow, copier);
+    catalog_for_topics(topic, copier->broker->catalog)
+        topic_follow(copier, topic);
 }
 
 /* ---- the part ---- */

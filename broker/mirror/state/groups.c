@@ -64,9 +64,8 @@ static bool is_on_source(struct pass_run *run, const struct catalog_topic *topic
     return false;
 }
 
-static bool topic_add(void *context, const struct catalog_topic *topic)
+static bool topic_add(struct pass_run *run, const struct catalog_topic *topic)
 {
-    struct pass_run *run = context;
     struct group_work *work = run->work;
     const struct catalog *catalog = run->local->catalog;
     struct mirrored_topic note;
@@ -134,7 +133,9 @@ static bool topics_choose(struct pass_run *run)
     work->topics = pass_array(run, &run->arena, most, sizeof *work->topics);
     work->topic_ids = pass_array(run, &run->arena, most, sizeof *work->topic_ids);
     if (!pass_is_over(run))
-        catalog_topic_each(catalog, topic_add, run);
+        catalog_for_topics(topic, catalog)
+            if (!topic_add(run, topic))
+                break;
     return !pass_is_over(run) && work->topic_count > 0;
 }
 

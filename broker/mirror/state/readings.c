@@ -208,9 +208,8 @@ static void ends_take(const struct group_work *work, const struct client_stat *s
 }
 
 /* A planned switch of some topics does not wait for the others. */
-static bool topic_add(void *context, const struct catalog_topic *topic)
+static bool topic_add(struct pass_run *run, const struct catalog_topic *topic)
 {
-    struct pass_run *run = context;
     struct group_work *work = run->work;
     struct slice name = slice_of(topic->name);
     if (work->is_last ? pass_topic_find(work, name) != NULL
@@ -232,7 +231,9 @@ static bool source_ends_await(struct pass_run *run)
     work->ends = pass_array(run, &run->arena, catalog_topic_count(catalog), sizeof *work->ends);
     if (work->ends == NULL)
         return false;
-    catalog_topic_each(catalog, topic_add, run);
+    catalog_for_topics(topic, catalog)
+        if (!topic_add(run, topic))
+            break;
     for (uint32_t i = 0; i < work->end_count; i++)
         count += work->ends[i].partition_count;
     (void)pass_check(run, client_stats_init(&stats, run->source, SLICE_NULL, count));

@@ -208,20 +208,18 @@ static void local_subject_add(void *context, const struct registry_subject *subj
 }
 
 /* No listing shows an alias, so those of the mirror's topics are asked for by name. */
-static bool guesses_add(void *context, const struct catalog_topic *topic)
+static void guesses_add(struct schema_work *work, const struct catalog_topic *topic)
 {
-    struct schema_work *work = context;
     struct mirrored_topic note;
     if (!mirrored_topic_find(work->run->local->catalog, &topic->id, &note) || note.is_switched ||
         strcmp(note.mirror, work->run->pass->definition->name) != 0)
-        return true;
+        return;
     for (int side = 0; side < 2; side++) {
         char name[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
         (void)snprintf(name, sizeof name, "%s-%s", topic->name, side == 0 ? "key" : "value");
         struct subject_name guess = {pass_copy(work->run, slice_of(name)), true};
         text_add_bytes(&work->names, &guess, sizeof guess);
     }
-    return true;
 }
 
 static int by_name(const void *left, const void *right)
@@ -236,7 +234,8 @@ static void subjects_sort(struct pass_run *run)
     struct schema_work *work = run->work;
     name_add(work, SLICE_NULL);
     registry_subject_each(run->local->registry, local_subject_add, work);
-    catalog_topic_each(run->local->catalog, guesses_add, work);
+    catalog_for_topics(topic, run->local->catalog)
+        guesses_add(work, topic);
     if (work->names.failed) {
         pass_abort(run, ERROR_OUT_OF_MEMORY);
         return;

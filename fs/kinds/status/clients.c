@@ -38,9 +38,8 @@ static enum error answer_error(struct client_request *request)
 
 /* The question is a tagged field, which an older node ignores. For an unknown API it would close
  * the connection that the mount's reads share. */
-static void node_ask(void *context, const struct catalog_node *node)
+static void node_ask(struct survey *survey, const struct catalog_node *node)
 {
-    struct survey *survey = context;
     struct client_request *request = client_gather_add(&survey->gather, API_TEXT_STAT, 0);
     if (request == NULL) {
         survey->lacks_memory = true;
@@ -180,7 +179,8 @@ static bool answer_take_await(struct survey *survey, struct client_request *requ
 static enum error survey_await(struct survey *survey)
 {
     struct procedure *self = &survey->op->procedure;
-    catalog_node_each(survey->broker->catalog, node_ask, survey);
+    catalog_for_nodes(node, survey->broker->catalog)
+        node_ask(survey, node);
     survey->lines.now_ms = executor_wall_clock_ms(survey->broker->executor);
     enum error error = client_gather_await(self, &survey->gather);
     if (error != ERROR_NONE)

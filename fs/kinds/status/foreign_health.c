@@ -51,18 +51,14 @@ static void probe_send(struct probes *probes, struct client_target target)
     client_gather_send(request, probes->op->op.tree->options.answer_timeout_ms);
 }
 
-static void node_probe(void *context, const struct catalog_node *node)
-{
-    probe_send(context, client_to_node(node->id));
-}
-
 void foreign_health_await(struct node_op *op)
 {
     struct probes probes = {.op = op};
     /* Not waited for: the known brokers are of most interest when none answers. */
     tree_refresh_soon(op->op.tree, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS);
     client_gather_init(&probes.gather, op->op.tree->broker, SLICE_NULL);
-    catalog_node_each(op->op.tree->broker->catalog, node_probe, &probes);
+    catalog_for_nodes(node, op->op.tree->broker->catalog)
+        probe_send(&probes, client_to_node(node->id));
     if (list_empty(&probes.gather.requests))
         probe_send(&probes, (struct client_target){.kind = CLIENT_TO_ANY_NODE});
     if (client_gather_await(&op->procedure, &probes.gather) == ERROR_NONE) {

@@ -351,16 +351,13 @@ static void brokers_lookup(struct node_op *op)
     node_op_refresh(op, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS, broker_find);
 }
 
-static void add_node(void *context, const struct catalog_node *node)
-{
-    char name[NODE_NAME_BYTES];
-    (void)snprintf(name, sizeof name, "%d", node->id);
-    listing_add(context, true, name);
-}
-
 static void brokers_add(struct node_op *op)
 {
-    catalog_node_each(op->op.tree->broker->catalog, add_node, &op->listing);
+    catalog_for_nodes(node, op->op.tree->broker->catalog) {
+        char name[NODE_NAME_BYTES];
+        (void)snprintf(name, sizeof name, "%d", node->id);
+        listing_add(&op->listing, true, name);
+    }
     node_op_done(op, ERROR_NONE);
 }
 

@@ -144,10 +144,9 @@ static bool retries_after_break(struct client_request *request, enum error error
     return request->maybe_applied && error_is_retriable(error) && node != NULL && !node->fenced;
 }
 
-static void node_ask(void *context, const struct catalog_node *node)
+static void node_ask(struct ack_relay *relay, const struct catalog_node *node)
 {
     char topic_id[UUID_TEXT_BYTES];
-    struct ack_relay *relay = context;
     if (node->fenced || node->id == relay->gather.broker->node_id)
         return;
     struct client_request *request = client_gather_add(&relay->gather, API_FILES, 0);
@@ -181,7 +180,8 @@ void ack_relay_send(struct ack_relay *relay)
     if (has_failed)
         (void)acks_fail(relay->acks, ERROR_OUT_OF_MEMORY);
     else
-        catalog_node_each(broker->catalog, node_ask, relay);
+        catalog_for_nodes(node, broker->catalog)
+            node_ask(relay, node);
     relay->acks->holds++;
     op_ref(relay->op);
     client_gather_wait(&relay->gather, all_answered);
