@@ -2,6 +2,7 @@
 /* A producer counts with its epoch, because a mount uses one id for many writers in turn. */
 #include "aside/jobs.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 #include "wire/group_records.h"
 #include "wire/reader.h"
@@ -50,15 +51,8 @@ void aside_jobs_miss(struct aside_jobs *jobs)
 
 static bool epoch_add(struct committer *committer, uint16_t epoch)
 {
-    size_t size = epoch / 8U + 1;
-    if (size > committer->epoch_bytes) {
-        uint8_t *epochs = memory_resize(committer->epochs, size);
-        if (epochs == NULL)
-            return false;
-        memset(epochs + committer->epoch_bytes, 0, size - committer->epoch_bytes);
-        committer->epochs = epochs;
-        committer->epoch_bytes = size;
-    }
+    if (!array_extend(committer->epochs, committer->epoch_bytes, epoch / 8U + 1))
+        return false;
     committer->epochs[epoch / 8] |= (uint8_t)(1U << (epoch % 8));
     return true;
 }

@@ -87,7 +87,7 @@ enum error aside_match_restored(struct aside_plan *plan, const struct aside_surv
         error = restored_count(&pass, from);
         if (error == ERROR_NONE)
             error = restored_mark(&pass, 0);
-        if (error == ERROR_NONE && plan->survey.range_count > 0)
+        if (error == ERROR_NONE && plan->survey.ranges.count > 0)
             error = restored_mark(&pass, FATE_UNDECIDED);
         aside_table_done(&pass.table);
     }

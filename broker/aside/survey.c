@@ -4,7 +4,7 @@
 #include "aside/survey.h"
 
 #include "aside/fork.h"
-#include "base/memory.h"
+#include "base/array.h"
 
 #include <stdlib.h>
 
@@ -36,16 +36,9 @@ static enum error transaction_end(struct aside_survey *survey, struct aside_prod
     producer->open_offset = -1;
     if (first_offset < 0 || outcome == OUTCOME_COMMITTED)
         return ERROR_NONE;
-    if (survey->range_count == survey->range_capacity) {
-        size_t capacity = survey->range_capacity * 2 + 16;
-        struct aside_range *ranges = memory_resize(survey->ranges, capacity * sizeof *ranges);
-        if (ranges == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        survey->ranges = ranges;
-        survey->range_capacity = capacity;
-    }
-    survey->ranges[survey->range_count++] =
-        (struct aside_range){producer->id, first_offset, end_offset, outcome};
+    if (!array_push(&survey->ranges,
+                    (struct aside_range){producer->id, first_offset, end_offset, outcome}))
+        return ERROR_OUT_OF_MEMORY;
     return ERROR_NONE;
 }
 
@@ -150,8 +143,8 @@ enum error aside_survey_make(struct aside_log *log, int64_t from, int64_t origin
         error = damage_note(ret_survey, &cursor);
     if (error == ERROR_NONE)
         error = all_end(ret_survey, INT64_MAX, false);
-    if (ret_survey->range_count > 1)
-        qsort(ret_survey->ranges, ret_survey->range_count, sizeof *ret_survey->ranges,
+    if (ret_survey->ranges.count > 1)
+        qsort(ret_survey->ranges.items, ret_survey->ranges.count, sizeof *ret_survey->ranges.items,
               range_compare);
     enum error read_error = aside_cursor_done(&cursor);
     return error != ERROR_NONE ? error : read_error;
@@ -160,7 +153,7 @@ enum error aside_survey_make(struct aside_log *log, int64_t from, int64_t origin
 void aside_survey_done(struct aside_survey *survey)
 {
     aside_table_done(&survey->producers);
-    memory_free(survey->ranges);
+    array_free(&survey->ranges);
     *survey = (struct aside_survey){.restored_producer_id = -1};
 }
 
@@ -168,8 +161,8 @@ void aside_survey_done(struct aside_survey *survey)
  * log has another one since the fork. A coordinator raises the epoch by one when it ends one. */
 void aside_survey_decide(struct aside_survey *copy, const struct aside_survey *live)
 {
-    for (size_t i = 0; i < copy->range_count; i++) {
-        struct aside_range *range = &copy->ranges[i];
+    for (size_t i = 0; i < copy->ranges.count; i++) {
+        struct aside_range *range = &copy->ranges.items[i];
         const struct aside_producer *ours = aside_survey_producer(copy, range->producer_id);
         const struct aside_producer *theirs = aside_survey_producer(live, range->producer_id);
         if (ours->has_ended || theirs == NULL || !theirs->has_ended)
@@ -189,8 +182,8 @@ enum aside_outcome aside_survey_outcome(const struct aside_survey *survey,
                                     .first_offset = batch->base_offset,
                                     .end_offset = batch->base_offset + 1};
     const struct aside_range *range =
-        batch_is_transactional(batch) && survey->range_count > 0
-            ? bsearch(&key, survey->ranges, survey->range_count, sizeof key, range_compare)
+        batch_is_transactional(batch) && survey->ranges.count > 0
+            ? bsearch(&key, survey->ranges.items, survey->ranges.count, sizeof key, range_compare)
             : NULL;
     return range == NULL ? OUTCOME_COMMITTED : range->outcome;
 }

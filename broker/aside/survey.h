@@ -6,6 +6,7 @@
 
 #include "aside/cursor.h"
 #include "aside/table.h"
+#include "base/array.h"
 
 enum aside_outcome { OUTCOME_UNDECIDED, OUTCOME_COMMITTED, OUTCOME_ABORTED };
 
@@ -31,8 +32,7 @@ struct aside_range {
 
 struct aside_survey {
     struct aside_table producers;
-    struct aside_range *ranges;
-    size_t range_count, range_capacity;
+    ARRAY(struct aside_range) ranges;
     uint64_t record_count;            /* Without markers. */
     int64_t first_offset, end_offset; /* Of the batches. Equal: there is none. */
     uint32_t damage_count;

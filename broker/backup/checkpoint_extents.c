@@ -3,6 +3,7 @@
 #include "backup/checkpoint.h"
 
 #include "backup/transfers.h"
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
@@ -117,17 +118,10 @@ static void index_arrived(struct bucket_request *request)
 
 static enum error index_keep(struct tail_indexes *indexes, const struct index_read *read)
 {
-    size_t count = indexes->count + read->count;
-    if (count > CHECKPOINT_EXTENTS_MAX)
+    if (indexes->count + read->count > CHECKPOINT_EXTENTS_MAX)
         return ERROR_TOO_LARGE;
-    if (count > indexes->capacity) {
-        size_t capacity = count + count / 2;
-        struct checkpoint_extent *all = memory_resize(indexes->all, capacity * sizeof *all);
-        if (all == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        indexes->all = all;
-        indexes->capacity = capacity;
-    }
+    if (!array_room(indexes->all, indexes->capacity, indexes->count, read->count))
+        return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < read->count; i++)
         indexes->all[indexes->count++] =
             (struct checkpoint_extent){.extent = read->extents[i], .tail = read->tail};

@@ -8,6 +8,7 @@
 #include "backup/losses.h"
 #include "backup/tiers.h"
 #include "backup/transfers.h"
+#include "base/array.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
 
@@ -20,20 +21,6 @@ struct inventory_root {
     int32_t partition;
     struct manifest_head head;
 };
-
-/* An array with room for one more element. NULL: out of memory. */
-static void *grown(struct inventory *inventory, void *array, size_t count, size_t *capacity,
-                   size_t size)
-{
-    if (count < *capacity)
-        return array;
-    void *more = memory_resize(array, (2 * count + 16) * size);
-    if (more == NULL)
-        inventory->lacks_memory = true;
-    else
-        *capacity = 2 * count + 16;
-    return more;
-}
 
 /* An interrupted copy leaves short objects, so the size is part of what must be present. */
 static struct uuid sized_id(struct uuid id, int64_t bytes)
@@ -55,12 +42,10 @@ static void need(struct inventory *inventory, struct inventory_object object)
 {
     if (!object.is_doubted && is_listed(inventory, &object))
         return;
-    struct inventory_object *objects =
-        grown(inventory, inventory->objects, inventory->count, &inventory->capacity, sizeof object);
-    if (objects == NULL)
-        return;
-    inventory->objects = objects;
-    objects[inventory->count++] = object;
+    if (array_room(inventory->objects, inventory->capacity, inventory->count, 1))
+        inventory->objects[inventory->count++] = object;
+    else
+        inventory->lacks_memory = true;
 }
 
 /* ---- reading ---- */
@@ -215,12 +200,11 @@ static bool roots_add(void *context, const struct catalog_topic *topic)
             (!tiers_topic_is_tiered(topic) &&
              !uuid_equals(&root.head.generation, &inventory->checkpoint.generation)))
             continue;
-        struct inventory_root *roots = grown(inventory, inventory->roots, inventory->root_count,
-                                             &inventory->root_capacity, sizeof root);
-        if (roots == NULL)
+        if (!array_room(inventory->roots, inventory->root_capacity, inventory->root_count, 1)) {
+            inventory->lacks_memory = true;
             break;
-        inventory->roots = roots;
-        roots[inventory->root_count++] = root;
+        }
+        inventory->roots[inventory->root_count++] = root;
     }
     return !inventory->lacks_memory;
 }

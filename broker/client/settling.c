@@ -5,6 +5,7 @@
  *       ^------------------ a pause, while some are left <------------------' */
 #include "client/settling.h"
 
+#include "base/array.h"
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -163,15 +164,9 @@ static void inquiry_add(void *context, struct partition *partition,
                         const struct unsettled_transaction *transaction)
 {
     struct settling *settling = context;
-    if (settling->count == settling->capacity) {
-        uint32_t capacity = 2 * settling->capacity + 8;
-        struct inquiry *grown = memory_resize(settling->inquiries, capacity * sizeof *grown);
-        if (grown == NULL) {
-            settling->is_whole = false;
-            return;
-        }
-        settling->inquiries = grown;
-        settling->capacity = capacity;
+    if (!array_room(settling->inquiries, settling->capacity, settling->count, 1)) {
+        settling->is_whole = false;
+        return;
     }
     settling->inquiries[settling->count] =
         (struct inquiry){.transaction = *transaction,

@@ -2,6 +2,7 @@
 /* The requests of a transactional producer, and what their results mean. */
 #include "client/transaction.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "client/halves.h"
@@ -19,7 +20,7 @@
 enum { INIT_PRODUCER_ID_VERSION = 5, TXN_OFFSET_COMMIT_VERSION = 5, END_TXN_VERSION = 5 };
 /* The last versions before that. */
 enum { OLD_PRODUCE_VERSION = 11, OLD_VERSION = 4 };
-enum { ATTEMPT_MS = 5000, SEQUENCES_MIN = 8, TIMEOUT_MS_MIN = 1000 };
+enum { ATTEMPT_MS = 5000, TIMEOUT_MS_MIN = 1000 };
 
 static struct client_transaction *transaction_of(struct client_request *request)
 {
@@ -219,15 +220,8 @@ static enum error sequence_find(struct client_transaction *transaction)
         return ERROR_NONE;
     if (index == TRANSACTION_PARTITIONS_MAX)
         return ERROR_TOO_LARGE;
-    if (index == transaction->sequence_capacity) {
-        uint32_t capacity = index == 0 ? SEQUENCES_MIN : index * 2;
-        struct transaction_sequence *sequences =
-            memory_resize(transaction->sequences, capacity * sizeof *sequences);
-        if (sequences == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        transaction->sequences = sequences;
-        transaction->sequence_capacity = capacity;
-    }
+    if (!array_room(transaction->sequences, transaction->sequence_capacity, index, 1))
+        return ERROR_OUT_OF_MEMORY;
     transaction->sequences[transaction->sequence_count++] = (struct transaction_sequence){
         batch->topic_id, batch->partition, 0, !transaction->is_before_kip_890};
     return ERROR_NONE;

@@ -2,6 +2,7 @@
 /* Runs of batches from their first record to the decision about their transaction. */
 #include "log/committed_text.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
@@ -51,14 +52,8 @@ const struct gap_list *committed_text_list(const struct committed_text *text, in
 static enum error list_join(struct committed_text *text, const struct gap_list *list)
 {
     ASSERT(lists_through(text, list->segment_base - 1) == text->list_count);
-    if (text->list_count == text->list_capacity) {
-        uint32_t capacity = 2 * text->list_capacity + 1;
-        struct gap_list *grown = memory_resize(text->lists, capacity * sizeof *grown);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        text->lists = grown;
-        text->list_capacity = capacity;
-    }
+    if (!array_room(text->lists, text->list_capacity, text->list_count, 1))
+        return ERROR_OUT_OF_MEMORY;
     text->lists[text->list_count] = *list;
     text->lists[text->list_count++].left_out = text->left_out;
     text->left_out += list->text_bytes;

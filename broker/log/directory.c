@@ -2,6 +2,7 @@
 /* The data directory around the partitions: whose it is, how it was left, what was checkpointed. */
 #include "log/directory.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -481,15 +482,9 @@ static void name_collect(void *context, const struct storage_entry *entry)
     size_t length = strlen(entry->name) + 1;
     if (length >= LOG_DIRECTORY_NAME_BYTES)
         return; /* No file system gives such names. */
-    if (list->capacity - list->size < length) {
-        size_t capacity = list->capacity * 2 + 1024;
-        char *grown = memory_resize(list->text, capacity);
-        if (grown == NULL) {
-            list->error = ERROR_OUT_OF_MEMORY;
-            return;
-        }
-        list->text = grown;
-        list->capacity = capacity;
+    if (!array_room(list->text, list->capacity, list->size, length)) {
+        list->error = ERROR_OUT_OF_MEMORY;
+        return;
     }
     memcpy(list->text + list->size, entry->name, length);
     list->size += length;

@@ -2,6 +2,7 @@
 /* Leader epochs of one log, in memory and in their checkpoint file. */
 #include "log/epoch_cache.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/checkpoint_file.h"
@@ -25,15 +26,8 @@ void epoch_cache_done(struct epoch_cache *cache)
 
 static enum error entry_push(struct epoch_cache *cache, int32_t epoch, int64_t start_offset)
 {
-    if (cache->count == cache->capacity) {
-        uint32_t capacity = cache->capacity == 0 ? 2 : cache->capacity * 2;
-        struct epoch_entry *grown =
-            memory_resize(cache->entries, capacity * sizeof *cache->entries);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        cache->entries = grown;
-        cache->capacity = capacity;
-    }
+    if (!array_room(cache->entries, cache->capacity, cache->count, 1))
+        return ERROR_OUT_OF_MEMORY;
     cache->entries[cache->count++] = cache->last = (struct epoch_entry){epoch, start_offset};
     return ERROR_NONE;
 }

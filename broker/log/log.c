@@ -11,6 +11,7 @@
  *  6. Text positions of the segments add up, from the batch that held log start at open. */
 #include "log/tier_state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/check/absence_search.h"
@@ -49,15 +50,9 @@ uint32_t log_segment_index(const struct log *log, int64_t offset)
 
 enum error log_segments_reserve(struct log *log)
 {
-    if (log->segment_count < log->segment_capacity)
-        return ERROR_NONE;
-    uint32_t capacity = log->segment_capacity == 0 ? 2 : log->segment_capacity * 2;
-    struct segment **grown = memory_resize(log->segments, capacity * sizeof(struct segment *));
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    log->segments = grown;
-    log->segment_capacity = capacity;
-    return ERROR_NONE;
+    return array_room(log->segments, log->segment_capacity, log->segment_count, 1)
+               ? ERROR_NONE
+               : ERROR_OUT_OF_MEMORY;
 }
 
 static void segment_add_last(struct log *log, struct segment *segment)

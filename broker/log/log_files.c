@@ -3,6 +3,7 @@
 #include "log/directory.h"
 #include "log/tier_state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/transaction_index.h"
@@ -38,15 +39,9 @@ static void entry_collect(void *context, const struct storage_entry *found)
     }
     if (strlen(suffix) >= sizeof list->entries[0].suffix)
         return; /* Not ours. */
-    if (list->count == list->capacity) {
-        uint32_t capacity = list->capacity == 0 ? 16 : list->capacity * 2;
-        struct file_entry *grown = memory_resize(list->entries, capacity * sizeof *grown);
-        if (grown == NULL) {
-            list->error = ERROR_OUT_OF_MEMORY;
-            return;
-        }
-        list->entries = grown;
-        list->capacity = capacity;
+    if (!array_room(list->entries, list->capacity, list->count, 1)) {
+        list->error = ERROR_OUT_OF_MEMORY;
+        return;
     }
     struct file_entry *entry = &list->entries[list->count++];
     entry->offset = offset;

@@ -2,6 +2,7 @@
 /* The log's producer state: kept beside the batches, saved in snapshots, built anew from both. */
 #include "log/log_state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/log_resume.h"
@@ -148,14 +149,8 @@ enum error log_snapshot_remember(struct log *log, int64_t offset)
         place--;
     if (place > 0 && log->snapshots[place - 1] == offset)
         return ERROR_NONE;
-    if (log->snapshot_count == log->snapshot_capacity) {
-        uint32_t capacity = log->snapshot_capacity == 0 ? 2 : log->snapshot_capacity * 2;
-        int64_t *grown = memory_resize(log->snapshots, capacity * sizeof *grown);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        log->snapshots = grown;
-        log->snapshot_capacity = capacity;
-    }
+    if (!array_room(log->snapshots, log->snapshot_capacity, log->snapshot_count, 1))
+        return ERROR_OUT_OF_MEMORY;
     memmove(&log->snapshots[place + 1], &log->snapshots[place],
             (log->snapshot_count - place) * sizeof *log->snapshots);
     log->snapshots[place] = offset;

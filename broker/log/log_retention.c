@@ -2,6 +2,7 @@
 /* Taking records away at the start: by time, by size, by request. */
 #include "log/tier_state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/misdated.h"
@@ -207,17 +208,9 @@ int64_t log_shed_offset(const struct log *log, int64_t wall_clock_ms)
 
 enum error log_removals_reserve(struct log *log, uint32_t count)
 {
-    if (log->removal_capacity - log->removal_count >= count)
-        return ERROR_NONE;
-    uint32_t capacity = log->removal_capacity == 0 ? 2 : log->removal_capacity * 2;
-    if (capacity < log->removal_count + count)
-        capacity = log->removal_count + count;
-    struct log_removal *grown = memory_resize(log->removals, capacity * sizeof *grown);
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    log->removals = grown;
-    log->removal_capacity = capacity;
-    return ERROR_NONE;
+    return array_room(log->removals, log->removal_capacity, log->removal_count, count)
+               ? ERROR_NONE
+               : ERROR_OUT_OF_MEMORY;
 }
 
 static void removal_add(struct log *log, int64_t base_offset, bool is_renamed)

@@ -4,6 +4,7 @@
 #include "log/tier_state.h"
 
 #include "base/arena.h"
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/producer_budget.h"
@@ -18,17 +19,9 @@ enum { ENDED_IDLE_MAX = 1024 };
 
 enum error log_ended_reserve(struct log *log, uint32_t count)
 {
-    if (log->ended_capacity - log->ended_count >= count)
-        return ERROR_NONE;
-    uint32_t capacity = log->ended_capacity == 0 ? 4 : log->ended_capacity * 2;
-    if (capacity < log->ended_count + count)
-        capacity = log->ended_count + count;
-    struct log_ended *grown = memory_resize(log->ended, capacity * sizeof *grown);
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    log->ended = grown;
-    log->ended_capacity = capacity;
-    return ERROR_NONE;
+    return array_room(log->ended, log->ended_capacity, log->ended_count, count)
+               ? ERROR_NONE
+               : ERROR_OUT_OF_MEMORY;
 }
 
 void log_ended_add(struct log *log, const struct producer_end *end)

@@ -2,6 +2,7 @@
 /* Packing rows of integers into blocks, and reading them. */
 #include "log/packed_table.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
@@ -82,14 +83,8 @@ void packed_table_done(struct packed_table *table)
 /* Moves the oldest rows of the tail into a block. */
 static enum error tail_pack(struct packed_table *table)
 {
-    if (table->block_count == table->block_capacity) {
-        uint32_t capacity = 2 * table->block_capacity + 1;
-        struct packed_block **grown = memory_resize(table->blocks, capacity * sizeof *grown);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        table->blocks = grown;
-        table->block_capacity = capacity;
-    }
+    if (!array_room(table->blocks, table->block_capacity, table->block_count, 1))
+        return ERROR_OUT_OF_MEMORY;
     struct packed_block *block = block_pack(table->tail, table->columns);
     if (block == NULL)
         return ERROR_OUT_OF_MEMORY;

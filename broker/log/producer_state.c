@@ -2,6 +2,7 @@
 /* Idempotent producers: checking their batches and remembering them. */
 #include "log/producer_state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/producer_budget.h"
@@ -115,17 +116,9 @@ static struct producer *table_add(struct producer_state *state, int64_t id)
 
 enum error producer_state_reserve_open(struct producer_state *state, uint32_t count)
 {
-    if (state->open_capacity - state->open_count >= count)
-        return ERROR_NONE;
-    uint32_t capacity = state->open_capacity == 0 ? PRODUCER_TABLE_MIN : state->open_capacity * 2;
-    if (capacity < state->open_count + count)
-        capacity = state->open_count + count;
-    int64_t *grown = memory_resize(state->open, capacity * sizeof *grown);
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    state->open = grown;
-    state->open_capacity = capacity;
-    return ERROR_NONE;
+    return array_room(state->open, state->open_capacity, state->open_count, count)
+               ? ERROR_NONE
+               : ERROR_OUT_OF_MEMORY;
 }
 
 /* The first that begins at `offset` or above. */

@@ -2,6 +2,7 @@
 /* Answering a question from a segment's files. Everything here waits for the disk. */
 #include "log/question.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/check/segment_check.h"
@@ -369,13 +370,9 @@ static enum error places_read(struct segment *segment, const struct question *qu
             return error == ERROR_NOT_FOUND ? ERROR_CORRUPT_MESSAGE : error;
         if (count > 0 && position + header.size > question->limit)
             break;
-        if (count == capacity) {
-            capacity = capacity == 0 ? 16 : 4 * capacity;
-            places = memory_resize(places, capacity * sizeof *places);
-            if (places == NULL)
-                return ERROR_OUT_OF_MEMORY;
-            ret_bytes->data = (const uint8_t *)places;
-        }
+        if (!array_room(places, capacity, count, 1))
+            return ERROR_OUT_OF_MEMORY;
+        ret_bytes->data = (const uint8_t *)places;
         places[count++] = (struct log_batch_place){
             .base_offset = header.base_offset,
             .last_offset = batch_last_offset(&header),

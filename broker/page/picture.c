@@ -5,6 +5,7 @@
 #include "catalog/differences.h"
 #include "handle/records/write_checks.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/monitor.h"
@@ -32,20 +33,6 @@ enum {
 };
 
 /* ---- pieces ---- */
-
-/* Room for `count` more elements of `size` bytes. */
-static bool make_room(void **elements, uint32_t *room, uint32_t wanted, size_t size)
-{
-    if (wanted <= *room)
-        return true;
-    uint32_t larger = wanted < 16 ? 16 : wanted + wanted / 2;
-    void *resized = memory_resize(*elements, larger * size);
-    if (resized == NULL)
-        return false;
-    *elements = resized;
-    *room = larger;
-    return true;
-}
 
 /* ---- the node and the cluster ---- */
 
@@ -135,8 +122,8 @@ static void add_group(void *context, const struct group_view *group)
 {
     struct picture *picture = context;
     picture->groups_failed =
-        picture->groups_failed || !make_room((void **)&picture->groups, &picture->group_room,
-                                             picture->group_count + 1, sizeof *picture->groups);
+        picture->groups_failed ||
+        !array_room(picture->groups, picture->group_room, picture->group_count, 1);
     if (picture->groups_failed)
         return;
     picture->groups[picture->group_count++] =
@@ -186,8 +173,7 @@ static void add_offset(void *context, const struct group_offset *offset)
     if (!slice_equals(taking->topic, name))
         taking->topic = arena_copy(&taking->picture->arena, name);
     taking->failed = taking->failed || slice_is_null(taking->topic) ||
-                     !make_room((void **)&group->offsets, &group->offset_room,
-                                group->offset_count + 1, sizeof *group->offsets);
+                     !array_room(group->offsets, group->offset_room, group->offset_count, 1);
     if (taking->failed)
         return;
     group->offsets[group->offset_count++] = (struct picture_offset){.topic = taking->topic,
@@ -417,10 +403,10 @@ static enum error take_topics(struct picture *picture, struct monitor *monitor,
 {
     enum error error = ERROR_NONE;
     for (bool more = true; more && error == ERROR_NONE;) {
-        if (!make_room((void **)&picture->topics, &picture->topic_room,
-                       picture->topic_count + PIECE_PARTITIONS, sizeof *picture->topics) ||
-            !make_room((void **)&picture->partitions, &picture->partition_room,
-                       picture->partition_count + PIECE_PARTITIONS, sizeof *picture->partitions))
+        if (!array_room(picture->topics, picture->topic_room, picture->topic_count,
+                        PIECE_PARTITIONS) ||
+            !array_room(picture->partitions, picture->partition_room, picture->partition_count,
+                        PIECE_PARTITIONS))
             return ERROR_OUT_OF_MEMORY;
         if (!picture_stay_begin(monitor, broker))
             return ERROR_CLOSING;

@@ -2,6 +2,7 @@
 /* Runs the client's requests for a thread that may block. */
 #include "page/remote.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/monitor.h"
@@ -234,18 +235,14 @@ static enum error offsets_copy(struct picture *picture, struct picture_group *gr
 static enum error groups_copy(struct picture *picture, const struct client_group_list *list)
 {
     enum error error = ERROR_NONE;
-    uint32_t room = picture->group_count + list->count + 1;
-    struct picture_group *groups = memory_resize(picture->groups, room * sizeof *groups);
-    if (groups == NULL)
+    if (!array_room(picture->groups, picture->group_room, picture->group_count, list->count))
         return ERROR_OUT_OF_MEMORY;
-    picture->groups = groups;
-    picture->group_room = room;
     for (uint32_t i = 0; i < list->count && error == ERROR_NONE; i++) {
         struct slice name = arena_copy(&picture->arena, list->groups[i].id);
         struct slice state = arena_copy(&picture->arena, list->groups[i].state);
         if (slice_is_null(name) || slice_is_null(state))
             return ERROR_OUT_OF_MEMORY;
-        struct picture_group *group = &groups[picture->group_count++];
+        struct picture_group *group = &picture->groups[picture->group_count++];
         *group = (struct picture_group){.name = name,
                                         .state = (const char *)state.data,
                                         .coordinator = list->groups[i].node_id,

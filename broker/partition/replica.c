@@ -3,6 +3,7 @@
  * taken over as they are, after they proved sound. */
 #include "partition/replica.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "partition/check/found.h"
@@ -160,19 +161,6 @@ enum error partition_read_replica(struct partition *partition, int32_t leader_ep
 
 /* ---- the follower's side: checking ---- */
 
-static enum error facts_reserve(struct partition_batches *batches, uint32_t *capacity)
-{
-    if (batches->count < *capacity)
-        return ERROR_NONE;
-    uint32_t wanted = *capacity == 0 ? 8 : 2 * *capacity;
-    struct batch_facts *facts = memory_resize(batches->facts, wanted * sizeof *facts);
-    if (facts == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    batches->facts = facts;
-    *capacity = wanted;
-    return ERROR_NONE;
-}
-
 static bool in_order(const struct batch_header *header, const struct batch_header *before)
 {
     if (header->base_offset < 0 || header->last_offset_delta < 0 ||
@@ -193,7 +181,8 @@ enum error partition_batches_check(const uint8_t *bytes, size_t size, struct cod
         error = batch_header_peek(bytes + batches.size, size - batches.size, &header);
         if (error != ERROR_NONE || header.size > size - batches.size)
             break; /* The latter: torn at the end of what was asked for. */
-        error = facts_reserve(&batches, &capacity);
+        error = array_room(batches.facts, capacity, batches.count, 1) ? ERROR_NONE
+                                                                      : ERROR_OUT_OF_MEMORY;
         if (error != ERROR_NONE)
             break;
         struct batch_facts *facts = batches.facts + batches.count;

@@ -2,6 +2,7 @@
 /* Reading back the partitions of a coordinator's topic that this node leads. */
 #include "partition/state_shards.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 
 #include <string.h>
@@ -97,15 +98,7 @@ void state_shards_done(struct state_shards *shards)
 
 bool state_shards_reserve(struct state_shards *shards, uint32_t count)
 {
-    if (count <= shards->count)
-        return true;
-    struct state_shard *each = memory_resize(shards->each, count * sizeof *each);
-    if (each == NULL)
-        return false;
-    memset(each + shards->count, 0, (count - shards->count) * sizeof *each);
-    shards->each = each;
-    shards->count = count;
-    return true;
+    return array_extend(shards->each, shards->count, count);
 }
 
 void state_shards_elected(struct state_shards *shards, int32_t partition)

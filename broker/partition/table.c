@@ -2,6 +2,7 @@
 /* The node's replicas by topic name, by topic id, and by index. */
 #include "partition/replica.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/report.h"
 
@@ -176,13 +177,8 @@ static enum error topic_reserve(struct table_topic *topic, uint32_t count)
     if (count <= topic->capacity)
         return ERROR_NONE;
     uint32_t capacity = topic->capacity * 2 > count ? topic->capacity * 2 : count;
-    struct partition **partitions = memory_resize(topic->partitions, capacity * sizeof *partitions);
-    if (partitions == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    memset(partitions + topic->capacity, 0, (capacity - topic->capacity) * sizeof *partitions);
-    topic->partitions = partitions;
-    topic->capacity = capacity;
-    return ERROR_NONE;
+    return array_extend(topic->partitions, topic->capacity, capacity) ? ERROR_NONE
+                                                                      : ERROR_OUT_OF_MEMORY;
 }
 
 static enum error partition_new(struct table_topic *topic, struct partition_table *table,

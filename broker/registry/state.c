@@ -3,6 +3,7 @@
  * of a key, so no record relies on one before it. */
 #include "registry/state.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "handle/broker.h"
 #include "registry/parsed.h"
@@ -186,16 +187,8 @@ static void version_remove(struct registry *registry, struct registry_subject *s
 
 static bool versions_reserve(struct stored_subject *subject)
 {
-    if (subject->shown.version_count < subject->version_capacity)
-        return true;
-    uint32_t capacity = 2 * subject->version_capacity + 2;
-    struct registry_version **longer =
-        memory_resize(subject->shown.versions, capacity * sizeof(struct registry_version *));
-    if (longer == NULL)
-        return false;
-    subject->shown.versions = longer;
-    subject->version_capacity = capacity;
-    return true;
+    return array_room(subject->shown.versions, subject->version_capacity,
+                      subject->shown.version_count, 1);
 }
 
 static bool version_add(struct registry *registry, struct stored_subject *subject,

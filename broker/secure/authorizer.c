@@ -3,6 +3,7 @@
 #include "secure/authorizer.h"
 
 #include "base/arena.h"
+#include "base/array.h"
 #include "base/table.h"
 #include "secure/address_range.h"
 #include "secure/super_users.h"
@@ -93,14 +94,8 @@ void authorizer_free(struct authorizer *authorizer)
 enum error authorizer_add(struct authorizer *authorizer, const struct acl_pattern *pattern,
                           const struct acl_rule *rule)
 {
-    if (authorizer->entry_count == authorizer->entry_capacity) {
-        uint32_t capacity = authorizer->entry_capacity == 0 ? 16 : authorizer->entry_capacity * 2;
-        void *larger = memory_resize(authorizer->entries, capacity * sizeof *authorizer->entries);
-        if (larger == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        authorizer->entries = larger;
-        authorizer->entry_capacity = capacity;
-    }
+    if (!array_room(authorizer->entries, authorizer->entry_capacity, authorizer->entry_count, 1))
+        return ERROR_OUT_OF_MEMORY;
     char address[ACL_ADDRESS_BYTES];
     struct entry entry = {.pattern = *pattern, .rule = *rule};
     entry.pattern.name = arena_copy(&authorizer->arena, pattern->name);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The partitions of the state topic that this node leads, and which of them holds a key. */
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "share/state_internal.h"
@@ -75,18 +76,8 @@ static void store_drop(struct state_coordinator *coordinator, int32_t shard, enu
 
 static bool stores_reserve(struct state_coordinator *coordinator, uint32_t count)
 {
-    if (count <= coordinator->store_count)
-        return true;
-    if (!state_shards_reserve(&coordinator->shards, count))
-        return false;
-    struct state_store **stores =
-        memory_resize(coordinator->stores, count * sizeof(struct state_store *));
-    if (stores == NULL)
-        return false;
-    coordinator->stores = stores;
-    while (coordinator->store_count < count)
-        stores[coordinator->store_count++] = NULL;
-    return true;
+    return state_shards_reserve(&coordinator->shards, count) &&
+           array_extend(coordinator->stores, coordinator->store_count, count);
 }
 
 /* Without memory the shard stays absent, and the next request for it tries again. */

@@ -3,6 +3,7 @@
  * joins equal neighbours again. */
 #include "share/window.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
@@ -18,15 +19,7 @@
 
 bool runs_reserve(struct window *window, uint32_t more)
 {
-    if (window->count + more <= window->capacity)
-        return true;
-    uint32_t capacity = window->count + more + window->count / 2;
-    struct window_run *runs = memory_resize(window->runs, capacity * sizeof *runs);
-    if (runs == NULL)
-        return false;
-    window->runs = runs;
-    window->capacity = capacity;
-    return true;
+    return array_room(window->runs, window->capacity, window->count, more);
 }
 
 /* The first run that ends at or above `offset`; `count` when there is none. */

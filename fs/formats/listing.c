@@ -2,21 +2,16 @@
 /* Directory listings, packed: a million names cost their bytes and four more each. */
 #include "fs/formats/listing.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 
 #include <string.h>
 
 void listing_add(struct listing *listing, bool is_directory, const char *name)
 {
-    if (listing->count == listing->capacity) {
-        uint32_t capacity = listing->capacity == 0 ? 64 : listing->capacity * 2;
-        uint32_t *starts = memory_resize(listing->starts, capacity * sizeof starts[0]);
-        if (starts == NULL) {
-            listing->failed = true;
-            return;
-        }
-        listing->starts = starts;
-        listing->capacity = capacity;
+    if (!array_room(listing->starts, listing->capacity, listing->count, 1)) {
+        listing->failed = true;
+        return;
     }
     size_t start = listing->bytes.size;
     text_add_bytes(&listing->bytes, is_directory ? "d" : "f", 1);

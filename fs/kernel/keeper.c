@@ -2,6 +2,7 @@
 /* One question and one answer for each connection. */
 #include "fs/kernel/keeper.h"
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/memory.h"
 #include "fs/kernel/device.h"
@@ -36,7 +37,6 @@ enum {
     /* Well below ANSWER_WAIT_SECONDS. A node that gives up waiting mounts anew, and the unmount
      * after the last answers would take its mount away. */
     LAST_ANSWERS_MAX_MS = 500,
-    WAITING_FIRST = 64,
     SIGNALS_LOOK_MS = 200,
     ASKED_BYTES_MAX = 256 << 20, /* Bounds the requests stored for the next node. */
 };
@@ -173,25 +173,12 @@ static off_t request_store(struct keeper *keeper, struct slice request)
     return -1;
 }
 
-static bool waiting_reserve(struct waiting *waiting)
-{
-    if (waiting->count < waiting->capacity)
-        return true;
-    size_t capacity = waiting->capacity == 0 ? WAITING_FIRST : 2 * waiting->capacity;
-    struct held *each = memory_resize(waiting->each, capacity * sizeof *each);
-    if (each == NULL)
-        return false;
-    waiting->each = each;
-    waiting->capacity = capacity;
-    return true;
-}
-
 /* False: there is no room, and the request is not stored. */
 static bool waiting_add(struct waiting *waiting, struct keeper *keeper,
                         const struct device_mark *mark, struct slice request)
 {
     struct held held = {.mark = *mark, .error = waiting->error, .place = -1};
-    if (!waiting_reserve(waiting))
+    if (!array_room(waiting->each, waiting->capacity, waiting->count, 1))
         return false;
     if (!keeper->asks_again) {
         held.place = request_store(keeper, request);

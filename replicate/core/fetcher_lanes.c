@@ -13,6 +13,7 @@
  * stall, because the answers in another lane would hide a link that drops large packets. */
 #include "replicate/core/fetcher_state.h"
 
+#include "base/array.h"
 #include "handle/nodes/replica_session.h"
 
 enum {
@@ -65,14 +66,8 @@ void fetch_lane_forget(struct fetch_lane *lane, const struct partition_key *key)
 {
     if (lane->fetcher->session_id == 0)
         return;
-    if (lane->forgotten_count == lane->forgotten_capacity) {
-        uint32_t capacity = lane->forgotten_capacity == 0 ? 8 : 2 * lane->forgotten_capacity;
-        struct partition_key *grown = memory_resize(lane->forgotten, capacity * sizeof *grown);
-        if (grown == NULL)
-            return;
-        lane->forgotten = grown;
-        lane->forgotten_capacity = capacity;
-    }
+    if (!array_room(lane->forgotten, lane->forgotten_capacity, lane->forgotten_count, 1))
+        return;
     lane->forgotten[lane->forgotten_count++] = *key;
     fetch_lane_wake(lane);
 }

@@ -2,6 +2,7 @@
 /* One round at a time: a command, its moves, and polls of the nodes that take part. */
 #include "replicate/core/handovers.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/table.h"
@@ -247,16 +248,7 @@ static struct poll *poll_of(struct handovers *handovers, int32_t node_id)
 
 static bool poll_reserve(struct poll *poll)
 {
-    if (poll->request.moves_count < poll->capacity)
-        return true;
-    uint32_t capacity = 2 * poll->capacity + 16;
-    struct hand_over_request_move *moves =
-        memory_resize(poll->request.moves, capacity * sizeof *moves);
-    if (moves == NULL)
-        return false;
-    poll->request.moves = moves;
-    poll->capacity = capacity;
-    return true;
+    return array_room(poll->request.moves, poll->capacity, poll->request.moves_count, 1);
 }
 
 static void poll_add(struct handovers *handovers, int32_t node_id, const struct leader_move *move,

@@ -2,6 +2,7 @@
 /* Entries in one file: appended, cut, trimmed, and checked when they are read. */
 #include "replicate/engine/raft_log.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
@@ -38,16 +39,7 @@ uint64_t raft_log_term_of(const struct raft_log *log, uint64_t index)
 /* Room for so many more. */
 static bool places_reserve(struct raft_log *log, size_t more)
 {
-    size_t wanted = log->count + more;
-    if (wanted <= log->capacity)
-        return true;
-    size_t capacity = log->capacity * 2 > wanted ? log->capacity * 2 : wanted + 64;
-    struct raft_log_place *places = memory_resize(log->places, capacity * sizeof *places);
-    if (places == NULL)
-        return false;
-    log->places = places;
-    log->capacity = capacity;
-    return true;
+    return array_room(log->places, log->capacity, log->count, more);
 }
 
 /* ---- appending ---- */

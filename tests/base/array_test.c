@@ -48,3 +48,28 @@ TEST(a_size_that_overflows_is_refused)
     assert_true(pairs.capacity > 5000 && pairs.items[0].right == 2);
     array_free(&pairs);
 }
+
+TEST(a_narrow_capacity_does_not_wrap)
+{
+    uint8_t *bytes = NULL;
+    uint32_t capacity = 0;
+    assert_true(array_room(bytes, capacity, 0, 3));
+    uint32_t before = capacity;
+    assert_false(array_room(bytes, capacity, 3, UINT32_MAX));
+    assert_int_equal(capacity, before);
+    memory_free(bytes);
+}
+
+TEST(a_table_gains_zeroed_items_and_never_shrinks)
+{
+    int *table = NULL;
+    uint32_t count = 0;
+    assert_true(array_extend(table, count, 2));
+    table[1] = 7;
+    assert_true(array_extend(table, count, 500));
+    assert_true(array_extend(table, count, 1));
+    assert_int_equal(count, 500);
+    for (uint32_t i = 0; i < count; i++)
+        assert_int_equal(table[i], i == 1 ? 7 : 0);
+    memory_free(table);
+}

@@ -17,6 +17,7 @@
 #include "backup/rounds.h"
 #include "backup/survey.h"
 #include "backup/transfers.h"
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/note_check.h"
@@ -46,8 +47,7 @@ struct sweep {
     struct collector_prune *prune; /* May be NULL. */
     struct marking released;       /* By the checkpoints that a prune removes. */
     int64_t newest_stored_ms;      /* By the bucket's clock. */
-    struct garbage *garbage;
-    size_t garbage_count, garbage_capacity;
+    ARRAY(struct garbage) garbage;
 };
 
 struct collector {
@@ -110,8 +110,9 @@ static enum error garbage_remove_await(struct procedure *self, void *context, si
 {
     struct sweep *sweep = context;
     char key[BUCKET_KEY_BYTES];
-    ASSERT(!id_set_has(&sweep->marking.named, &sweep->garbage[index].id));
-    object_key(sweep->garbage[index].kind, &sweep->generation, &sweep->garbage[index].id, key);
+    ASSERT(!id_set_has(&sweep->marking.named, &sweep->garbage.items[index].id));
+    object_key(sweep->garbage.items[index].kind, &sweep->generation,
+               &sweep->garbage.items[index].id, key);
     return key_remove_await(self, sweep, key);
 }
 
@@ -147,15 +148,8 @@ static enum error look_at_object(struct sweep *sweep, const struct bucket_entry 
     }
     if (may_be_on_its_way(sweep, entry, &garbage) || id_set_has(&sweep->marking.named, &garbage.id))
         return ERROR_NONE;
-    if (sweep->garbage_count == sweep->garbage_capacity) {
-        size_t capacity = 2 * sweep->garbage_capacity + 16;
-        struct garbage *more = memory_resize(sweep->garbage, capacity * sizeof *more);
-        if (more == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        sweep->garbage = more;
-        sweep->garbage_capacity = capacity;
-    }
-    sweep->garbage[sweep->garbage_count++] = garbage;
+    if (!array_push(&sweep->garbage, garbage))
+        return ERROR_OUT_OF_MEMORY;
     if (sweep->prune != NULL)
         sweep->prune->bytes += entry->size;
     return ERROR_NONE;
@@ -359,12 +353,12 @@ static void sweep_run(struct procedure *self)
         error = sweep_error(sweep, garbage_list_await(self, sweep));
     if (error == ERROR_NONE)
         error =
-            each_await(self, sweep->garbage_count, REMOVALS_AT_ONCE, garbage_remove_await, sweep);
+            each_await(self, sweep->garbage.count, REMOVALS_AT_ONCE, garbage_remove_await, sweep);
     result_tell(collector, error);
     backup_survey_done(&sweep->survey);
     id_set_done(&sweep->released.named);
     id_set_done(&sweep->marking.named);
-    memory_free(sweep->garbage);
+    array_free(&sweep->garbage);
 }
 
 /* ---- when ---- */

@@ -2,7 +2,7 @@
 /* Reads the checkpoints one at a time, then the catalog, and then all their manifests. */
 #include "backup/collector/marking.h"
 
-#include "base/memory.h"
+#include "base/array.h"
 
 #include <stdlib.h>
 
@@ -58,17 +58,10 @@ static void root_add(struct marking *marking, struct marking_root root, bool is_
         fail(marking, id_set_add(&marking->needed, &root.head.id), NULL);
     if (uuid_is_zero(&root.head.id) || id_set_has(&marking->seen, &root.head.id))
         return;
-    if (marking->root_count == marking->root_capacity) {
-        size_t capacity = 2 * marking->root_capacity + 16;
-        struct marking_root *roots = memory_resize(marking->roots, capacity * sizeof *roots);
-        if (roots == NULL) {
-            fail(marking, ERROR_OUT_OF_MEMORY, NULL);
-            return;
-        }
-        marking->roots = roots;
-        marking->root_capacity = capacity;
+    if (!array_push(&marking->roots, root)) {
+        fail(marking, ERROR_OUT_OF_MEMORY, NULL);
+        return;
     }
-    marking->roots[marking->root_count++] = root;
     fail(marking, id_set_add(&marking->seen, &root.head.id), NULL);
     mark(marking, &root.head.generation, &root.head.id);
 }
@@ -102,8 +95,8 @@ static void mark_manifest(struct marking *marking, const struct manifest *manife
 static enum error partition_mark_await(struct procedure *self, void *context, size_t index)
 {
     struct marking *marking = context;
-    const struct marking_root *first = &marking->roots[index],
-                              *end = marking->roots + marking->root_count;
+    const struct marking_root *first = &marking->roots.items[index],
+                              *end = marking->roots.items + marking->roots.count;
     struct manifest *known = NULL;
     if (index > 0 && partition_compare(first - 1, first) == 0)
         return ERROR_NONE;
@@ -143,10 +136,11 @@ static void manifests_mark_await(struct procedure *self, struct marking *marking
 {
     if (marking->catalog != NULL)
         catalog_held_each(marking->catalog, add_topic_roots, marking);
-    if (marking->root_count > 1)
-        qsort(marking->roots, marking->root_count, sizeof *marking->roots, root_compare);
+    if (marking->roots.count > 1)
+        qsort(marking->roots.items, marking->roots.count, sizeof *marking->roots.items,
+              root_compare);
     enum error error =
-        each_await(self, marking->root_count, PARTITIONS_AT_ONCE, partition_mark_await, marking);
+        each_await(self, marking->roots.count, PARTITIONS_AT_ONCE, partition_mark_await, marking);
     fail(marking, error, NULL);
 }
 
@@ -179,7 +173,7 @@ enum error marking_await(struct procedure *self, struct marking *marking,
     }
     if (marking->error == ERROR_NONE)
         manifests_mark_await(self, marking);
-    memory_free(marking->roots);
+    array_free(&marking->roots);
     id_set_done(&marking->seen);
     id_set_done(&marking->needed);
     *ret_failure = marking->failure;

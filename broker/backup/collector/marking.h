@@ -5,6 +5,7 @@
 
 #include "backup/checkpoint.h"
 #include "backup/collector/id_set.h"
+#include "base/array.h"
 
 /* Zero-initialised, then filled. */
 struct marking {
@@ -22,8 +23,7 @@ struct marking {
     struct failure failure;
     struct id_set seen;   /* Roots, of any generation. */
     struct id_set needed; /* The roots that our newest checkpoints or the catalog name. */
-    struct marking_root *roots;
-    size_t root_count, root_capacity;
+    ARRAY(struct marking_root) roots;
 };
 
 enum error marking_await(struct procedure *self, struct marking *marking,

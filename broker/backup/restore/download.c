@@ -5,6 +5,7 @@
  * be appended and freed. Many partitions share a tail. They wait for each other and form a wave,
  * which reads each tail once, in merged ranges. */
 #include "backup/restore/state.h"
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -213,14 +214,8 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
     const struct checkpoint_extent *extents = NULL;
     uint32_t count;
     (void)copy_extents(copy, &extents, &count, NULL); /* The copy reports a damaged tail. */
-    if (wave->count + count > *capacity) {
-        struct wave_item *items =
-            memory_resize(wave->items, 2 * (wave->count + count) * sizeof *items);
-        if (items == NULL)
-            return false;
-        wave->items = items;
-        *capacity = 2 * (wave->count + count);
-    }
+    if (!array_room(wave->items, *capacity, wave->count, count))
+        return false;
     uint64_t order = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t place = (uint64_t)copy->entry->is_of_origin << 63 |

@@ -4,6 +4,7 @@
 #include "backup/rounds/state.h"
 
 #include "backup/restore.h"
+#include "base/array.h"
 #include "base/memory.h"
 
 enum {
@@ -135,15 +136,9 @@ static struct backup_round_request *body_of(struct planning *planning, struct ro
 static void entry_add(struct planning *planning, const struct uuid *topic_id, int32_t partition)
 {
     struct round *round = &planning->rounds->round;
-    if (round->entry_count == round->entry_capacity) {
-        uint32_t capacity = 2 * round->entry_capacity + 64;
-        struct entry *entries = memory_resize(round->entries, capacity * sizeof *entries);
-        if (entries == NULL) {
-            planning->error = ERROR_OUT_OF_MEMORY;
-            return;
-        }
-        round->entries = entries;
-        round->entry_capacity = capacity;
+    if (!array_room(round->entries, round->entry_capacity, round->entry_count, 1)) {
+        planning->error = ERROR_OUT_OF_MEMORY;
+        return;
     }
     round->entries[round->entry_count++] =
         (struct entry){.row = {.topic_id = *topic_id, .partition = partition}};

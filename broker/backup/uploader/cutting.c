@@ -3,6 +3,7 @@
  * the last has ended, and put in parallel. The limits hold for all jobs of the node together. */
 #include "backup/uploader/state.h"
 
+#include "base/array.h"
 #include "log/lookup_await.h"
 #include "record/batch.h"
 
@@ -119,14 +120,8 @@ static void piece_add(struct upload_job *job, struct upload_put *put)
 static struct upload_put *put_new(struct upload_job *job)
 {
     struct uploader *uploader = job->entry->uploader;
-    if (job->added_count == job->added_capacity) {
-        uint32_t capacity = job->added_capacity == 0 ? 2 : 2 * job->added_capacity;
-        struct log_piece *grown = memory_resize(job->added, capacity * sizeof *grown);
-        if (grown == NULL)
-            return NULL;
-        job->added = grown;
-        job->added_capacity = capacity;
-    }
+    if (!array_room(job->added, job->added_capacity, job->added_count, 1))
+        return NULL;
     struct upload_put *put = memory_allocate(sizeof *put);
     if (put == NULL)
         return NULL;

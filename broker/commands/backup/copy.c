@@ -6,6 +6,7 @@
  * An object that the target has is read there first, because the old bucket is removed next. */
 #include "backup/listing.h"
 #include "backup/transfers.h"
+#include "base/array.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "commands/backup/offline.h"
@@ -94,13 +95,8 @@ static void target_open(struct copying *copying, struct backup_command *command)
 static enum error entry_add(struct entries *entries, const struct bucket_entry *entry,
                             bool is_present)
 {
-    if (entries->count == entries->capacity) {
-        size_t capacity = 2 * entries->capacity + 64;
-        struct entry *all = memory_resize(entries->all, capacity * sizeof *all);
-        if (all == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        *entries = (struct entries){all, entries->count, capacity};
-    }
+    if (!array_room(entries->all, entries->capacity, entries->count, 1))
+        return ERROR_OUT_OF_MEMORY;
     entries->all[entries->count++] = (struct entry){*entry, is_present};
     return ERROR_NONE;
 }

@@ -2,11 +2,10 @@
 /* Sorted sets of units and of names. */
 #include "group/epochs/units.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
-
-enum { UNITS_AT_FIRST = 4 };
 
 static int run_compare(const struct unit *a, const struct unit *b)
 {
@@ -28,16 +27,8 @@ static int by_unit(const void *a, const void *b)
 
 bool units_add(struct units *units, struct unit unit)
 {
-    if (units->count == units->capacity) {
-        if (units->capacity > UINT32_MAX / 2)
-            return false;
-        uint32_t capacity = units->capacity == 0 ? UNITS_AT_FIRST : 2 * units->capacity;
-        struct unit *items = memory_resize(units->items, capacity * sizeof *items);
-        if (items == NULL)
-            return false;
-        units->items = items;
-        units->capacity = capacity;
-    }
+    if (!array_room(units->items, units->capacity, units->count, 1))
+        return false;
     units->items[units->count++] = unit;
     return true;
 }

@@ -5,6 +5,7 @@
  *   plan and store the intent -> ask the share coordinators -> store the result */
 #include "group/share/share.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 
 enum { ARENA_BYTES_MAX = 1 << 20 };
@@ -15,14 +16,8 @@ static bool add_item(struct share_job *job, enum state_call_kind kind, struct st
 {
     struct state_call *state = &job->state;
     ASSERT(state->count == 0 || state->kind == kind);
-    if (state->count == job->item_capacity) {
-        uint32_t capacity = 2 * job->item_capacity + 16;
-        struct state_item *items = memory_resize(state->items, capacity * sizeof *items);
-        if (items == NULL)
-            return false;
-        state->items = items;
-        job->item_capacity = capacity;
-    }
+    if (!array_room(state->items, job->item_capacity, state->count, 1))
+        return false;
     state->kind = kind;
     state->items[state->count++] = item;
     return true;

@@ -2,6 +2,7 @@
 /* The partitions for which a share group has state, and Kafka's record 15 that stores them. */
 #include "group/share/share.h"
 
+#include "base/array.h"
 #include "wire/share_group_records.h"
 #include "wire/writer.h"
 
@@ -32,14 +33,8 @@ struct share_topic *share_topic_reserve(struct share_group *group, const struct 
             return NULL;
         }
     }
-    if (slot_count <= topic->slot_count)
-        return topic;
-    struct share_slot *slots = memory_resize(topic->slots, slot_count * sizeof *slots);
-    if (slots == NULL)
+    if (!array_extend(topic->slots, topic->slot_count, slot_count))
         return NULL;
-    memset(slots + topic->slot_count, 0, (slot_count - topic->slot_count) * sizeof *slots);
-    topic->slots = slots;
-    topic->slot_count = slot_count;
     return topic;
 }
 

@@ -2,6 +2,7 @@
 /* Finds the offsets of a log that have no record, and the markers that a patch would lack. */
 #include "log/repair/log_gaps.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 #include "log/log_state.h"
 
@@ -124,13 +125,8 @@ static enum error unended_add(struct unended *open, const struct batch_header *h
         open->ids[i] = open->ids[--open->count];
     if (batch_is_control(header) || i < open->count || header->base_offset >= open->below)
         return ERROR_NONE;
-    if (open->count == open->capacity) {
-        int64_t *grown = memory_resize(open->ids, (2 * open->count + 1) * sizeof *grown);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        open->ids = grown;
-        open->capacity = 2 * open->count + 1;
-    }
+    if (!array_room(open->ids, open->capacity, open->count, 1))
+        return ERROR_OUT_OF_MEMORY;
     open->ids[open->count++] = header->producer_id;
     return ERROR_NONE;
 }

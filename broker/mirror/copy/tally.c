@@ -3,6 +3,7 @@
  * aborted records, so a transaction's records count only at its commit marker. */
 #include "mirror/copy/evidence.h"
 
+#include "base/array.h"
 #include "base/table.h"
 #include "record/walk.h"
 
@@ -117,14 +118,8 @@ static enum error record_defer(struct tally *tally, enum tally_side side, int64_
     }
     if (tally->waiting_count / WAITING_PER_KEY >= tally->options.keys_max)
         return ERROR_TOO_LARGE;
-    if (open->count == open->capacity) {
-        uint32_t capacity = 2 * open->capacity + 4;
-        struct waiting_record *grown = memory_resize(open->records, capacity * sizeof *grown);
-        if (grown == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        open->records = grown;
-        open->capacity = capacity;
-    }
+    if (!array_room(open->records, open->capacity, open->count, 1))
+        return ERROR_OUT_OF_MEMORY;
     record.key->serial = open->serial;
     record.key->place = open->count;
     open->records[open->count++] = record;

@@ -2,10 +2,9 @@
 /* A popped node stays behind the heap's end, as in heapsort. */
 #include "pipe/input/time_heap.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
-
-enum { CAPACITY_MIN = 16 };
 
 static bool is_before(const struct time_heap *heap, struct time_node node, struct time_node other)
 {
@@ -38,14 +37,8 @@ static void sift_down(struct time_heap *heap, struct time_node node)
 
 enum error time_heap_push(struct time_heap *heap, struct time_node node)
 {
-    if (heap->count == heap->capacity) {
-        size_t capacity = heap->capacity == 0 ? CAPACITY_MIN : 2 * heap->capacity;
-        struct time_node *nodes = memory_resize(heap->nodes, capacity * sizeof *nodes);
-        if (nodes == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        heap->nodes = nodes;
-        heap->capacity = capacity;
-    }
+    if (!array_room(heap->nodes, heap->capacity, heap->count, 1))
+        return ERROR_OUT_OF_MEMORY;
     sift_up(heap, node);
     return ERROR_NONE;
 }

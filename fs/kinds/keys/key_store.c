@@ -2,6 +2,7 @@
 /* Merges rows and runs, and keeps the manifest. */
 #include "fs/kinds/keys/key_store.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -457,15 +458,9 @@ void key_store_load(struct key_store *store)
 
 enum error key_store_grow(struct key_store *store, uint32_t partition_count)
 {
-    if (partition_count <= store->partition_count)
-        return ERROR_NONE;
-    struct key_reach *reaches = memory_resize(store->reaches, partition_count * sizeof *reaches);
-    if (reaches == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    store->reaches = reaches;
-    while (store->partition_count < partition_count)
-        reaches[store->partition_count++] = (struct key_reach){0};
-    return ERROR_NONE;
+    return array_extend(store->reaches, store->partition_count, partition_count)
+               ? ERROR_NONE
+               : ERROR_OUT_OF_MEMORY;
 }
 
 void key_store_clear(struct key_store *store)

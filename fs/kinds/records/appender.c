@@ -2,6 +2,7 @@
 /* Opening and releasing a file that appends, and its state in the hand-over store. */
 #include "fs/kinds/records/appender.h"
 
+#include "base/array.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/typed_text.h"
@@ -146,14 +147,8 @@ void appender_flush(struct tree *tree, struct fuse_req *request, struct open_fil
 bool appender_set_written(struct appender *appender, int32_t partition)
 {
     size_t at = (size_t)partition / 8;
-    if (at >= appender->written_size) {
-        uint8_t *written = memory_resize(appender->written, at + 1);
-        if (written == NULL)
-            return false;
-        memset(written + appender->written_size, 0, at + 1 - appender->written_size);
-        appender->written = written;
-        appender->written_size = at + 1;
-    }
+    if (!array_extend(appender->written, appender->written_size, at + 1))
+        return false;
     appender->written[at] |= (uint8_t)(1U << (partition % 8));
     return true;
 }

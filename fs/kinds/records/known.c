@@ -2,6 +2,7 @@
 /* Keeps the tables, and sets the pace at which each partition's end is followed. */
 #include "fs/kinds/records/known.h"
 
+#include "base/array.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/tree/held_inode.h"
 #include "fs/tree/kept.h"
@@ -13,16 +14,9 @@ enum { KEY_BYTES_MAX = sizeof(uint64_t) + 1024 /* The longest name that FUSE pas
 
 static struct known_partition *partition_get(struct known_topic *topic, uint32_t index)
 {
-    if (index >= topic->count) {
-        uint32_t count = index + 1 + topic->count / 2;
-        struct known_partition **grown =
-            memory_resize(topic->partitions, count * sizeof(struct known_partition *));
-        if (grown == NULL)
-            return NULL;
-        topic->partitions = grown;
-        while (topic->count < count)
-            grown[topic->count++] = NULL;
-    }
+    if (index >= topic->count &&
+        !array_extend(topic->partitions, topic->count, index + 1 + topic->count / 2))
+        return NULL;
     struct known_partition *partition = topic->partitions[index];
     if (partition != NULL || (partition = memory_allocate(sizeof *partition)) == NULL)
         return partition;

@@ -2,6 +2,7 @@
 /* Exports rely on the ends of ranges, so these numbers must stay the same in later releases. */
 #include "fs/kinds/tables/ranges.h"
 
+#include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
@@ -73,15 +74,8 @@ static void range_end(struct ranges *ranges)
 
 static enum error room_make(struct ranges *ranges)
 {
-    if (ranges->count < ranges->capacity)
-        return ERROR_NONE;
-    uint32_t capacity = ranges->capacity * 2 + 2;
-    struct stretch *more = memory_resize(ranges->stretches, capacity * sizeof *more);
-    if (more == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    ranges->stretches = more;
-    ranges->capacity = capacity;
-    return ERROR_NONE;
+    return array_room(ranges->stretches, ranges->capacity, ranges->count, 1) ? ERROR_NONE
+                                                                             : ERROR_OUT_OF_MEMORY;
 }
 
 enum error ranges_add(struct ranges *ranges, const struct record *record)
