@@ -4,15 +4,8 @@
 #define BROKER_CATALOG_IDS_H
 
 #include "base/assertion.h"
+#include "base/ids.h"
 #include "catalog/catalog.h"
-
-static inline bool ids_contain(const int32_t *ids, uint32_t count, int32_t id)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
 
 static inline bool ids_repeat(const int32_t *ids, uint32_t count)
 {

@@ -182,12 +182,6 @@ static enum error topic_make(struct node_link *link, struct slice name)
     return ERROR_PENDING;
 }
 
-static bool begins_with(struct slice name, struct slice prefix)
-{
-    return prefix.size == 0 ||
-           (name.size >= prefix.size && memcmp(name.data, prefix.data, prefix.size) == 0);
-}
-
 /* The node writes the letters with its own rights. In their place the node's prefix and the topic's
  * own key decide which topics take letters. */
 static enum error link_dead_letter_target(struct share_link *link,
@@ -198,7 +192,8 @@ static enum error link_dead_letter_target(struct share_link *link,
     const struct broker *broker = broker_of(link);
     struct slice name = settings->dead_letter_topic;
     const struct catalog_topic *topic = catalog_topic_find(broker->catalog, name);
-    if (begins_with(name, slice_of("__")) || !begins_with(name, settings->dead_letter_prefix)) {
+    if (slice_has_prefix(name, slice_of("__")) ||
+        !slice_has_prefix(name, settings->dead_letter_prefix)) {
         *ret_reason = "the dead letter topic's name lacks errors.deadletterqueue.topic.name.prefix";
         return ERROR_TOPIC_AUTHORIZATION_FAILED;
     }

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/backoff.h"
+#include "base/numbers.h"
 #include "foreign/fetched.h"
 #include "handle/broker.h"
 #include "wire/throttle.h"
@@ -29,11 +30,6 @@ enum {
 int64_t poller_now_ms(const struct poller *poller)
 {
     return executor_monotonic_ms(poller->watches->broker->executor);
-}
-
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
-{
-    return value < least ? least : value > most ? most : value;
 }
 
 /* ---- waking ---- */

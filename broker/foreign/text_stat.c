@@ -3,6 +3,7 @@
  * request of its own. They are sent together, and take one round trip. */
 #include "foreign/text.h"
 
+#include "base/numbers.h"
 #include "catalog/catalog.h"
 #include "handle/broker.h"
 #include "wire/api_list_offsets.h"
@@ -46,11 +47,6 @@ struct stating {
     uint32_t pending; /* Requests. */
     struct list_offsets_request questions[QUESTIONS];
 };
-
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
-{
-    return value < least ? least : value > most ? most : value;
-}
 
 /* ---- the response ---- */
 

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/byteorder.h"
+#include "base/ids.h"
 #include "group/state.h"
 #include "wire/group_trash_records.h"
 #include "wire/reader.h"
@@ -270,14 +271,6 @@ static struct group_trash_view view_of(const struct trashed *entry, int64_t kept
     return view;
 }
 
-static bool is_among(int32_t shard, const int32_t *partitions, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (partitions[i] == shard)
-            return true;
-    return false;
-}
-
 enum error group_trash_each(struct group_coordinator *coordinator, const int32_t *partitions,
                             uint32_t count,
                             void (*each)(void *context, const struct group_trash_view *view),
@@ -293,7 +286,7 @@ enum error group_trash_each(struct group_coordinator *coordinator, const int32_t
     }
     int64_t kept_ms = retention_ms(coordinator);
     for (struct trashed *entry = coordinator->trash; entry != NULL; entry = entry->hh.next) {
-        if (!is_among(entry->shard, partitions, count) || is_over(coordinator, entry, kept_ms))
+        if (!ids_contain(partitions, count, entry->shard) || is_over(coordinator, entry, kept_ms))
             continue;
         struct group_trash_view view = view_of(entry, kept_ms);
         each(context, &view);

@@ -3,6 +3,7 @@
 #include "handle/broker.h"
 
 #include "base/assertion.h"
+#include "base/ids.h"
 #include "base/memory.h"
 #include "catalog/agreement.h"
 #include "catalog/mirroring.h"
@@ -140,14 +141,6 @@ struct partition_config broker_partition_config(const struct broker *broker,
     return config;
 }
 
-static bool among(const int32_t *ids, uint32_t count, int32_t id)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 bool broker_replica_arrives(const struct broker *broker, const char *name, int32_t index)
 {
     const struct catalog_topic *topic = catalog_topic_find(broker->catalog, slice_of(name));
@@ -155,8 +148,8 @@ bool broker_replica_arrives(const struct broker *broker, const char *name, int32
     if (topic == NULL)
         topic = catalog_trash_find(broker->catalog, slice_of(name));
     return topic != NULL && catalog_partition_find(broker->catalog, topic, index, &known) &&
-           !known.placed && among(known.adding, known.adding_count, broker->node_id) &&
-           !among(known.isr, known.isr_count, broker->node_id);
+           !known.placed && ids_contain(known.adding, known.adding_count, broker->node_id) &&
+           !ids_contain(known.isr, known.isr_count, broker->node_id);
 }
 
 bool broker_replica_throttled(const struct broker *broker, const char *topic, int32_t index,
@@ -200,7 +193,7 @@ enum { RETRY_MS = 100 };
 
 static bool hosts(const struct catalog_partition *partition, int32_t node_id)
 {
-    return among(partition->replicas, partition->replica_count, node_id);
+    return ids_contain(partition->replicas, partition->replica_count, node_id);
 }
 
 static void elect_coordinator(struct broker *broker, const struct catalog_topic *topic,
@@ -231,7 +224,7 @@ static struct partition_assignment assignment_of(const struct catalog_topic *top
         .recovering = known->recovering,
         .comparing = known->comparing,
         .doubted_epoch = known->doubted_epoch,
-        .is_eligible = among(known->elr, known->elr_count, node_id),
+        .is_eligible = ids_contain(known->elr, known->elr_count, node_id),
         .replica_count = known->replica_count,
         .isr_count = known->isr_count,
         .arriving_count = catalog_partition_arriving(known),

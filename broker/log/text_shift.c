@@ -2,13 +2,9 @@
 /* Compares a log's text before and after it is opened again. Nothing here reads the disk. */
 #include "log/text_shift.h"
 
+#include "base/numbers.h"
 #include "log/log_state.h"
 #include "log/text_era.h"
-
-static int64_t larger(int64_t left, int64_t right)
-{
-    return left > right ? left : right;
-}
 
 /* The end includes open transactions, because a patch may decide them. */
 static struct text_bounds bounds_of(const struct log *log, enum log_view view)

@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/assertion.h"
+#include "base/ids.h"
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "group/group.h"
@@ -285,15 +286,6 @@ static void see_replica(void *context, const struct partition_replica_view *view
     }
 }
 
-static bool is_among(int32_t id, const int32_t *ids, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        if (ids[i] == id)
-            return true;
-    }
-    return false;
-}
-
 /* NULL: out of memory. */
 static struct picture_replica *replicas_copy(struct picture *picture,
                                              const struct catalog_partition *agreed)
@@ -304,9 +296,9 @@ static struct picture_replica *replicas_copy(struct picture *picture,
         int32_t id = agreed->replicas[i];
         each[i] = (struct picture_replica){
             .node_id = id,
-            .is_in_sync = is_among(id, agreed->isr, agreed->isr_count),
-            .is_added = is_among(id, agreed->adding, agreed->adding_count),
-            .is_removed = is_among(id, agreed->removing, agreed->removing_count),
+            .is_in_sync = ids_contain(agreed->isr, agreed->isr_count, id),
+            .is_added = ids_contain(agreed->adding, agreed->adding_count, id),
+            .is_removed = ids_contain(agreed->removing, agreed->removing_count, id),
             .end_offset = -1};
     }
     return each;
@@ -340,7 +332,7 @@ static struct picture_partition partition_seen(struct broker *broker,
     seen.has_replica = true;
     seen.holds_tombstones = partition_purge_holder(partition) >= 0;
     /* Pages must not take the numbers of a replica that is behind for those of the partition. */
-    if (each_replica != NULL && !is_among(broker->node_id, agreed->isr, agreed->isr_count))
+    if (each_replica != NULL && !ids_contain(agreed->isr, agreed->isr_count, broker->node_id))
         return seen;
     seen.start_offset = glance.log_start_offset;
     seen.high_watermark = glance.high_watermark;

@@ -8,6 +8,8 @@
  * until its budget is spent, and then stalls whichever write comes next. */
 #include "partition/sync_choice.h"
 
+#include "base/numbers.h"
+
 enum {
     WINDOW_MS = 500,  /* Several periods of a throttle. */
     IDLE_MS = 100,    /* A longer pause of the load is left out of the window. */
@@ -26,11 +28,6 @@ enum {
 static int64_t doubled(int64_t value, uint32_t times)
 {
     return value << (times < DOUBLINGS_MAX ? times : DOUBLINGS_MAX);
-}
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
 }
 
 void sync_choice_note(struct sync_choice *choice, struct sync_load *load, struct sync_bytes bytes,

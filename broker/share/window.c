@@ -76,8 +76,8 @@ static void finished_join(struct window *window, struct window_run *run,
     } else if (next->write > run->write) {
         run->write = next->write;
     }
-    run->count = (int16_t)greater(run->count, next->count);
-    run->state = (uint8_t)greater(run->state, next->state);
+    run->count = (int16_t)larger(run->count, next->count);
+    run->state = (uint8_t)larger(run->state, next->state);
     run->last = next->last;
 }
 
@@ -143,7 +143,7 @@ static enum error archive(struct window *window, int64_t first, int64_t last, un
 void window_init(struct window *window, int64_t start)
 {
     ASSERT(start >= 0);
-    start = lesser(start, OFFSET_MAX);
+    start = smaller(start, OFFSET_MAX);
     *window = (struct window){.start = start, .end = start};
 }
 
@@ -173,7 +173,7 @@ enum error window_load(struct window *window, const struct window_range *range,
         .is_rejected = range->state == DELIVERY_ARCHIVING && range->count < delivery_limit,
     };
     if (run.state == DELIVERY_AVAILABLE && run.count > 0)
-        run.spread = (int32_t)lesser(window_run_size(&run), WINDOW_WIDTH_MAX);
+        run.spread = (int32_t)smaller(window_run_size(&run), WINDOW_WIDTH_MAX);
     window->end = run.last + 1;
     if (window->count == 0 && window_run_is_finished(&run))
         window->start = window->end;
@@ -188,7 +188,7 @@ static void wait_until(struct window *window, struct window_run *run, int64_t du
 {
     ASSERT(run->state == DELIVERY_AVAILABLE);
     run->due_ms = due_ms;
-    window->waited_end = greater(window->waited_end, run->last + 1);
+    window->waited_end = larger(window->waited_end, run->last + 1);
 }
 
 void window_load_wait(struct window *window, const struct window_range *range, int64_t due_ms,
@@ -224,7 +224,7 @@ static int64_t retries_below(const struct window *window, int64_t end)
     for (uint32_t i = 0; i < window->count && window->runs[i].first < end; i++) {
         const struct window_run *run = &window->runs[i];
         if (run->state == DELIVERY_AVAILABLE && run->count > 0)
-            count += lesser(run->last + 1, end) - run->first;
+            count += smaller(run->last + 1, end) - run->first;
     }
     return count;
 }
@@ -233,7 +233,7 @@ enum error window_trim(struct window *window, int64_t log_start)
 {
     if (log_start <= window->log_start)
         return ERROR_NONE;
-    int64_t retries = retries_below(window, lesser(log_start, window->waited_end));
+    int64_t retries = retries_below(window, smaller(log_start, window->waited_end));
     enum error error = archive(window, window->start, log_start - 1,
                                1U << DELIVERY_AVAILABLE | 1U << DELIVERY_ACQUIRED);
     if (error == ERROR_NONE) {
@@ -395,10 +395,10 @@ enum error window_acknowledge(struct window *window, const struct window_rules *
                               uint32_t count)
 {
     ASSERT(owner != 0);
-    int64_t lowest = greater(window->start, window->log_start);
+    int64_t lowest = larger(window->start, window->log_start);
     uint32_t splits = 0;
     for (uint32_t i = 0; i < count; i++) {
-        int64_t first = greater(list[i].first, lowest);
+        int64_t first = larger(list[i].first, lowest);
         if (first > list[i].last)
             continue;
         if (i > 0 && first == list[i - 1].last)
@@ -410,7 +410,7 @@ enum error window_acknowledge(struct window *window, const struct window_rules *
     if (!runs_reserve(window, splits))
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
-        for (int64_t first = greater(list[i].first, lowest), last; first <= list[i].last;
+        for (int64_t first = larger(list[i].first, lowest), last; first <= list[i].last;
              first = last + 1) {
             enum acknowledge_type type = (enum acknowledge_type)type_at(&list[i], first, &last);
             uint32_t from = runs_split(window, first), to = runs_split(window, last + 1);
@@ -479,9 +479,9 @@ int64_t window_next_expiry(const struct window *window)
     int64_t first_ms = INT64_MAX;
     for (uint32_t i = 0; i < window->count; i++) {
         if (window->runs[i].state == DELIVERY_ACQUIRED)
-            first_ms = lesser(first_ms, window->runs[i].lock_until_ms);
+            first_ms = smaller(first_ms, window->runs[i].lock_until_ms);
         else if (window_run_waits(&window->runs[i]))
-            first_ms = lesser(first_ms, window->runs[i].due_ms);
+            first_ms = smaller(first_ms, window->runs[i].due_ms);
     }
     return first_ms;
 }

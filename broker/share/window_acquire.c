@@ -35,14 +35,14 @@ static int64_t nth_unfinished(const struct window *window, int64_t count, bool w
  * and the waiting ones. */
 static struct reach reach_of(const struct window *window, int32_t max_locks)
 {
-    struct reach reach = {window->start + lesser(max_locks, WINDOW_WIDTH_MAX) - 1,
+    struct reach reach = {window->start + smaller(max_locks, WINDOW_WIDTH_MAX) - 1,
                           window->start + WINDOW_WIDTH_MAX - 1};
     if (!window_is_wide(window))
         return reach;
     int64_t full = nth_unfinished(window, WINDOW_UNFINISHED_MAX, true);
     return (struct reach){
-        greater(reach.last, lesser(full, nth_unfinished(window, max_locks, false))),
-        greater(reach.batch_last, full)};
+        larger(reach.last, smaller(full, nth_unfinished(window, max_locks, false))),
+        larger(reach.batch_last, full)};
 }
 
 bool window_is_held_up(const struct window *window, int32_t max_locks, int64_t log_end)
@@ -68,9 +68,9 @@ bool window_wanted(const struct window *window, int32_t max_locks, int32_t max_r
     int64_t left = max_records;
     for (uint32_t i = 0; i <= window->count && left > 0; i++) {
         const struct window_run *run = i < window->count ? &window->runs[i] : &behind;
-        int64_t last = lesser(run->last, run->first + left - 1);
+        int64_t last = smaller(run->last, run->first + left - 1);
         if (run->count == 0)
-            last = lesser(last, reach.last);
+            last = smaller(last, reach.last);
         if (!is_acquirable(window, run) || last < run->first)
             continue;
         if (left == max_records)
@@ -108,25 +108,25 @@ static int64_t last_to_take(struct reach reach, const struct window_ask *ask,
 {
     int64_t last = run->first + left - 1;
     if (run->count == 0)
-        last = lesser(last, reach.last);
+        last = smaller(last, reach.last);
     if (!ask->is_exact && last >= run->first) {
         if (run->count == 0 && ask->batch_size > 0)
-            last = lesser(last, run->first + ask->batch_size - 1);
-        last = lesser(batch_end(ask, last), greater(last, reach.batch_last));
+            last = smaller(last, run->first + ask->batch_size - 1);
+        last = smaller(batch_end(ask, last), larger(last, reach.batch_last));
     }
-    return lesser(lesser(last, run->last), ask->batches[ask->batch_count - 1].last_offset);
+    return smaller(smaller(last, run->last), ask->batches[ask->batch_count - 1].last_offset);
 }
 
 /* A record that has failed often comes with fewer and fewer others, and at last alone. So a bad
  * record does not take its neighbours to the delivery limit. 0: the run is not limited. */
 static int64_t company_max(const struct window_rules *rules, const struct window_run *run)
 {
-    int64_t from = greater(2, (rules->delivery_limit + 1) / 2);
+    int64_t from = larger(2, (rules->delivery_limit + 1) / 2);
     if (run->count < from)
         return 0;
     if (run->count >= rules->delivery_limit - 1)
         return 1;
-    return greater(1, run->spread >> lesser(run->count - from + 1, 30));
+    return larger(1, run->spread >> smaller(run->count - from + 1, 30));
 }
 
 static void lock(const struct window_rules *rules, const struct window_ask *ask,
@@ -173,10 +173,10 @@ enum error window_acquire(struct window *window, const struct window_rules *rule
         if (last < run->first)
             continue;
         if (company > 0 && !is_limited)
-            left = ask->is_exact ? lesser(left, company) : company;
+            left = ask->is_exact ? smaller(left, company) : company;
         is_limited = company > 0;
         if (is_limited)
-            last = lesser(last, run->first + left - 1);
+            last = smaller(last, run->first + left - 1);
         if (window->count == window->capacity)
             break;
         (void)runs_split(window, last + 1);

@@ -5,15 +5,7 @@
 
 #include "share/window.h"
 
-static inline int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static inline int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
+#include "base/numbers.h"
 
 /* Makes room for so many calls of the next two. False: out of memory. */
 bool runs_reserve(struct window *window, uint32_t more);

@@ -3,6 +3,7 @@
 #include "fs/sources/appending.h"
 
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "base/table.h"
 #include "fs/sources/remote.h"
 #include "fs/tree/refresh.h"
@@ -187,11 +188,6 @@ bool topic_settings_may_compact(struct tree *tree, const struct uuid *topic_id)
     return topic == NULL || !is_fresh(tree, topic, FRESH_MS) ||
            !has_word(topic->config, "cleanup.policy", "delete") ||
            has_word(topic->config, "cleanup.policy", "compact");
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* The broker compresses anew whatever does not have the topic's own codec. */

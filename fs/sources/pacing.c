@@ -2,6 +2,8 @@
 /* When a read fetches, and how much. A link may be slow, and a thousand files may be open. */
 #include "fs/sources/leader.h"
 
+#include "base/numbers.h"
+
 enum {
     /* Kafka sends a whole batch however little is asked for, so their number bounds the memory. */
     TURNS_MAX = 32,
@@ -13,11 +15,6 @@ enum {
     END_AGE_ROUND_TRIPS = 3,
     END_AGE_MS_MAX = 1000,
 };
-
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
-{
-    return value < least ? least : value > most ? most : value;
-}
 
 /* A seek that has much to pass over is paced like a reader that goes straight on. */
 static bool is_short_seek(const struct source_read *read)

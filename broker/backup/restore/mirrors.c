@@ -23,15 +23,11 @@ static bool topic_carry(void *context, const struct catalog_topic *saved)
     return true;
 }
 
-static bool has_prefix(const char *kind, const char *prefix)
-{
-    return strncmp(kind, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_carried(const char *kind)
 {
-    return has_prefix(kind, NOTE_MIRROR) || has_prefix(kind, NOTE_LEDGER) ||
-           has_prefix(kind, NOTE_MIRROR_OPENED);
+    return slice_starts_with(slice_of(kind), NOTE_MIRROR) ||
+           slice_starts_with(slice_of(kind), NOTE_LEDGER) ||
+           slice_starts_with(slice_of(kind), NOTE_MIRROR_OPENED);
 }
 
 static void definition_carry(void *context, const char *kind, const char *value)
@@ -45,7 +41,7 @@ static void definition_remove(void *context, const char *kind, const char *value
     struct restorer *restorer = context;
     struct catalog_note note = catalog_cluster_note(kind);
     (void)value;
-    if ((is_carried(kind) || has_prefix(kind, NOTE_CONTACT)) &&
+    if ((is_carried(kind) || slice_starts_with(slice_of(kind), NOTE_CONTACT)) &&
         catalog_note_find(restorer->plan.image, note) == NULL)
         (void)control_note(restorer, note, NULL);
 }

@@ -5,6 +5,7 @@
 #include "backup/restore.h"
 #include "backup/tiers.h"
 #include "base/byteorder.h"
+#include "base/numbers.h"
 #include "partition/tiering.h"
 
 enum {
@@ -12,11 +13,6 @@ enum {
     WAIT_MS_MIN = 120000, /* For a small piece, unless the period is short. */
     TIMER_MS_MAX = 3600000
 };
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static const struct catalog_topic *topic_of(const struct upload_entry *entry)
 {

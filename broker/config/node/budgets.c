@@ -3,6 +3,7 @@
 #include "config/node/budgets.h"
 
 #include "base/assertion.h"
+#include "base/numbers.h"
 #include "base/report.h"
 
 #include <inttypes.h>
@@ -42,16 +43,6 @@ struct claim {
     const char *key; /* NULL: nothing is set. */
     int64_t bytes;
 };
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static int64_t mib_of(int64_t bytes)
 {

@@ -37,11 +37,6 @@ static const char *const passed_over[] = {
 static const char *const keys_without_effect[] = {"security.protocol", "rest.*", "kafka.rest.*",
                                                   NULL};
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_passed_over(const char *name, const char *value)
 {
     bool is_service_address = fnmatch("*_PORT", name, 0) == 0 && strstr(value, "://") != NULL;
@@ -54,7 +49,7 @@ static bool is_passed_over(const char *name, const char *value)
 /* One underscore is a dot, two are an underscore, three are a hyphen. */
 static void key_of(const char *name, char ret_key[NAME_BYTES])
 {
-    name += strlen(begins_with(name, "KAFKA_CFG_") ? "KAFKA_CFG_" : "KAFKA_");
+    name += strlen(strstr(name, "KAFKA_CFG_") == name ? "KAFKA_CFG_" : "KAFKA_");
     while (*name != '\0') {
         size_t run = strspn(name, "_");
         run = run > 3 ? 3 : run;
@@ -159,7 +154,7 @@ static void put_variable(struct translation *translation, const char *name, char
                          const char *value)
 {
     const char *own_key = key;
-    if (begins_with(key, listener_prefix))
+    if (slice_starts_with(slice_of(key), listener_prefix))
         own_key = restore_listener(translation->config, key);
     /* Users of a listener that is not there can log in nowhere. */
     if (own_key == NULL && fnmatch("*.sasl.jaas.config", key, 0) == 0)
@@ -206,14 +201,15 @@ enum { ROUNDS = 4 };
 
 static int round_of(const char *name, const char *key)
 {
-    return (begins_with(key, listener_prefix) ? 2 : 0) + (begins_with(name, "KAFKA_CFG_") ? 1 : 0);
+    return (slice_starts_with(slice_of(key), listener_prefix) ? 2 : 0) +
+           (slice_starts_with(slice_of(name), "KAFKA_CFG_") ? 1 : 0);
 }
 
 static void apply_variable(struct translation *translation, const char *variable, int round)
 {
     char name[NAME_BYTES], key[NAME_BYTES];
     const char *equals = strchr(variable, '=');
-    if (equals == NULL || !begins_with(variable, "KAFKA_"))
+    if (equals == NULL || !slice_starts_with(slice_of(variable), "KAFKA_"))
         return;
     (void)snprintf(name, sizeof name, "%.*s", (int)(equals - variable), variable);
     key_of(name, key);

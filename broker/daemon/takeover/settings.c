@@ -22,15 +22,12 @@ struct transfer {
     bool lacks_retention; /* A key that decides on deletion has not come along. */
 };
 
-static bool begins_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 /* The prefix of a topic's key among the keys of a node. */
 static const char *topic_key_of(const struct transfer *transfer, const char *key)
 {
-    return transfer->scope == CONFIG_NODE && begins_with(key, "log.") ? key + strlen("log.") : key;
+    return transfer->scope == CONFIG_NODE && slice_starts_with(slice_of(key), "log.")
+               ? key + strlen("log.")
+               : key;
 }
 
 static void put(struct transfer *transfer, const char *key, const char *value)
@@ -56,7 +53,7 @@ static bool is_raised(struct transfer *transfer, const struct config_row *row, c
     char least[24];
     long long number = strtoll(value, &end, 10);
     if (end == value || *end != '\0' || number >= row->minimum ||
-        (!begins_with(key, "retention.") && strcmp(key, "segment.bytes") != 0))
+        (!slice_starts_with(slice_of(key), "retention.") && strcmp(key, "segment.bytes") != 0))
         return false;
     (void)snprintf(least, sizeof least, "%lld", (long long)row->minimum);
     put(transfer, row->key, least);
@@ -75,7 +72,7 @@ static void checked_put(struct transfer *transfer, const struct config_row *row,
         doubt_add(&transfer->takeover->doubts, TAKEOVER_SETTINGS, "%s loses %s=%.200s: it %s",
                   transfer->owner, row->key, value, reason);
         transfer->lacks_retention |=
-            begins_with(key, "retention.") || strcmp(key, "cleanup.policy") == 0;
+            slice_starts_with(slice_of(key), "retention.") || strcmp(key, "cleanup.policy") == 0;
     }
 }
 
@@ -119,7 +116,8 @@ static void setting_take(void *context, const char *key, const char *value)
     const struct config_row *row = config_find(transfer->scope, key);
     bool is_node = transfer->scope == CONFIG_NODE;
     if (transfer->scope == CONFIG_TOPIC && is_tiered(transfer->from) &&
-        (begins_with(key, "remote.") || begins_with(key, "local.retention.")))
+        (slice_starts_with(slice_of(key), "remote.") ||
+         slice_starts_with(slice_of(key), "local.retention.")))
         return;
     if (row != NULL && !row->read_only && !row->sensitive)
         checked_put(transfer, row, value);

@@ -2,6 +2,7 @@
 /* Sends the requests to one broker of a source. A fetch session (KIP-227) keeps idle partitions out
  * of them. The next Fetch goes out while the last answer is being written. */
 #include "base/assertion.h"
+#include "base/numbers.h"
 #include "foreign/fetched.h"
 #include "mirror/copy/copying.h"
 #include "wire/throttle.h"
@@ -27,11 +28,6 @@ enum {
     LIST_OFFSETS_VERSION = 7,
     LIST_EARLIEST = -2
 };
-
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
-{
-    return value < least ? least : value > most ? most : value;
-}
 
 void puller_schedule(struct puller *puller)
 {

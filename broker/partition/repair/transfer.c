@@ -7,6 +7,7 @@
  *     '----------------------------------------' */
 #include "base/assertion.h"
 #include "base/disk_gate.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "log/file_name.h"
 #include "log/lookup_await.h"
@@ -74,16 +75,6 @@ struct transfer {
     struct partition_reopening reopening;
 };
 
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Afterwards the log is open and damaged, until the next await. */
 static enum error log_await(struct attempt *attempt, struct compaction_reach *ret_reach)
 {
@@ -113,7 +104,7 @@ static enum error shared_end_find(struct transfer *transfer, int32_t *asked)
 {
     const struct peer_answer *peer = &transfer->attempt->answer;
     int64_t end = *asked < 0 ? peer->high_watermark : peer->epoch_end_offset;
-    transfer->shared_end = lower(end, transfer->hole.end_offset);
+    transfer->shared_end = smaller(end, transfer->hole.end_offset);
     bool has_epoch = peer->epoch == *asked;
     if (*asked < 0 || (has_epoch && *asked == transfer->last_epoch))
         return ERROR_NONE;
@@ -122,7 +113,7 @@ static enum error shared_end_find(struct transfer *transfer, int32_t *asked)
         partition_epoch_end(transfer->partition, has_epoch ? *asked : *asked - 1, &epoch, &end);
     if (error != ERROR_NONE)
         return error;
-    transfer->shared_end = has_epoch ? lower(transfer->shared_end, end) : -1;
+    transfer->shared_end = has_epoch ? smaller(transfer->shared_end, end) : -1;
     if (has_epoch || epoch < 0 || epoch >= *asked || end <= transfer->offset)
         return ERROR_NONE;
     *asked = epoch;
@@ -141,14 +132,14 @@ static void gaps_plan(struct transfer *transfer, int32_t source)
         return;
     int64_t front = transfer->front_cleaned;
     if (transfer->source_id != source)
-        front = lower(front, transfer->source_cleaned);
+        front = smaller(front, transfer->source_cleaned);
     transfer->peer_gaps =
-        (struct gap_search){.from = higher(front, transfer->lost_offset),
-                            .to = lower(peer.purged_offset, transfer->shared_end)};
+        (struct gap_search){.from = larger(front, transfer->lost_offset),
+                            .to = smaller(peer.purged_offset, transfer->shared_end)};
     /* Our log was searched from `source_cleaned` on for an earlier answer. */
     transfer->own_gaps =
-        (struct gap_search){.from = higher(peer.cleaned_offset, transfer->lost_offset),
-                            .to = lower(transfer->own_purged, transfer->source_cleaned)};
+        (struct gap_search){.from = larger(peer.cleaned_offset, transfer->lost_offset),
+                            .to = smaller(transfer->own_purged, transfer->source_cleaned)};
 }
 
 static enum error own_gaps_search(struct log_loan *loan, struct log *log)
@@ -166,17 +157,17 @@ static void own_gaps_searched(struct log_loan *loan, struct partition *partition
 static void reach_note(struct transfer *transfer, int64_t end_offset)
 {
     struct compaction_reach peer = transfer->attempt->answer.reach, *all = &transfer->furthest;
-    int64_t purged = lower(peer.purged_offset, end_offset);
+    int64_t purged = smaller(peer.purged_offset, end_offset);
     if (transfer->is_compacted || peer.purged_offset < INT64_MAX)
-        transfer->patch.purged_offset = higher(transfer->patch.purged_offset, purged);
-    all->purged_offset = higher(all->purged_offset, purged);
-    all->cleaned_offset = higher(all->cleaned_offset, peer.cleaned_offset);
+        transfer->patch.purged_offset = larger(transfer->patch.purged_offset, purged);
+    all->purged_offset = larger(all->purged_offset, purged);
+    all->cleaned_offset = larger(all->cleaned_offset, peer.cleaned_offset);
 }
 
 /* Compaction never passes an open transaction, so one that begins below this offset has ended. */
 static int64_t purged_end(const struct transfer *transfer)
 {
-    return lower(transfer->furthest.purged_offset, transfer->furthest.cleaned_offset);
+    return smaller(transfer->furthest.purged_offset, transfer->furthest.cleaned_offset);
 }
 
 static enum error markers_search(struct log_loan *loan, struct log *log)
@@ -270,11 +261,11 @@ static enum outcome batches_take_await(struct transfer *transfer, int32_t source
     if (transfer->error != ERROR_NONE)
         return TRANSFER_FAILS;
     if (transfer->source_id != source)
-        transfer->front_cleaned = lower(transfer->front_cleaned, transfer->source_cleaned);
+        transfer->front_cleaned = smaller(transfer->front_cleaned, transfer->source_cleaned);
     transfer->source_id = source;
     transfer->patch.is_from_replica |= source != PEER_BACKUP;
     transfer->source_cleaned =
-        lower(transfer->source_cleaned, attempt->answer.reach.cleaned_offset);
+        smaller(transfer->source_cleaned, attempt->answer.reach.cleaned_offset);
     reach_note(transfer, offset);
     ASSERT(offset > transfer->offset);
     transfer->offset = offset;
@@ -291,7 +282,7 @@ static enum outcome refusal_judge(struct transfer *transfer, enum error error)
         return SOURCE_SILENT;
     }
     if (resume_offset > transfer->offset) {
-        transfer->resume_offset = lower(transfer->resume_offset, resume_offset);
+        transfer->resume_offset = smaller(transfer->resume_offset, resume_offset);
         return SOURCE_LACKS;
     }
     /* The logs part here. A follower may only be behind, but a leader never gets these records. */
@@ -384,7 +375,7 @@ static void checkpointed(struct checkpoint_wait *wait, enum error error)
 static void cleaned_lower_await(struct transfer *transfer)
 {
     struct partition *partition = transfer->partition;
-    int64_t cleaned = higher(transfer->source_cleaned, transfer->patch.offset);
+    int64_t cleaned = larger(transfer->source_cleaned, transfer->patch.offset);
     if (cleaned < partition_cleaned_offset(partition))
         transfer->error =
             log_directory_note_cleaned(partition->table->options.directory,
@@ -447,8 +438,8 @@ static enum error hole_fill_await(struct pass *pass, struct log_damage hole,
                                   struct compaction_reach reach)
 {
     struct partition *partition = pass->attempt->partition;
-    int64_t start = log_start_offset(partition->log), offset = higher(hole.offset, start);
-    int64_t lost = higher(offset, log_hole_first(partition->log, hole.offset, hole.end_offset));
+    int64_t start = log_start_offset(partition->log), offset = larger(hole.offset, start);
+    int64_t lost = larger(offset, log_hole_first(partition->log, hole.offset, hole.end_offset));
     struct transfer transfer = {
         .pass = pass,
         .attempt = pass->attempt,

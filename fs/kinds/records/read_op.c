@@ -10,6 +10,7 @@
 #include "fs/kinds/records/read_op.h"
 
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "fs/kinds/records/file_count.h"
 #include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/marks_file.h"
@@ -49,11 +50,6 @@ struct read_op {
 static struct read_op *read_of(struct op *op)
 {
     return container_of(op, struct read_op, op);
-}
-
-static int64_t larger(int64_t left, int64_t right)
-{
-    return left > right ? left : right;
 }
 
 static void read_walk(struct read_op *read);

@@ -16,21 +16,16 @@ enum { STALE_MS = 3600000 };
 static const char loss_verb[] = "accept-loss", copy_verb[] = "copy-anew";
 static const char allow_verb[] = "allow-stale", refuse_verb[] = "refuse-stale";
 
-static bool begins_with(struct slice input, const char *verb)
-{
-    return input.size >= strlen(verb) && memcmp(input.data, verb, strlen(verb)) == 0;
-}
-
 static bool is_only(struct slice input, const char *verb)
 {
     size_t size = strlen(verb);
-    return begins_with(input, verb) &&
+    return slice_starts_with(input, verb) &&
            (input.size == size || (input.size == size + 1 && input.data[size] == '\n'));
 }
 
 bool node_order_is_meant(struct slice input)
 {
-    return begins_with(input, loss_verb) || begins_with(input, copy_verb) ||
+    return slice_starts_with(input, loss_verb) || slice_starts_with(input, copy_verb) ||
            is_only(input, "scrub") || is_only(input, allow_verb) || is_only(input, refuse_verb);
 }
 
@@ -85,12 +80,12 @@ static int32_t order_send_await(struct node_op *op, int32_t node_id)
         node_op_request(op, API_DELETE_RECORDS, DELETE_RECORDS_VERSION);
     if (body == NULL)
         return -1;
-    body->scrubs = begins_with(op->input, "scrub");
-    if (begins_with(op->input, copy_verb) && !copy_parse(op->input, text, body)) {
+    body->scrubs = slice_starts_with(op->input, "scrub");
+    if (slice_starts_with(op->input, copy_verb) && !copy_parse(op->input, text, body)) {
         node_op_fail(op, ERROR_INVALID_REQUEST, "write copy-anew TOPIC/PARTITION");
         return -1;
     }
-    if (begins_with(op->input, loss_verb) && !loss_parse(op->input, text, body)) {
+    if (slice_starts_with(op->input, loss_verb) && !loss_parse(op->input, text, body)) {
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "write accept-loss TOPIC/PARTITION@FROM:TO, as .health shows it");
         return -1;

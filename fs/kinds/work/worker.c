@@ -3,6 +3,7 @@
 #include "fs/kinds/work/worker_state.h"
 #include "fs/tree/kept.h"
 
+#include "base/ids.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "fs/tree/principals.h"
@@ -147,15 +148,6 @@ static void partition_rewind(struct worker *worker, struct assigned *before)
     worker_offsets_go_on(worker);
 }
 
-static bool is_among(int32_t index, const int32_t *indexes, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        if (indexes[i] == index)
-            return true;
-    }
-    return false;
-}
-
 /* The previous program was committing a record for `take`, and the member has missed an
  * assignment since. Another member may have taken the record, so the group's offset decides. */
 static void untake(struct worker *worker)
@@ -177,7 +169,7 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
         untake(worker);
     list_each_safe(struct assigned, partition, &worker->partitions, link)
         if (!(continues || worker->is_resumed) ||
-            !is_among(partition->consumer.partition, indexes, count))
+            !ids_contain(indexes, count, partition->consumer.partition))
             partition_give_up(worker, partition);
     worker->is_resumed = worker->lacks_assignment = false;
     for (uint32_t i = 0; i < count; i++) {
