@@ -70,6 +70,7 @@ replication_library = build_target('replication', files(
     'core/listeners.c',
     'core/moves.c',
     'core/regrowth.c',
+    'core/releases.c',
     'core/route.c',
     'core/session.c',
     'core/sightings.c',

@@ -139,8 +139,7 @@ struct core_agreement {
     struct config_set *reported; /* The agreed values at the last event. */
     bool joins;                  /* The node began empty in a cluster that has topics. */
     bool is_stored;              /* The node's own note. */
-    int16_t level;               /* These two as the watcher saw them last. */
-    bool has_topics;
+    bool has_topics;             /* As the watcher saw it last. */
 };
 
 /* See core_leftovers.c. */
@@ -159,6 +158,7 @@ struct core {
     struct mirrors *mirrors; /* NULL without a dialer. */
     struct procedure start;  /* It also registers the node again later. */
     const char *step;        /* It names the part of the start that failed. */
+    struct failure refusal;  /* Set if that part has a message of its own. */
     int64_t node_epoch;      /* Of the registration; -1: none yet. */
     bool opened;             /* The partitions are taken up: requests may come. */
     bool is_started;         /* `started` was told. */
@@ -275,7 +275,7 @@ void core_register_again(struct core *core);
 /* A step of the start, before the node registers. */
 enum error core_access_store_await(struct core *core);
 
-/* The same. A new cluster has no notes yet, so the other two store this node's later. */
+/* The same. The other two keep the notes up to date while the node runs. */
 enum error core_agreement_store_await(struct core *core);
 void core_agreement_start(struct core *core);
 void core_agreement_stop(struct core *core);

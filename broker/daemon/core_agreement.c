@@ -79,8 +79,6 @@ static enum error own_store_await(struct procedure *self, struct core *core)
 static enum error notes_store_await(struct procedure *self, struct core *core)
 {
     enum error error = ERROR_INVALID_UPDATE_VERSION;
-    if (catalog_level(core->options.catalog) < CATALOG_LEVEL_BACKUP)
-        return ERROR_NONE;
     while (error == ERROR_INVALID_UPDATE_VERSION) {
         error = agreed_store_await(self, core);
         if (error == ERROR_NONE && !core->agreement.is_stored) {
@@ -182,16 +180,13 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
         nodes_changed(watcher);
 }
 
-/* No other callback tells of a new level. */
 static void applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct core *core = container_of(watcher, struct core, agreement.watcher);
-    int16_t level = catalog_level(core->options.catalog);
     bool has_topics = agreement_has_topics(core->options.catalog);
     (void)index;
-    if (level != core->agreement.level || has_topics != core->agreement.has_topics)
+    if (has_topics != core->agreement.has_topics)
         nodes_changed(watcher);
-    core->agreement.level = level;
     core->agreement.has_topics = has_topics;
 }
 

@@ -122,13 +122,11 @@ static struct log_open_options open_options_of(const struct core *core,
 
 static void staying_logs_choose(struct core *core)
 {
-    bool can_raise = catalog_level(core->options.catalog) >= CATALOG_LEVEL_RECOVERY;
     for (uint32_t i = 0; i < core->conflict.count; i++) {
         struct conflict_log *log = &core->conflict.logs[i];
         struct catalog_partition partition;
         log->stays = partition_of(core, log, &partition) && partition.replica_count == 1 &&
-                     partition.replicas[0] == core->options.node_id &&
-                     (can_raise || log->origin.leader_epoch <= partition.leader_epoch);
+                     partition.replicas[0] == core->options.node_id;
         if (log->stays)
             log->open = open_options_of(core, log);
     }

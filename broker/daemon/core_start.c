@@ -10,6 +10,7 @@
 #include "handle/proposal.h"
 #include "handle/topics/catch_up.h"
 #include "mirror/mirrors.h"
+#include "replicate/core/releases.h"
 #include "replicate/core/timekeeper.h"
 
 #include <stdio.h>
@@ -152,7 +153,7 @@ static enum error register_await(struct core *core, bool clean)
         .node_id = options->node_id,
         .clean = clean,
     };
-    if (options->caller != NULL && catalog_level(options->catalog) >= CATALOG_LEVEL_RECOVERY)
+    if (options->caller != NULL)
         command.node.stored_epoch =
             core->conflict.is_found || log_directory_is_incomplete(options->directory)
                 ? CATALOG_STORED_SET_ASIDE
@@ -217,8 +218,7 @@ static void registration_confirm_await(struct core *core)
     if (work_result_await(&core->start, WORK_LOG, registration_store, core) != ERROR_NONE)
         return;
     log_directory_note_registration(core->options.directory, core->node_epoch);
-    if (catalog_level(core->options.catalog) >= CATALOG_LEVEL_RECOVERY)
-        (void)propose_await(core, &command, "confirm the registration");
+    (void)propose_await(core, &command, "confirm the registration");
 }
 
 static enum error register_in_cluster_await(struct core *core, int64_t until_ms)
@@ -237,19 +237,31 @@ static enum error register_in_cluster_await(struct core *core, int64_t until_ms)
     return procedure_error(&core->start);
 }
 
-/* In a cluster the controller sees to the metadata level (replicate/core/level.c). */
-static enum error register_alone_await(struct core *core, int64_t until_ms)
+/* ---- the cluster ---- */
+
+/* The rest of the node relies on the newest metadata level. In a cluster the controller raises it
+ * (replicate/core/level.c). */
+static enum error level_await(struct core *core)
 {
+    const struct core_options *options = &core->options;
+    if (options->caller != NULL) {
+        struct releases_options releases = {
+            .caller = options->caller,
+            .quorum = options->quorum,
+            .catalog = options->catalog,
+            .node_id = options->node_id,
+            .version = options->version,
+            .session_timeout_ms = config_node_number(options->config, "broker.session.timeout.ms")};
+        core->step = "compare the releases";
+        return releases_check_await(&core->start, &releases, &core->refusal);
+    }
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of(catalog_level_feature),
                                       .feature_level = CATALOG_LEVEL_NEWEST};
-    enum error error = register_first_await(core, until_ms);
-    if (error != ERROR_NONE || catalog_level(core->options.catalog) >= CATALOG_LEVEL_NEWEST)
-        return error;
+    if (catalog_level(options->catalog) >= CATALOG_LEVEL_NEWEST)
+        return ERROR_NONE;
     return propose_await(core, &command, "raise the metadata level");
 }
-
-/* ---- the cluster ---- */
 
 /* Before the registration, so that a controller is never taken for a broker. */
 static enum error roles_store_await(struct core *core)
@@ -336,10 +348,12 @@ static void start_run(struct procedure *self)
 {
     struct core *core = container_of(self, struct core, start);
     const struct core_options *options = &core->options;
-    int64_t until_ms = executor_monotonic_ms(options->executor) +
-                       2 * config_node_number(options->config, "broker.session.timeout.ms");
     core->step = "compare the clocks";
     enum error error = timekeeper_first_await(self, core->timekeeper);
+    if (error == ERROR_NONE)
+        error = level_await(core);
+    int64_t until_ms = executor_monotonic_ms(options->executor) +
+                       2 * config_node_number(options->config, "broker.session.timeout.ms");
     if (error == ERROR_NONE)
         error = cluster_name_await(core);
     if (error == ERROR_NONE)
@@ -350,7 +364,7 @@ static void start_run(struct procedure *self)
         error = core_agreement_store_await(core);
     if (error == ERROR_NONE)
         error = options->caller != NULL ? register_in_cluster_await(core, until_ms)
-                                        : register_alone_await(core, until_ms);
+                                        : register_first_await(core, until_ms);
     /* No partition of Apache Kafka's is opened before its settings are in the catalog. */
     if (error == ERROR_NONE && options->takeover != NULL) {
         core->step = "take over Apache Kafka's metadata";

@@ -46,8 +46,7 @@ void node_clone_consider(struct node *node)
     struct broker *broker = &node->core.broker;
     const struct catalog_node *self = catalog_node_find(node->catalog, broker->node_id);
     if (!node->core.is_started || node->core.cluster_stopped || clone->is_proposing ||
-        self == NULL || self->epoch != node->core.node_epoch ||
-        catalog_level(node->catalog) < CATALOG_LEVEL_BACKUP)
+        self == NULL || self->epoch != node->core.node_epoch)
         return;
     struct bootstrap_address twin = {0};
     bool has_twin = bootstrap_address_read(slice_of(node->cluster.copy_address), &twin);

@@ -41,6 +41,8 @@ void node_start_failed(struct node *node, enum error error, const char *step)
 {
     if (step == node->core_step && node->core.lacks_decision)
         (void)remote_logins_refuse(&node->failure);
+    if (step == node->core_step && node->core.refusal.code != ERROR_NONE)
+        node->failure = node->core.refusal;
     if (node->failure.code == ERROR_NONE)
         (void)failure_at(&node->failure, error, "%s", step);
     if (step == node->core_step && error == ERROR_INCONSISTENT_CLUSTER_ID)

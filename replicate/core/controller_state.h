@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller's parts, for its own files: controller.c (life), session.c (who is alive), join.c
  * (who is taken in), upkeep.c (quorum members, leaders), moves.c (balance), defaults.c (how many
- * replicas topics have), level.c (what all nodes support). */
+ * replicas topics have), level.c (who may serve). */
 #ifndef REPLICATE_CORE_CONTROLLER_STATE_H
 #define REPLICATE_CORE_CONTROLLER_STATE_H
 
@@ -32,7 +32,6 @@ struct session {
     int64_t echoed_ms;      /* The last clock of an answer of this leadership that it has had. */
     bool deciding;          /* A command about it is on its way. */
     bool fencing;           /* That one: what comes of it late must not meet a lease given since. */
-    int16_t level;          /* The metadata level that it supports; 0: not heard, or e962521. */
     bool too_old;           /* Reported. */
     bool returned;          /* Was unfenced: its preferred leaderships wait for it to catch up. */
     int64_t returned_ms;
@@ -160,12 +159,13 @@ void departure_forget(struct controller *controller, struct session *session);
 
 /* ---- level.c ---- */
 
-/* Raises the metadata level when all nodes support the next one. */
+/* Raises the metadata level to the newest. */
 void level_keep(struct controller *controller);
-/* Whether a fenced node may serve: it can read the cluster's metadata, and clients can be told
- * where it is. One that is too old is reported once. */
+/* Whether a fenced node may serve: its release is not too old, and clients can be told where it is.
+ * One that is too old is reported once. */
 bool level_lets_serve(struct controller *controller, struct session *session,
-                      const struct catalog_node *node);
+                      const struct catalog_node *node,
+                      const struct node_heartbeat_request *request);
 /* Whether an unfenced node is still told that it is fenced. The nodes of a cluster without topics
  * start together, because a node places a topic's leaders only on nodes that it knows to serve. */
 bool level_holds_start(struct controller *controller, struct session *session);

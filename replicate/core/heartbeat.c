@@ -14,6 +14,7 @@
 #include "replicate/core/lease.h"
 #include "replicate/core/next_controller.h"
 #include "replicate/core/node_news.h"
+#include "replicate/core/releases.h"
 #include "replicate/core/witnesses.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -238,6 +239,11 @@ static void take_answer(struct heartbeat *heartbeat, const struct membership_ans
 
 static void take_nodes(struct heartbeat *heartbeat, const struct node_heartbeat_response *response)
 {
+    /* An older controller lets such a node serve. */
+    const struct node_heartbeat_response_node *old = releases_find_too_old(
+        response, heartbeat->options.node_id, heartbeat->options.session_timeout_ms);
+    if (old != NULL)
+        release_report_too_old(old->node_id, old->software_version);
     if (heartbeat->options.view == NULL)
         return;
     heartbeat->knows_nodes |=

@@ -41,8 +41,7 @@ static void look(struct timer *timer)
     struct listeners *listeners = container_of(timer, struct listeners, timer);
     const struct listeners_options *options = &listeners->options;
     const struct catalog_node *node = catalog_node_find(options->catalog, options->node_id);
-    if (listeners->proposing || catalog_level(options->catalog) < CATALOG_LEVEL_LISTENERS ||
-        node == NULL || node->epoch != listeners->epoch)
+    if (listeners->proposing || node == NULL || node->epoch != listeners->epoch)
         return; /* What is waited for brings another look. */
     listeners->settled = is_told(listeners, node);
     if (listeners->settled)
@@ -67,8 +66,7 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct listeners *listeners = container_of(watcher, struct listeners, watcher);
     (void)index;
-    if (!listeners->settled && !listeners->proposing && !timer_running(&listeners->timer) &&
-        catalog_level(listeners->options.catalog) >= CATALOG_LEVEL_LISTENERS)
+    if (!listeners->settled && !listeners->proposing && !timer_running(&listeners->timer))
         look_in(listeners, 0);
 }
 

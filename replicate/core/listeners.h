@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells the cluster where clients reach this node, listener by listener: once it is registered, and
- * whenever the catalog says otherwise. Nothing is told before all nodes know the command
- * (CATALOG_LEVEL_LISTENERS). Inside the monitor. */
+ * whenever the catalog says otherwise. Inside the monitor. */
 #ifndef REPLICATE_CORE_LISTENERS_H
 #define REPLICATE_CORE_LISTENERS_H
 

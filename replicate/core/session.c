@@ -12,6 +12,7 @@
 #include "replicate/core/controller_state.h"
 #include "replicate/core/lease.h"
 #include "replicate/core/node_news.h"
+#include "replicate/core/releases.h"
 #include "wire/api_node_heartbeat.h"
 
 #include <inttypes.h>
@@ -501,6 +502,10 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     const struct catalog_node *node =
         catalog_node_find(controller->options.catalog, request->node_id);
     struct session *session = session_find(controller, request->node_id);
+    if (releases_is_question(request)) {
+        ret_answer->error = ERROR_INVALID_REQUEST;
+        return;
+    }
     if (node == NULL) {
         ret_answer->error = ERROR_BROKER_ID_NOT_REGISTERED;
         return;
@@ -519,7 +524,6 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     }
     session->heard_ms = session->beat_ms = controller_now_ms(controller);
     departure_forget(controller, session);
-    session->level = request->metadata_level;
     follow_progress(controller, session, request->applied_index);
     node_news_take_heartbeat(controller->options.view, request,
                              executor_wall_clock_ms(controller->options.executor));
@@ -535,7 +539,8 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
         heartbeat_shutdown_wanted(controller, session, node, ret_answer);
     else if (node->fenced && !node->shutting_down && request->applied_index >= node->epoch &&
              request->applied_index >= session->away_index && !session->image_is_stale &&
-             level_lets_serve(controller, session, node) && !regrowth_awaits_survivors(controller))
+             level_lets_serve(controller, session, node, request) &&
+             !regrowth_awaits_survivors(controller))
         propose_fence(controller, session, false);
 }
 

@@ -290,10 +290,10 @@ void upkeep_timer_fired(struct timer *timer)
 {
     struct controller *controller = container_of(timer, struct controller, upkeep_timer);
     executor_timer_start(controller->options.executor, timer, UPKEEP_MS);
+    level_keep(controller);
     keep_members(controller);
     keep_founders(controller);
     defaults_keep(controller);
-    level_keep(controller);
     regrowth_keep(controller);
     keep_nodes(controller);
     moves_keep(controller);

@@ -503,6 +503,14 @@ int64_t cluster_register(struct cluster_fixture *cluster, int32_t id, bool fence
     return outcome.index;
 }
 
+void cluster_raise_level(struct cluster_fixture *cluster)
+{
+    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
+                                    .feature = slice_of(catalog_level_feature),
+                                    .feature_level = CATALOG_LEVEL_NEWEST};
+    assert_int_equal(cluster_apply(cluster, &raise).error, ERROR_NONE);
+}
+
 void cluster_topic(struct cluster_fixture *cluster, const char *name, const char *const *replicas,
                    uint32_t partitions)
 {

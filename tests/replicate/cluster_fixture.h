@@ -90,6 +90,9 @@ struct catalog_outcome cluster_apply_at(struct cluster_fixture *cluster,
 /* Registers the node (fenced or not) at "node<id>":9092 with directory id `id`; its epoch. */
 int64_t cluster_register(struct cluster_fixture *cluster, int32_t id, bool fenced);
 
+/* The metadata level becomes the newest. */
+void cluster_raise_level(struct cluster_fixture *cluster);
+
 /* A topic of one partition an assignment, each "1,2,3". */
 void cluster_topic(struct cluster_fixture *cluster, const char *name, const char *const *replicas,
                    uint32_t partitions);

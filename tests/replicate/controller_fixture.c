@@ -29,14 +29,25 @@ static void controller_setup(struct control *control, int32_t id)
     node->broker.cluster_view = control->views[id];
 }
 
+void control_register(struct control *control, int32_t id, bool fenced)
+{
+    control->epochs[id] = cluster_register(&control->cluster, id, fenced);
+    struct catalog_command tell = {
+        .kind = CATALOG_NODE_LISTENERS,
+        .node_id = id,
+        .node = {.listener_count = 1, .listeners = {{"PLAINTEXT", "node", 9092}}}};
+    assert_int_equal(cluster_apply(&control->cluster, &tell).error, ERROR_NONE);
+}
+
 void control_setup(struct control *control, uint32_t count)
 {
     memset(control, 0, sizeof *control);
     cluster_setup(&control->cluster, count);
     assert_int_equal(config_set_new(&control->static_config), ERROR_NONE);
     control->config = control->static_config;
+    cluster_raise_level(&control->cluster);
     for (uint32_t i = 0; i < count; i++) {
-        control->epochs[i] = cluster_register(&control->cluster, (int32_t)i, false);
+        control_register(control, (int32_t)i, false);
         control->cluster.members[i] =
             (struct quorum_member){.node_id = (int32_t)i, .role = QUORUM_VOTER};
     }
@@ -89,6 +100,7 @@ struct node_heartbeat_request control_beat(struct control *control, int32_t id)
     request.image_hash = (int64_t)catalog_hash(catalog) ^ control->differs[id];
     request.wall_clock_ms = executor_wall_clock_ms(control->cluster.executor);
     request.software_version = slice_of("1.0");
+    request.metadata_level = CATALOG_LEVEL_NEWEST;
     request.disk_total_bytes = 100;
     request.disk_free_bytes = 50;
     return request;

@@ -29,6 +29,9 @@ void control_teardown(struct control *control);
 
 void control_set(struct control *control, const char *key, const char *value);
 
+/* Registers the node with a listener, and notes its epoch. */
+void control_register(struct control *control, int32_t id, bool fenced);
+
 /* A heartbeat of `id` under its epoch, to the controller of `at`, with everything in order; a test
  * may change it before sending. */
 struct node_heartbeat_request control_beat(struct control *control, int32_t id);

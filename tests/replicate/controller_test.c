@@ -96,7 +96,7 @@ TEST(the_barrier_makes_the_controller)
     cluster_elect(&control->cluster, -1);
     control->cluster.leader_id = 1;
     control->cluster.nodes[1].knows_leader_id = 1;
-    control->epochs[1] = cluster_register(&control->cluster, 1, false);
+    control_register(control, 1, false);
     struct node_heartbeat_request beat = control_beat(control, 1);
     assert_int_equal(control_send(control, 1, &beat).error, ERROR_NOT_CONTROLLER);
     cluster_elect(&control->cluster, 1);

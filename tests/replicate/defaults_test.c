@@ -89,10 +89,6 @@ TEST(the_third_node_brings_replicas_of_old_topics)
         .assignments = &target,
         .assignment_count = 1,
         .placed = true};
-    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
-                                    .feature = slice_of(catalog_level_feature),
-                                    .feature_level = CATALOG_LEVEL_NEWEST};
-    assert_int_equal(cluster_apply(&control->cluster, &raise).error, ERROR_NONE);
     assert_int_equal(cluster_apply(&control->cluster, &place).error, ERROR_NONE);
     control_live_and_catch_up(control, 3000);
     assert_replicas(control, "orders", 1);

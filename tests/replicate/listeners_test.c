@@ -18,6 +18,7 @@ static int setup(void **state)
 {
     struct telling *t = test_calloc(1, sizeof *t);
     cluster_setup(&t->cluster, 1);
+    cluster_raise_level(&t->cluster);
     cluster_elect(&t->cluster, 0);
     struct listeners_options options = {.executor = t->cluster.executor,
                                         .catalog = t->cluster.nodes[0].catalog,
@@ -50,33 +51,13 @@ static uint32_t told(struct telling *t)
     return cluster_node_known(&t->cluster, 0)->listener_count;
 }
 
-static void raise_level(struct telling *t)
-{
-    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
-                                    .feature = slice_of(catalog_level_feature),
-                                    .feature_level = CATALOG_LEVEL_NEWEST};
-    assert_int_equal(cluster_apply(&t->cluster, &raise).error, ERROR_NONE);
-}
-
-/* Registered in a cluster that is being upgraded: not before the level is raised. */
-TEST(nothing_is_told_before_all_can_read_it)
-{
-    struct telling *t = *state;
-    listeners_registered(&t->listeners, cluster_register(&t->cluster, 0, true));
-    assert_int_equal(told(t), 0);
-    assert_int_equal(t->cluster.proposals_taken, 0);
-    raise_level(t);
-    assert_int_equal(told(t), 2);
-    assert_int_equal(t->cluster.proposals_taken, 1);
-}
-
 /* A registration forgets them; one that is not this process's is left alone. */
 TEST(each_registration_tells_them)
 {
     struct telling *t = *state;
-    raise_level(t);
     listeners_registered(&t->listeners, cluster_register(&t->cluster, 0, true));
     assert_int_equal(told(t), 2);
+    assert_int_equal(t->cluster.proposals_taken, 1);
     int64_t epoch = cluster_register(&t->cluster, 0, true);
     assert_int_equal(told(t), 0);
     listeners_registered(&t->listeners, epoch);
@@ -87,7 +68,6 @@ TEST(each_registration_tells_them)
 TEST(a_failure_is_made_good)
 {
     struct telling *t = *state;
-    raise_level(t);
     t->cluster.proposal_error = ERROR_DISK_FULL;
     listeners_registered(&t->listeners, cluster_register(&t->cluster, 0, true));
     assert_int_equal(told(t), 0);

@@ -137,7 +137,7 @@ TEST(a_paused_controller_forgives_a_log_that_stood_still)
 TEST(a_node_serves_once_it_has_caught_up)
 {
     struct control *control = *state;
-    control->epochs[1] = cluster_register(&control->cluster, 1, true);
+    control_register(control, 1, true);
     cluster_run_for(&control->cluster, 10);
     struct node_heartbeat_request beat = control_beat(control, 1);
     beat.applied_index = control->epochs[1] - 1;
@@ -552,7 +552,7 @@ TEST(every_refused_allocation_is_survived)
     bool fired = true;
     control->silent[1] = true;
     for (long countdown = 0; fired && countdown < 500; countdown++) {
-        control->epochs[1] = cluster_register(&control->cluster, 1, false);
+        control_register(control, 1, false);
         control->silent[1] = false;
         control_live(control, 300);
         control->silent[1] = true;

@@ -172,9 +172,7 @@ static void go_back(struct cluster *cluster)
     if (!becomes_whole(cluster, PAUSE_MS_MAX, true))
         return;
     struct cluster_node *node = copied_node(cluster);
-    /* A new cluster compares logs only once all of its nodes have told their level. */
-    if (node == NULL || !cluster_can_go_back(node) ||
-        catalog_level(cluster->nodes[cluster_controller(cluster)].catalog) < CATALOG_LEVEL_RECOVERY)
+    if (node == NULL || !cluster_can_go_back(node))
         return;
     /* Records that are not synced do not outlive all of their replicas. */
     if (!cluster->replicated && random_chance(&cluster->random, 2, 3))

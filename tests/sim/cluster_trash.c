@@ -39,8 +39,7 @@ void cluster_trash_act(struct cluster *cluster, bool finish)
     struct cluster_node *node = &cluster->nodes[slot];
     const struct catalog_topic *topic = cluster_topic(node->catalog);
     bool deletes = topic != NULL && topic->deleted_ms == 0;
-    if (topic == NULL ||
-        (deletes && (finish || catalog_level(node->catalog) < CATALOG_LEVEL_TRASH)))
+    if (topic == NULL || (deletes && finish))
         return;
     if (cluster->trash_next_ms == 0) {
         cluster->trash_next_ms = cluster_now_ms(cluster) + MADE_MS;

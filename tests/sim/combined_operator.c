@@ -374,8 +374,7 @@ static bool serves(struct combined *all)
 static bool has_its_nodes(struct combined *all)
 {
     const struct catalog *catalog = combined_controller(all)->catalog;
-    if (!cluster_is_whole(all->cluster) || catalog_node_count(catalog) != COMBINED_NODES ||
-        catalog_level(catalog) < CATALOG_LEVEL_NEWEST)
+    if (!cluster_is_whole(all->cluster) || catalog_node_count(catalog) != COMBINED_NODES)
         return false;
     for (uint32_t i = 0; i < COMBINED_NODES; i++) {
         struct quorum_member members[CLUSTER_NODE_IDS];
