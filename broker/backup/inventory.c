@@ -190,9 +190,8 @@ static enum error manifest_read_await(struct procedure *self, void *context, siz
 }
 
 /* A manifest of another generation counts as none, unless the topic is tiered. */
-static bool roots_add(void *context, const struct catalog_topic *topic)
+static void roots_add(struct inventory *inventory, const struct catalog_topic *topic)
 {
-    struct inventory *inventory = context;
     for (int32_t i = 0; !inventory->lacks_memory && i < (int32_t)topic->partition_count; i++) {
         struct inventory_root root = {topic->id, i,
                                       manifest_head_of(inventory->catalog, &topic->id, i)};
@@ -206,7 +205,6 @@ static bool roots_add(void *context, const struct catalog_topic *topic)
         }
         inventory->roots[inventory->root_count++] = root;
     }
-    return !inventory->lacks_memory;
 }
 
 /* ---- the whole ---- */
@@ -227,7 +225,8 @@ static enum error needs_note(struct inventory *inventory, const struct checkpoin
          (struct inventory_object){.kind = OBJECT_FORMAT, .is_doubted = inventory->reads_all});
     need(inventory,
          (struct inventory_object){.kind = OBJECT_CHECKPOINT, .is_doubted = inventory->reads_all});
-    catalog_held_each(inventory->catalog, roots_add, inventory);
+    catalog_for_held(topic, inventory->catalog)
+        roots_add(inventory, topic);
     return inventory->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 

@@ -37,9 +37,8 @@ enum {
 
 /* ---- the node and the cluster ---- */
 
-static void add_node(void *context, const struct catalog_node *node)
+static void add_node(struct picture *picture, const struct catalog_node *node)
 {
-    struct picture *picture = context;
     struct picture_node *copy = &picture->nodes[picture->node_count++];
     *copy = (struct picture_node){.id = node->id,
                                   .host = arena_copy(&picture->arena, slice_of(node->host)),
@@ -105,7 +104,8 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
         arena_allocate_array(&picture->arena, catalog_node_count(catalog), sizeof *picture->nodes);
     if (picture->nodes == NULL)
         return ERROR_OUT_OF_MEMORY;
-    catalog_node_each(catalog, add_node, picture);
+    catalog_for_nodes(node, catalog)
+        add_node(picture, node);
     for (uint32_t i = 0; broker->cluster_view != NULL && i < picture->node_count; i++)
         (void)cluster_view_node(broker->cluster_view, picture->nodes[i].id,
                                 &picture->nodes[i].view);

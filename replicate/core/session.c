@@ -152,9 +152,8 @@ static void propose_shutdown(struct controller *controller, struct session *sess
 
 /* ---- keeping step with the catalog ---- */
 
-static void follow_node(void *context, const struct catalog_node *node)
+static void follow_node(struct controller *controller, const struct catalog_node *node)
 {
-    struct controller *controller = context;
     int64_t now_ms = controller_now_ms(controller);
     struct session *session = session_find(controller, node->id);
     if (session == NULL)
@@ -197,7 +196,8 @@ void sessions_follow(struct controller *controller)
 {
     struct session *session;
     struct session *next;
-    catalog_node_each(controller->options.catalog, follow_node, controller);
+    catalog_for_nodes(node, controller->options.catalog)
+        follow_node(controller, node);
     HASH_ITER(hh, controller->sessions, session, next)
     {
         bool registered = catalog_node_find(controller->options.catalog, session->node_id) != NULL;
@@ -455,30 +455,18 @@ static void follow_progress(struct controller *controller, struct session *sessi
         session_timer_at(controller, fence_due_ms(controller, session));
 }
 
-struct knowing {
-    const struct controller *controller;
-    const struct session *leaving;
-    bool all;
-};
-
-static void knows_of_shutdown(void *context, const struct catalog_node *node)
-{
-    struct knowing *knowing = context;
-    const struct session *session = session_find(knowing->controller, node->id);
-    if (node->id == knowing->leaving->node_id || node->id == knowing->controller->options.node_id ||
-        node->fenced)
-        return;
-    knowing->all = knowing->all && session != NULL &&
-                   session->applied_index >= knowing->leaving->shutdown_index;
-}
-
 /* Its leaderships have moved where they could; it may go once the new leaders know (Kafka's
  * BrokerHeartbeatManager: SHUTDOWN_NOW). Those that do not come back are fenced meanwhile. */
 static bool may_go(const struct controller *controller, const struct session *session)
 {
-    struct knowing knowing = {.controller = controller, .leaving = session, .all = true};
-    catalog_node_each(controller->options.catalog, knows_of_shutdown, &knowing);
-    return knowing.all;
+    catalog_for_nodes(node, controller->options.catalog) {
+        if (node->id == session->node_id || node->id == controller->options.node_id || node->fenced)
+            continue;
+        const struct session *other = session_find(controller, node->id);
+        if (other == NULL || other->applied_index < session->shutdown_index)
+            return false;
+    }
+    return true;
 }
 
 static void heartbeat_shutdown_wanted(struct controller *controller, struct session *session,

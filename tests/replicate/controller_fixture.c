@@ -166,9 +166,8 @@ uint32_t control_reports(const char *text)
 }
 
 /* Puts every replica of every reassigned partition into the ISR, as its leader would. */
-static bool catch_up_topic(void *context, const struct catalog_topic *topic)
+static bool catch_up_topic(struct control *control, const struct catalog_topic *topic)
 {
-    struct control *control = context;
     struct catalog *catalog = control->cluster.nodes[0].catalog;
     struct catalog_partition now;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
@@ -198,7 +197,9 @@ static bool catch_up_topic(void *context, const struct catalog_topic *topic)
 void control_catch_up(struct control *control)
 {
     for (int i = 0; i < 50; i++)
-        catalog_topic_each(control->cluster.nodes[0].catalog, catch_up_topic, control);
+        catalog_for_topics(topic, control->cluster.nodes[0].catalog)
+            if (!catch_up_topic(control, topic))
+                break;
 }
 
 void control_live_and_catch_up(struct control *control, int64_t ms)

@@ -121,21 +121,24 @@ static enum error partition_mark_await(struct procedure *self, void *context, si
 }
 
 /* A manifest may be in the catalog and in no checkpoint yet. */
-static bool add_topic_roots(void *context, const struct catalog_topic *topic)
+static void add_topic_roots(struct marking *marking, const struct catalog_topic *topic)
 {
-    struct marking *marking = context;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
         root_add(
             marking,
             (struct marking_root){topic->id, i, manifest_head_of(marking->catalog, &topic->id, i)},
             true);
-    return marking->error == ERROR_NONE;
 }
 
 static void manifests_mark_await(struct procedure *self, struct marking *marking)
 {
-    if (marking->catalog != NULL)
-        catalog_held_each(marking->catalog, add_topic_roots, marking);
+    if (marking->catalog != NULL) {
+        catalog_for_held(topic, marking->catalog) {
+            add_topic_roots(marking, topic);
+            if (marking->error != ERROR_NONE)
+                break;
+        }
+    }
     if (marking->roots.count > 1)
         qsort(marking->roots.items, marking->roots.count, sizeof *marking->roots.items,
               root_compare);

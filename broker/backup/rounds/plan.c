@@ -46,12 +46,6 @@ static struct round_node *node_find(const struct round *round, int32_t id)
 
 /* ---- the beginning ---- */
 
-static void node_add(void *context, const struct catalog_node *node)
-{
-    struct round *round = context;
-    round->nodes[round->node_count++] = (struct round_node){.id = node->id};
-}
-
 bool plan_is_given_up(const struct catalog *catalog, const struct catalog_topic *topic,
                       int32_t index)
 {
@@ -61,22 +55,22 @@ bool plan_is_given_up(const struct catalog *catalog, const struct catalog_topic 
 }
 
 /* A round that is torn from the start has no use for a hold. */
-static bool leaders_check(void *context, const struct catalog_topic *topic)
+static void leaders_check(struct rounds *rounds)
 {
-    struct rounds *rounds = context;
     const struct catalog *catalog = rounds->broker->catalog;
     struct catalog_partition partition;
-    for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
-        if (partition.leader >= 0 || plan_is_given_up(catalog, topic, i))
-            continue;
-        if (restore_has_topic(catalog, topic))
-            break;
-        round_note(&rounds->round, ERROR_LEADER_NOT_AVAILABLE, "%.200s/%d has no leader",
-                   topic->name, i);
-        rounds->round.is_torn = true;
-        return false;
+    catalog_for_held(topic, catalog) {
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
+            if (partition.leader >= 0 || plan_is_given_up(catalog, topic, i))
+                continue;
+            if (restore_has_topic(catalog, topic))
+                break;
+            round_note(&rounds->round, ERROR_LEADER_NOT_AVAILABLE, "%.200s/%d has no leader",
+                       topic->name, i);
+            rounds->round.is_torn = true;
+            return;
+        }
     }
-    return true;
 }
 
 enum error plan_begin(struct rounds *rounds)
@@ -86,10 +80,12 @@ enum error plan_begin(struct rounds *rounds)
     round->nodes = memory_allocate_array(catalog_node_count(catalog), sizeof *round->nodes);
     if (round->nodes == NULL)
         return ERROR_OUT_OF_MEMORY;
-    catalog_node_each(catalog, node_add, round);
+    catalog_for_nodes(node, catalog) {
+        round->nodes[round->node_count++] = (struct round_node){.id = node->id};
+    }
     round->coordinators = plan_coordinators(catalog);
     if (round->coordinators != 0)
-        catalog_held_each(catalog, leaders_check, rounds);
+        leaders_check(rounds);
     round->is_held = round->coordinators != 0 && !round->is_torn;
     return ERROR_NONE;
 }
@@ -181,21 +177,23 @@ static void partition_plan(struct planning *planning, const struct catalog_topic
                       row->last_epoch < partition->doubted_epoch};
 }
 
-static bool topic_plan(void *context, const struct catalog_topic *topic)
+static void topics_plan(struct planning *planning)
 {
-    struct planning *planning = context;
     const struct catalog *catalog = planning->rounds->broker->catalog;
     struct catalog_partition partition;
-    if (!backup_saves(topic) || stage_of(topic) != planning->rounds->round.stage)
-        return true;
-    if (restore_has_topic(catalog, topic)) {
-        if (!planning->fills)
-            entry_add(planning, &topic->id, -1);
-        return true;
+    catalog_for_held(topic, catalog) {
+        if (!backup_saves(topic) || stage_of(topic) != planning->rounds->round.stage)
+            continue;
+        if (restore_has_topic(catalog, topic)) {
+            if (!planning->fills)
+                entry_add(planning, &topic->id, -1);
+            continue;
+        }
+        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
+            partition_plan(planning, topic, &partition);
+        if (planning->error != ERROR_NONE)
+            return;
     }
-    for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
-        partition_plan(planning, topic, &partition);
-    return planning->error == ERROR_NONE;
 }
 
 static void coordinators_plan(struct planning *planning)
@@ -241,7 +239,7 @@ enum error plan_stage(struct rounds *rounds)
     }
     if (round->stage == ROUND_HOLD)
         return planning.error;
-    catalog_held_each(rounds->broker->catalog, topic_plan, &planning);
+    topics_plan(&planning);
     for (uint32_t i = 0; i < round->node_count; i++) {
         struct client_request *request = round->nodes[i].request;
         if (request == NULL)
@@ -255,6 +253,6 @@ enum error plan_stage(struct rounds *rounds)
     }
     planning.fills = true;
     if (planning.error == ERROR_NONE)
-        catalog_held_each(rounds->broker->catalog, topic_plan, &planning);
+        topics_plan(&planning);
     return planning.error;
 }
