@@ -3,6 +3,7 @@
 #include "aside/entries.h"
 
 #include "base/memory.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "base/tree_move.h"
 #include "log/directory.h"
@@ -151,12 +152,6 @@ static enum error segment_add(const void *context, const char *path, const char 
     return segments->offsets->failed ? ERROR_OUT_OF_MEMORY : error;
 }
 
-static int offset_compare(const void *left, const void *right)
-{
-    const int64_t *a = left, *b = right;
-    return (*a > *b) - (*a < *b);
-}
-
 static enum error log_visit(const struct walk *walk, struct aside_entry entry)
 {
     struct text offsets = {0};
@@ -171,7 +166,7 @@ static enum error log_visit(const struct walk *walk, struct aside_entry entry)
     int64_t *segments = (int64_t *)offsets.bytes;
     size_t count = offsets.size / sizeof *segments;
     if (count > 1)
-        qsort(segments, count, sizeof *segments, offset_compare);
+        qsort(segments, count, sizeof *segments, int64_order);
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || segments[i] != segments[entry.segment_count - 1])
             segments[entry.segment_count++] = segments[i];

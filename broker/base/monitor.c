@@ -13,6 +13,7 @@
 
 #include "base/assertion.h"
 #include "base/disk_gate.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "base/polite.h"
 #include "base/thread.h"
@@ -465,21 +466,14 @@ static int64_t monitor_write_stall_ms(struct executor *executor)
     return (monitor_monotonic_ns(executor) - begun_ns) / NANOSECONDS_PER_MS;
 }
 
-static uint64_t mix(uint64_t value)
-{
-    value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
-    value = (value ^ value >> 27) * 0x94d049bb133111eb;
-    return value ^ value >> 31;
-}
-
 /* A counter through a keyed mixer twice: no lock, no two threads get the same number. Not for
  * secrets: those come from OpenSSL. */
 static uint64_t monitor_random(struct executor *executor)
 {
     struct monitor *monitor = monitor_of(executor);
     uint64_t count = atomic_fetch_add_explicit(&monitor->random_counter, 1, memory_order_relaxed);
-    uint64_t value = mix(count * 0x9e3779b97f4a7c15 + monitor->random_keys[0]);
-    return mix(value ^ monitor->random_keys[1]);
+    uint64_t value = hash_mix(count * 0x9e3779b97f4a7c15 + monitor->random_keys[0]);
+    return hash_mix(value ^ monitor->random_keys[1]);
 }
 
 static const struct executor_ops monitor_ops = {

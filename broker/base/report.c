@@ -7,6 +7,7 @@
 
 #include "base/advice.h"
 #include "base/assertion.h"
+#include "base/hash.h"
 #include "base/report_output.h"
 #include "base/report_threshold.h"
 
@@ -79,9 +80,7 @@ const char *report_escape(const void *bytes, size_t size, char *out, size_t out_
 
 static uint64_t hash_text(uint64_t hash, const char *text)
 {
-    for (; *text != '\0'; text++)
-        hash = (hash ^ (uint8_t)*text) * 0x100000001b3; /* FNV-1a. */
-    return (hash ^ 0xff) * 0x100000001b3;
+    return (fnv_add(hash, slice_of(text)) ^ 0xff) * FNV_PRIME;
 }
 
 static int64_t clock_ms(clockid_t clock)
@@ -111,7 +110,7 @@ static struct limit *limit_of(uint64_t hash)
 /* False when the same was told less than a second ago. */
 static bool limit_allows(const char *event, const char *subject, unsigned long *ret_suppressed)
 {
-    uint64_t hash = hash_text(hash_text(0xcbf29ce484222325, event), subject);
+    uint64_t hash = hash_text(hash_text(FNV_START, event), subject);
     struct limit *limit = limit_of(hash == 0 ? 1 : hash);
     int64_t now_ms = clock_ms(CLOCK_MONOTONIC);
     if (limit->told_ms != INT64_MIN && now_ms - limit->told_ms < LIMIT_MS) {

@@ -5,9 +5,10 @@
 
 #include <stdint.h>
 
-/* The first index from `first` on at which `is_before` is false, or `end` if there is none.
- * `is_before` is an expression in `index`, a uint32_t that the macro declares. It must be true up
- * to some index and false from there on. As a macro it costs no call for each step.
+/* The first index from `first` on at which `is_before` is false, or `end` if there is none. An
+ * `end` below `first` gives `first`. `is_before` is an expression in `index`, a uint32_t that the
+ * macro declares. It must be true up to some index and false from there on. As a macro it costs no
+ * call for each step.
  *
  *     uint32_t at = lower_bound(i, 0, window->count, window->runs[i].last < offset); */
 #define lower_bound(index, first, end, is_before)                                                  \

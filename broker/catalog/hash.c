@@ -5,6 +5,8 @@
  * set: the hash of an older snapshot still holds. */
 #include "catalog/image.h"
 
+#include "base/hash.h"
+
 enum hash_kind { /* Keeps entries of different kinds apart; written nowhere. */
                  HASH_TOPIC = 1,
                  HASH_PARTITION,
@@ -16,17 +18,9 @@ enum hash_kind { /* Keeps entries of different kinds apart; written nowhere. */
                  HASH_NODE_ID
 };
 
-/* SplitMix64's finisher (Steele, Lea, Flood 2014): every input bit reaches every output bit. */
-static uint64_t mix(uint64_t value)
-{
-    value = (value ^ value >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    value = (value ^ value >> 27) * UINT64_C(0x94d049bb133111eb);
-    return value ^ value >> 31;
-}
-
 static void hash_number(uint64_t *hash, int64_t number)
 {
-    *hash = mix(*hash + UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)number);
+    *hash = hash_mix(*hash + UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)number);
 }
 
 static void hash_text(uint64_t *hash, const void *bytes, size_t size)

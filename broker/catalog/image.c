@@ -3,6 +3,7 @@
 #include "catalog/image.h"
 
 #include "base/assertion.h"
+#include "base/search.h"
 #include "catalog/pointers.h"
 
 enum error image_new(struct image **ret_image)
@@ -120,22 +121,11 @@ static int resource_compare(const struct resource_entry *entry, enum catalog_res
 static bool config_search(const struct image *image, enum catalog_resource resource,
                           struct slice name, uint32_t *ret_at)
 {
-    uint32_t low = 0;
-    uint32_t high = image->configs.count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = resource_compare(image_config_at(image, middle), resource, name);
-        if (order == 0) {
-            *ret_at = middle;
-            return true;
-        }
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *ret_at = low;
-    return false;
+    uint32_t count = image->configs.count;
+    *ret_at =
+        lower_bound(i, 0, count, resource_compare(image_config_at(image, i), resource, name) < 0);
+    return *ret_at < count &&
+           resource_compare(image_config_at(image, *ret_at), resource, name) == 0;
 }
 
 uint32_t image_config_first(const struct image *image, enum catalog_resource resource)

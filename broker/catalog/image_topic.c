@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Topics and their partitions in the image. */
 #include "base/assertion.h"
+#include "base/search.h"
 #include "catalog/image.h"
 #include "catalog/pointers.h"
 
@@ -198,16 +199,8 @@ uint32_t image_topic_after(const struct image *image, struct slice name)
 {
     if (slice_is_null(name))
         return 0;
-    uint32_t low = 0;
-    uint32_t high = image->topics.count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (slice_compare(slice_of(image_topic_at(image, middle)->name), name) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, image->topics.count,
+                       slice_compare(slice_of(image_topic_at(image, i)->name), name) <= 0);
 }
 
 void image_topic_count(struct image *image, const struct topic_entry *entry, bool comes)

@@ -4,6 +4,7 @@
 #include "client/aborted.h"
 
 #include "base/memory.h"
+#include "base/search.h"
 #include "wire/api_fetch.h"
 
 #include <stdlib.h>
@@ -50,15 +51,9 @@ bool client_aborted_has(struct client_aborted *aborted, const struct batch_heade
 {
     const struct aborted_transaction batch = {.producer_id = header->producer_id,
                                               .first_offset = batch_last_offset(header)};
-    uint32_t low = 0, high = batch_is_transactional(header) ? aborted->count : 0;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (transaction_compare(&aborted->each[middle], &batch) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    struct aborted_transaction *last = low == 0 ? NULL : &aborted->each[low - 1];
+    uint32_t count = batch_is_transactional(header) ? aborted->count : 0;
+    uint32_t after = lower_bound(i, 0, count, transaction_compare(&aborted->each[i], &batch) <= 0);
+    struct aborted_transaction *last = after == 0 ? NULL : &aborted->each[after - 1];
     if (last == NULL || last->producer_id != header->producer_id || last->has_ended)
         return false;
     last->has_ended = batch_is_control(header);

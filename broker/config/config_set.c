@@ -4,6 +4,7 @@
  *   topic's own -> node's synonym -> the synonym's fallbacks (hours for ms) -> default */
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "config/config_compare.h"
 
 #include <inttypes.h>
@@ -70,22 +71,9 @@ uint32_t config_set_count(const struct config_set *set)
 /* Where `key` is (true) or belongs (false). */
 static bool entry_search(const struct config_set *set, const char *key, uint32_t *ret_at)
 {
-    uint32_t low = 0;
-    uint32_t high = config_set_count(set);
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = strcmp(set->entries[middle].key, key);
-        if (order == 0) {
-            *ret_at = middle;
-            return true;
-        }
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *ret_at = low;
-    return false;
+    uint32_t count = config_set_count(set);
+    *ret_at = lower_bound(i, 0, count, strcmp(set->entries[i].key, key) < 0);
+    return *ret_at < count && strcmp(set->entries[*ret_at].key, key) == 0;
 }
 
 static const struct config_entry *entry_find(const struct config_set *set, const char *key)

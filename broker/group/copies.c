@@ -54,14 +54,9 @@ int64_t offset_held_until_ms(const struct group *group, const struct group_offse
     return mirror.is_switched ? mirror.switched_ms : INT64_MAX;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 void copied_topics_sort(struct copied_topics *topics)
 {
-    qsort(topics->names, topics->count, sizeof *topics->names, by_name);
+    qsort(topics->names, topics->count, sizeof *topics->names, slice_order);
 }
 
 /* NULL: the offset is no copy, or is of another topic. */
@@ -71,7 +66,7 @@ static const struct slice *copied_topic(const struct copied_topics *topics,
     struct slice name = slice_of(entry->topic);
     if (!offset_is_committed(entry) || entry->committed.stamp.author != STAMP_COPIED)
         return NULL;
-    return bsearch(&name, topics->names, topics->count, sizeof name, by_name);
+    return bsearch(&name, topics->names, topics->count, sizeof name, slice_order);
 }
 
 bool group_has_copies(struct group_coordinator *coordinator, struct slice group_id,
@@ -93,7 +88,7 @@ bool group_has_left_overs(struct group_coordinator *coordinator, struct slice gr
         struct slice name = slice_of(entry->topic);
         struct mirrored_topic mirror;
         if (offset_is_committed(entry) &&
-            bsearch(&name, topics->names, topics->count, sizeof name, by_name) != NULL &&
+            bsearch(&name, topics->names, topics->count, sizeof name, slice_order) != NULL &&
             mirror_find(group, name, &mirror) && mirror.turn > 1 &&
             mirror.turn != entry->committed.stamp.mirror_turn)
             return true;

@@ -3,6 +3,7 @@
 #include "log/checkpoint_table.h"
 
 #include "base/assertion.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "log/checkpoint_file.h"
 
@@ -38,12 +39,9 @@ void checkpoint_table_done(struct checkpoint_table *table)
     checkpoint_table_init(table);
 }
 
-/* FNV-1a. */
 static uint32_t hash_of(const char *topic, int32_t partition)
 {
-    uint64_t hash = 0xcbf29ce484222325u ^ (uint32_t)partition;
-    for (; *topic != '\0'; topic++)
-        hash = (hash ^ (uint8_t)*topic) * 0x100000001b3u;
+    uint64_t hash = fnv_add(FNV_START ^ (uint32_t)partition, slice_of(topic));
     hash *= 0x9e3779b97f4a7c15u;
     return (uint32_t)(hash >> 32);
 }

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -29,16 +30,7 @@ void committed_text_done(struct committed_text *text)
 /* The number of lists whose segments begin at or below `offset`. */
 static uint32_t lists_through(const struct committed_text *text, int64_t offset)
 {
-    uint32_t low = 0;
-    uint32_t high = text->list_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (text->lists[middle].segment_base > offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, text->list_count, text->lists[i].segment_base <= offset);
 }
 
 const struct gap_list *committed_text_list(const struct committed_text *text, int64_t segment_base)

@@ -14,6 +14,7 @@
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "log/check/absence_search.h"
 #include "log/log_preallocate.h"
 #include "log/log_resume.h"
@@ -36,16 +37,8 @@ void log_check(const struct log *log)
 
 uint32_t log_segment_index(const struct log *log, int64_t offset)
 {
-    uint32_t low = 0; /* The last segment whose base is <= offset. */
-    uint32_t high = log->segment_count;
-    while (high - low > 1) {
-        uint32_t middle = low + (high - low) / 2;
-        if (log->segments[middle]->place.base_offset <= offset)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    /* The last segment whose base is <= offset, or else the first. */
+    return lower_bound(i, 1, log->segment_count, log->segments[i]->place.base_offset <= offset) - 1;
 }
 
 enum error log_segments_reserve(struct log *log)

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <sys/param.h>
 
@@ -36,30 +37,15 @@ static bool gap_before(const struct log *log, int64_t position, bool committed,
                        struct text_gap *ret_gap)
 {
     const struct committed_text *text = &log->committed;
-    uint32_t low = 0;
-    uint32_t high = text->list_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (gap_start(log, &text->lists[middle], 0, committed) <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    if (low == 0)
+    uint32_t lists = lower_bound(i, 0, text->list_count,
+                                 gap_start(log, &text->lists[i], 0, committed) <= position);
+    if (lists == 0)
         return false;
-    const struct gap_list *list = &text->lists[low - 1];
-    low = 1;
-    high = gap_list_count(list);
-    if (gap_start(log, list, high - 1, committed) <= position) /* Most ask about the end. */
-        low = high;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (gap_start(log, list, middle, committed) <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *ret_gap = gap_list_at(list, low - 1);
+    const struct gap_list *list = &text->lists[lists - 1];
+    uint32_t gaps = gap_list_count(list);
+    if (gap_start(log, list, gaps - 1, committed) > position) /* Most ask about the end. */
+        gaps = lower_bound(i, 1, gaps, gap_start(log, list, i, committed) <= position);
+    *ret_gap = gap_list_at(list, gaps - 1);
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The partition's directory at open: what is there, what a crash left half done, whose it is. */
+#include "base/search.h"
 #include "log/directory.h"
 #include "log/tier_state.h"
 
@@ -159,13 +160,6 @@ static enum error swaps_complete(struct log *log, struct file_list *list)
     return ERROR_NONE;
 }
 
-static int base_compare(const void *left, const void *right)
-{
-    int64_t a = *(const int64_t *)left;
-    int64_t b = *(const int64_t *)right;
-    return a < b ? -1 : a > b;
-}
-
 /* Index files without their .log. */
 static enum error orphans_remove(struct log *log, struct file_list *list,
                                  const struct log_listing *listing)
@@ -196,7 +190,7 @@ static enum error snapshots_remember(struct log *log, const struct file_list *li
         if (list->entries[i].offset >= 0 && strcmp(list->entries[i].suffix, SNAPSHOT_SUFFIX) == 0)
             offsets[count++] = list->entries[i].offset;
     }
-    qsort(offsets, count, sizeof *offsets, base_compare);
+    qsort(offsets, count, sizeof *offsets, int64_order);
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; error == ERROR_NONE && i < count; i++)
         error = log_snapshot_remember(log, offsets[i]);
@@ -219,7 +213,7 @@ static enum error listing_fill(struct log *log, const struct file_list *list,
         if (entry->offset >= 0 && strcmp(entry->suffix, LOG_SUFFIX) == 0)
             listing->bases[listing->count++] = entry->offset;
     }
-    qsort(listing->bases, listing->count, sizeof *listing->bases, base_compare);
+    qsort(listing->bases, listing->count, sizeof *listing->bases, int64_order);
     return ERROR_NONE;
 }
 
@@ -250,7 +244,7 @@ void log_listing_done(struct log_listing *listing)
 bool log_listing_has(const struct log_listing *listing, int64_t base_offset)
 {
     return listing->count > 0 && bsearch(&base_offset, listing->bases, listing->count,
-                                         sizeof *listing->bases, base_compare) != NULL;
+                                         sizeof *listing->bases, int64_order) != NULL;
 }
 
 void log_listing_insert(struct log_listing *listing, int64_t base_offset)

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "record/walk.h"
 
 uint64_t log_text_start(const struct log *log)
@@ -40,16 +41,8 @@ enum error log_point_text(struct log_point *point)
 /* The last segment whose text begins at or before `text`. */
 static struct segment *segment_of_text(const struct log *log, int64_t text)
 {
-    uint32_t low = 0;
-    uint32_t high = log->segment_count;
-    while (high - low > 1) {
-        uint32_t middle = low + (high - low) / 2;
-        if (log->segments[middle]->text_position <= text)
-            low = middle;
-        else
-            high = middle;
-    }
-    return log->segments[low];
+    uint32_t after = lower_bound(i, 1, log->segment_count, log->segments[i]->text_position <= text);
+    return log->segments[after - 1];
 }
 
 enum error log_text_locate(struct log *log, uint64_t text_position, struct log_lookup *lookup,

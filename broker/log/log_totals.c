@@ -3,6 +3,7 @@
 #include "log/log_totals.h"
 
 #include "base/assertion.h"
+#include "base/search.h"
 #include "log/log_state.h"
 
 /* The totals of the first `count` segments. */
@@ -51,15 +52,8 @@ int64_t log_bytes_between(const struct log *log, uint32_t first, uint32_t end)
 
 uint32_t log_segment_of_time(const struct log *log, int64_t timestamp)
 {
-    uint32_t low = 0, high = log->segment_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (totals_of(log, middle + 1).largest_timestamp >= timestamp)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, log->segment_count,
+                       totals_of(log, i + 1).largest_timestamp < timestamp);
 }
 
 uint32_t log_newest_segment(const struct log *log, uint32_t first, uint32_t end)
@@ -83,13 +77,6 @@ uint32_t log_aborting_segment(const struct log *log, uint32_t first)
     if (first == log->segment_count || log->segments[first]->aborted.count > 0)
         return first;
     int64_t before = log->segments[first]->before.aborting_count;
-    uint32_t low = first + 1, high = log->segment_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (totals_of(log, middle + 1).aborting_count > before)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, first + 1, log->segment_count,
+                       totals_of(log, i + 1).aborting_count <= before);
 }

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 /* Beyond this the ring is given up: visible is then found by the index once. */
 enum { RING_MAX = 1 << 16, RING_MIN = 4 };
@@ -54,16 +55,7 @@ void log_ring_push(struct log *log, struct log_point end, int64_t base_offset)
 /* The first of the ring's batches that ends above `offset`; count when there is none. */
 static uint32_t ring_above(const struct log_ring *ring, int64_t offset)
 {
-    uint32_t low = 0;
-    uint32_t high = ring->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (ring_at(ring, middle)->end.offset > offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, ring->count, ring_at(ring, i)->end.offset <= offset);
 }
 
 bool log_ring_find(const struct log *log, int64_t offset, struct log_point *ret_point,

@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -154,16 +155,7 @@ int64_t packed_table_at(const struct packed_table *table, uint32_t index, uint32
 
 uint32_t packed_table_find(const struct packed_table *table, uint32_t column, int64_t value)
 {
-    uint32_t low = 0;
-    uint32_t high = table->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (packed_table_at(table, middle, column) >= value)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, table->count, packed_table_at(table, i, column) < value);
 }
 
 uint32_t packed_table_skip(const struct packed_table *table, uint32_t index, uint32_t column,

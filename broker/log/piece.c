@@ -3,6 +3,7 @@
 #include "log/piece_format.h"
 
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -72,18 +73,10 @@ int64_t piece_abort_marker(const struct log_aborted *sorted, uint32_t count,
     if (!batch_is_transactional(header) || batch_is_control(header))
         return -1;
     const struct log_aborted wanted = {header->producer_id, 0, header->base_offset};
-    uint32_t low = 0;
-    uint32_t high = count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (by_producer(&sorted[middle], &wanted) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    bool is_aborted = low < count && sorted[low].producer_id == header->producer_id &&
-                      sorted[low].first_offset <= batch_last_offset(header);
-    return is_aborted ? sorted[low].last_offset : -1;
+    uint32_t at = lower_bound(i, 0, count, by_producer(&sorted[i], &wanted) < 0);
+    bool is_aborted = at < count && sorted[at].producer_id == header->producer_id &&
+                      sorted[at].first_offset <= batch_last_offset(header);
+    return is_aborted ? sorted[at].last_offset : -1;
 }
 
 /* ---- the payload ---- */

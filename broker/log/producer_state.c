@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "log/producer_budget.h"
 #include "log/set_aside.h"
 #include "record/walk.h"
@@ -124,16 +125,7 @@ enum error producer_state_reserve_open(struct producer_state *state, uint32_t co
 /* The first that begins at `offset` or above. */
 static uint32_t open_place(const struct producer_state *state, int64_t offset)
 {
-    uint32_t low = 0;
-    uint32_t high = state->open_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (state->open[middle] >= offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, state->open_count, state->open[i] < offset);
 }
 
 static void open_add(struct producer_state *state, int64_t first_offset)

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <string.h>
 
@@ -318,16 +319,8 @@ enum error sparse_index_flush(struct sparse_index *index, const struct file_plac
 static uint32_t entries_at_most(const struct sparse_index *index, const uint8_t *entries,
                                 uint32_t count, struct sparse_key key, int64_t target)
 {
-    uint32_t low = 0;
-    uint32_t high = count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (sparse_key_read(key, entries + (size_t)middle * index->entry_bytes) <= target)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, count,
+                       sparse_key_read(key, entries + (size_t)i * index->entry_bytes) <= target);
 }
 
 /* The same over the file: single reads until what is left fits one block. */

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <string.h>
 
@@ -66,30 +67,12 @@ void log_tier_free(struct log *log)
 
 uint32_t tier_piece_index(const struct log_piece *pieces, uint32_t count, int64_t offset)
 {
-    uint32_t low = 0;
-    uint32_t high = count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (pieces[middle].end_offset > offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, count, pieces[i].end_offset <= offset);
 }
 
 uint32_t tier_piece_of_time(const struct log_tier *tier, int64_t timestamp)
 {
-    uint32_t low = 0;
-    uint32_t high = tier->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (tier->places[middle].largest_timestamp >= timestamp)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return lower_bound(i, 0, tier->count, tier->places[i].largest_timestamp < timestamp);
 }
 
 bool tier_pieces_follow(const struct log_piece *pieces, uint32_t count)

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "base/assertion.h"
+#include "base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -222,16 +223,9 @@ uint64_t log_tier_view_start(const struct log *log, enum log_view view)
 static uint32_t index_of_text(const struct log *log, enum log_view view, int64_t position)
 {
     int64_t back = log_local_view_start(log, view) - position;
-    uint32_t low = 0;
-    uint32_t high = log->tier->count;
-    while (high - low > 1) {
-        uint32_t middle = low + (high - low) / 2;
-        if (text_of(tier_sums_from(log->tier, middle), view) >= back)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    uint32_t after =
+        lower_bound(i, 1, log->tier->count, text_of(tier_sums_from(log->tier, i), view) >= back);
+    return after - 1;
 }
 
 /* The reader checks the batches too, but only a look-up gets a damaged file replaced. */

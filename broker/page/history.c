@@ -3,7 +3,9 @@
 #include "page/history.h"
 
 #include "base/byteorder.h"
+#include "base/hash.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <pthread.h>
 
@@ -72,9 +74,7 @@ void history_points(const uint8_t encoded[HISTORY_SERIES_BYTES], float ret_point
 /* FNV-1a, which is the same on every node. */
 int64_t history_key(enum history_kind kind, struct slice name)
 {
-    uint64_t hash = 0xcbf29ce484222325u;
-    for (size_t i = 0; i < name.size; i++)
-        hash = (hash ^ name.data[i]) * 0x100000001b3u;
+    uint64_t hash = fnv_add(FNV_START, name);
     hash = (hash ^ hash >> KIND_SHIFT) & ((UINT64_C(1) << KIND_SHIFT) - 1);
     return (int64_t)((uint64_t)kind << KIND_SHIFT | hash);
 }
@@ -110,16 +110,9 @@ void history_free(struct page_history *history)
 /* NULL: there is none, and *ret_at is where it would be. */
 static struct series *find(const struct page_history *history, int64_t key, uint32_t *ret_at)
 {
-    uint32_t low = 0, high = history->count;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        if (history->series[middle]->key < key)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *ret_at = low;
-    return low < history->count && history->series[low]->key == key ? history->series[low] : NULL;
+    uint32_t at = lower_bound(i, 0, history->count, history->series[i]->key < key);
+    *ret_at = at;
+    return at < history->count && history->series[at]->key == key ? history->series[at] : NULL;
 }
 
 /* A series that is not stored was zero, unless it may have been refused. */

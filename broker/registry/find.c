@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers from the state: subjects, schemas, versions and referrers. */
+#include "base/search.h"
 #include "catalog/catalog.h"
 #include "handle/broker.h"
 #include "registry/state.h"
@@ -305,15 +306,7 @@ const struct registry_schema *schema_find_content(const struct registry *registr
 
 uint32_t version_place(const struct registry_subject *subject, int32_t number)
 {
-    uint32_t low = 0;
-    for (uint32_t high = subject->version_count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (subject->versions[middle]->number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, subject->version_count, subject->versions[i]->number < number);
 }
 
 const struct registry_version *registry_version_find(const struct registry_subject *subject,

@@ -53,11 +53,6 @@ static struct slice line_at(struct slice text, size_t at)
     return slice_from(text.data + at, (end == NULL ? text.size : (size_t)(end - text.data)) - at);
 }
 
-static int by_name(const void *left, const void *right)
-{
-    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
-}
-
 static bool names_write(const struct user_groups_draft *draft, struct buffer *groups)
 {
     struct slice *names = memory_allocate_array(draft->count + 1, sizeof *names);
@@ -67,7 +62,7 @@ static bool names_write(const struct user_groups_draft *draft, struct buffer *gr
         names[i] = line_at(slice_from(draft->lines.bytes, draft->lines.size), at);
         at += names[i].size + 1;
     }
-    qsort(names, draft->count, sizeof *names, by_name);
+    qsort(names, draft->count, sizeof *names, slice_order);
     groups->data[USER_GROUPS_DIGEST_BYTES] = draft->is_partial ? '?' : '=';
     groups->size = HEAD_BYTES;
     for (size_t i = 0; i < draft->count; i++) {

@@ -7,6 +7,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "config/config_group.h"
 #include "share/window_runs.h"
 
@@ -25,15 +26,7 @@ bool runs_reserve(struct window *window, uint32_t more)
 /* The first run that ends at or above `offset`; `count` when there is none. */
 static uint32_t find(const struct window *window, int64_t offset)
 {
-    uint32_t low = 0, high = window->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (window->runs[middle].last < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, window->count, window->runs[i].last < offset);
 }
 
 uint32_t runs_split(struct window *window, int64_t offset)

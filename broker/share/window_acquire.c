@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses the offsets that a fetch gets, and locks them. */
 #include "base/assertion.h"
+#include "base/search.h"
 #include "share/window_runs.h"
 
 /* A released record waits for its write, so that a new leader knows its delivery count. */
@@ -84,15 +85,7 @@ bool window_wanted(const struct window *window, int32_t max_locks, int32_t max_r
 /* The first batch that ends at or above `offset`, or the last one. */
 static uint32_t batch_find(const struct window_ask *ask, int64_t offset)
 {
-    uint32_t low = 0, high = ask->batch_count - 1;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (ask->batches[middle].last_offset < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, ask->batch_count - 1, ask->batches[i].last_offset < offset);
 }
 
 /* The end of the batch that holds `offset`. An offset in a hole is not rounded. */

@@ -103,11 +103,6 @@ size_t fill_keys_size(const struct filling *filling, const struct shape *map)
     return filling->cells.columns[map->children[0].column->index].values.size;
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* Readers take the first of two equal keys, take the last, or fail. */
 bool fill_check_keys(struct filling *filling, const struct shape *map, size_t start)
 {
@@ -124,7 +119,7 @@ bool fill_check_keys(struct filling *filling, const struct shape *map, size_t st
     struct slice *keys = (struct slice *)list->bytes;
     size_t count = list->size / sizeof *keys;
     if (count > 1)
-        qsort(keys, count, sizeof *keys, by_bytes);
+        qsort(keys, count, sizeof *keys, slice_order);
     for (size_t i = 1; i < count; i++) {
         if (slice_equals(keys[i - 1], keys[i])) {
             explain(filling, map, "the map has a key twice");

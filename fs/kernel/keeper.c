@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/mount_point.h"
@@ -59,9 +60,7 @@ struct answer {
 /* An address without a file: it goes with the process, whatever ends that. */
 static socklen_t address_of(const char *path, struct sockaddr_un *ret_address)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-    for (const char *at = path; *at != '\0'; at++)
-        hash = (hash ^ (uint8_t)*at) * UINT64_C(0x100000001b3);
+    uint64_t hash = fnv_add(FNV_START, slice_of(path));
     *ret_address = (struct sockaddr_un){.sun_family = AF_UNIX};
     int size = snprintf(ret_address->sun_path + 1, sizeof ret_address->sun_path - 1,
                         "topicfs-mount/%016llx", (unsigned long long)hash);

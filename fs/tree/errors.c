@@ -2,6 +2,7 @@
 /* Lines of time, operation, path, errno and reason, or of time and report, separated by tabs. */
 #include "fs/tree/errors.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/text.h"
@@ -30,10 +31,7 @@ static size_t room_of(const struct error_list *list)
 /* FNV-1a. */
 static uint64_t id_of(const char *user)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-    for (; *user != '\0'; user++)
-        hash = (hash ^ (uint8_t)*user) * UINT64_C(0x100000001b3);
-    return hash;
+    return fnv_add(FNV_START, slice_of(user));
 }
 
 static void keep_all(const struct error_list *list)

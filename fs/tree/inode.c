@@ -3,27 +3,16 @@
 #include "fs/tree/inode.h"
 
 #include "base/assertion.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "fs/tree/kept.h"
 
 #include <stdio.h>
 
-static uint64_t hash_bytes(uint64_t hash, const void *bytes, size_t size)
-{
-    const uint8_t *at = bytes;
-    for (size_t i = 0; i < size; i++)
-        hash = (hash ^ at[i]) * UINT64_C(0x100000001b3);
-    return hash;
-}
-
 /* splitmix64's; never 0 nor the root's. */
 static uint64_t mix(uint64_t hash)
 {
-    hash ^= hash >> 30;
-    hash *= UINT64_C(0xbf58476d1ce4e5b9);
-    hash ^= hash >> 27;
-    hash *= UINT64_C(0x94d049bb133111eb);
-    hash ^= hash >> 31;
+    hash = hash_mix(hash);
     return hash <= INODE_ROOT_NUMBER ? hash + 2 : hash;
 }
 
@@ -45,17 +34,17 @@ static bool is_in_topic(const struct inode_key *key)
  * numbers, so they must not change between releases. */
 static uint64_t hash_identity(const struct inode_key *key, const struct uuid *topic_id)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    uint64_t hash = FNV_START;
     uint64_t parent = key->parent == NULL ? 0 : key->parent->identity;
-    hash = hash_bytes(hash, key->class->name, strlen(key->class->name) + 1);
-    hash = hash_bytes(hash, topic_id->bytes, sizeof topic_id->bytes);
+    hash = fnv_add(hash, slice_from(key->class->name, strlen(key->class->name) + 1));
+    hash = fnv_add(hash, slice_from(topic_id->bytes, sizeof topic_id->bytes));
     if (!is_in_topic(key))
-        hash = hash_bytes(hash, &parent, sizeof parent);
+        hash = fnv_add(hash, slice_from(&parent, sizeof parent));
     /* A view's file has one number for all users: see user_inode.h. */
     size_t size = key->class->format == NULL
                       ? key->name.size
                       : strnlen((const char *)key->name.data, key->name.size);
-    hash = hash_bytes(hash, key->name.data, size);
+    hash = fnv_add(hash, slice_from(key->name.data, size));
     return mix(hash);
 }
 

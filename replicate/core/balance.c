@@ -9,6 +9,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
 #include "catalog/roles.h"
@@ -77,18 +78,8 @@ static void take_node(struct plan *plan, const struct catalog_node *node)
 
 static struct place *place_find(struct plan *plan, int32_t id)
 {
-    uint32_t low = 0;
-    uint32_t high = plan->place_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (plan->places[middle].id == id)
-            return &plan->places[middle];
-        if (plan->places[middle].id < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    uint32_t at = lower_bound(i, 0, plan->place_count, plan->places[i].id < id);
+    return at < plan->place_count && plan->places[at].id == id ? &plan->places[at] : NULL;
 }
 
 static bool reassigning(const struct catalog_partition *partition)

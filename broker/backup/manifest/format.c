@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "catalog/note_kinds.h"
 #include "log/tier.h"
 
@@ -78,17 +79,11 @@ void manifest_free(struct manifest *manifest)
 
 const struct manifest_page *manifest_page_at(const struct manifest *manifest, int64_t base_offset)
 {
-    uint32_t low = 0, high = manifest == NULL ? 0 : manifest->page_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (manifest->pages[middle].base_offset == base_offset)
-            return &manifest->pages[middle];
-        if (manifest->pages[middle].base_offset < base_offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    uint32_t count = manifest == NULL ? 0 : manifest->page_count;
+    uint32_t at = lower_bound(i, 0, count, manifest->pages[i].base_offset < base_offset);
+    if (at == count || manifest->pages[at].base_offset != base_offset)
+        return NULL;
+    return &manifest->pages[at];
 }
 
 /* ---- encoding ---- */

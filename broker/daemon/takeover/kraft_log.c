@@ -3,6 +3,7 @@
 #include "daemon/takeover/kraft_log.h"
 
 #include "base/memory.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "record/walk.h"
 #include "wire/reader.h"
@@ -298,20 +299,13 @@ static void entry_note(void *context, const struct storage_entry *entry)
     }
 }
 
-static int offsets_compare(const void *a, const void *b)
-{
-    int64_t first = *(const int64_t *)a;
-    int64_t second = *(const int64_t *)b;
-    return (first > second) - (first < second);
-}
-
 static enum error segments_read(struct reading *reading, const struct listing *listing)
 {
     int64_t *offsets = (void *)listing->segments.bytes;
     size_t count = listing->segments.size / sizeof *offsets;
     int64_t end = listing->snapshot_offset;
     if (count > 0)
-        qsort(offsets, count, sizeof *offsets, offsets_compare);
+        qsort(offsets, count, sizeof *offsets, int64_order);
     reading->first_offset = end;
     for (size_t i = 0; i < count; i++) {
         char path[PATH_BYTES];

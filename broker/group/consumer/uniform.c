@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The assignor `uniform`. It pools the topics that have the same subscribers, lets balance.c count
  * each member's share of each pool, and then picks the partitions. */
+#include "base/search.h"
 #include "group/consumer/balance.h"
 #include "group/consumer/consumer.h"
 
@@ -84,17 +85,11 @@ static void add_shares(struct uniform *state, uint32_t index)
 static int64_t find_subscribed(const struct assignor_input *input,
                                const struct assignor_member *member, const struct uuid *id)
 {
-    for (uint32_t low = 0, high = member->topic_count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = memcmp(id, &input->topics[member->topics[middle]].id, sizeof *id);
-        if (order == 0)
-            return member->topics[middle];
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return -1;
+    uint32_t at = lower_bound(i, 0, member->topic_count,
+                              memcmp(&input->topics[member->topics[i]].id, id, sizeof *id) < 0);
+    if (at == member->topic_count || !uuid_equals(&input->topics[member->topics[at]].id, id))
+        return -1;
+    return member->topics[at];
 }
 
 static void claim_previous(struct uniform *state, const struct assignor_member *member)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The target assignment: when it is computed, the assignor's input, and its result. */
+#include "base/search.h"
 #include "group/epochs/assigning.h"
 #include "group/epochs/inside.h"
 
@@ -38,13 +39,6 @@ static int by_member_id(const void *a, const void *b)
 {
     return slice_compare(((const struct assignor_member *)a)->id,
                          ((const struct assignor_member *)b)->id);
-}
-
-static int by_index(const void *a, const void *b)
-{
-    uint32_t first = *(const uint32_t *)a;
-    uint32_t second = *(const uint32_t *)b;
-    return (first > second) - (first < second);
 }
 
 static bool list_topics(const struct epoch_group *group, struct arena *arena,
@@ -95,7 +89,7 @@ static bool list_subscription(const struct epoch_member *member, struct arena *a
         return false;
     uint32_t count = add_indexes(member->group, input, &member->topics, &none, indexes);
     count += add_indexes(member->group, input, matched, &member->topics, indexes + count);
-    qsort(indexes, count, sizeof *indexes, by_index);
+    qsort(indexes, count, sizeof *indexes, uint32_order);
     listed->topics = indexes;
     listed->topic_count = count;
     return true;

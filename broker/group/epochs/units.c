@@ -102,11 +102,6 @@ uint32_t units_run_count(const struct units *units)
     return count;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 bool names_make(const struct slice *items, uint32_t count, struct names *ret_names)
 {
     *ret_names = (struct names){0};
@@ -119,7 +114,7 @@ bool names_make(const struct slice *items, uint32_t count, struct names *ret_nam
     if (sorted == NULL)
         return false;
     memcpy(sorted, items, count * sizeof *items);
-    qsort(sorted, count, sizeof *sorted, by_name);
+    qsort(sorted, count, sizeof *sorted, slice_order);
     uint8_t *text = (uint8_t *)(sorted + count);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -138,7 +133,7 @@ bool names_make(const struct slice *items, uint32_t count, struct names *ret_nam
 bool names_contain(const struct names *names, struct slice name)
 {
     return names->count > 0 &&
-           bsearch(&name, names->items, names->count, sizeof name, by_name) != NULL;
+           bsearch(&name, names->items, names->count, sizeof name, slice_order) != NULL;
 }
 
 bool names_equal(const struct names *a, const struct names *b)

@@ -25,16 +25,11 @@ static struct slice copy(struct description *description, struct slice text)
     return copied;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* For names, and for structs that begin with their name or id. */
 static void sort(void *items, uint32_t count, size_t size)
 {
     if (items != NULL)
-        qsort(items, count, size, by_name);
+        qsort(items, count, size, slice_order);
 }
 
 static struct slice *copy_names(struct description *description, const struct slice *names,

@@ -3,6 +3,7 @@
 #include "group/streams/topology.h"
 
 #include "base/assertion.h"
+#include "base/hash.h"
 #include "base/memory.h"
 #include "catalog/catalog.h"
 #include "wire/reader.h"
@@ -118,12 +119,9 @@ enum error topology_encode(const struct streams_group_heartbeat_request_topology
 struct uuid subtopology_source(struct slice id)
 {
     struct uuid source = UUID_ZERO;
-    uint64_t hash = 0xcbf29ce484222325;
-    for (size_t i = 0; i < id.size; i++) {
-        hash = (hash ^ id.data[i]) * 0x100000001b3;
-        if (i < UUID_BYTES - sizeof hash)
-            source.bytes[i] = id.data[i];
-    }
+    uint64_t hash = fnv_add(FNV_START, id);
+    for (size_t i = 0; i < id.size && i < UUID_BYTES - sizeof hash; i++)
+        source.bytes[i] = id.data[i];
     store_be64(source.bytes + UUID_BYTES - sizeof hash, hash);
     return source;
 }
@@ -140,17 +138,12 @@ struct subtopology *topology_find(const struct topology *topology, const struct 
                    sizeof *topology->subtopologies, compare_sources);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 struct topology_topic *topology_find_topic(const struct topology *topology, struct slice name)
 {
     const struct names *names = &topology->names;
     const struct slice *found =
         names->count == 0 ? NULL
-                          : bsearch(&name, names->items, names->count, sizeof name, compare_names);
+                          : bsearch(&name, names->items, names->count, sizeof name, slice_order);
     return found == NULL ? NULL : &topology->topics[found - names->items];
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/executor.h"
+#include "base/hash.h"
 #include "base/leaf_lock.h"
 #include "base/memory.h"
 #include "wire/api_text_stat.h"
@@ -75,9 +76,7 @@ struct roster {
 /* FNV-1a. Clients choose the names, so the first hash is a random seed. */
 static uint64_t name_hash(uint64_t hash, struct slice name)
 {
-    for (size_t i = 0; i < name.size; i++)
-        hash = (hash ^ name.data[i]) * 0x100000001b3;
-    return (hash ^ name.size) * 0x9e3779b97f4a7c15;
+    return (fnv_add(hash, name) ^ name.size) * 0x9e3779b97f4a7c15;
 }
 
 static struct slice name_copy(struct slice name, uint8_t *to)

@@ -386,16 +386,11 @@ struct reader_search {
     bool has_failed;
 };
 
-static int name_compare(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 /* -1: the request lacks the topic. */
 static int32_t name_place(const struct copied_topics *topics, struct slice kept)
 {
     const struct slice *name =
-        bsearch(&kept, topics->names, topics->count, sizeof kept, name_compare);
+        bsearch(&kept, topics->names, topics->count, sizeof kept, slice_order);
     return name == NULL ? -1 : (int32_t)(name - topics->names);
 }
 

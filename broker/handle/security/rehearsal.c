@@ -2,6 +2,7 @@
 /* The findings are in a hash table, and in a list by the time of their last question. */
 #include "handle/security/rehearsal.h"
 
+#include "base/hash.h"
 #include "base/table.h"
 #include "handle/clients/roster.h"
 #include "handle/security/user_origin.h"
@@ -182,14 +183,6 @@ bool rehearsal_refuses(const struct broker *broker, const struct requester *user
             !would_allow(broker, user, question.on_cluster, ACL_CLUSTER, SLICE_NULL));
 }
 
-/* FNV-1a. Clients choose the names, so the first hash is a random seed. */
-static uint64_t name_hash(uint64_t hash, struct slice name)
-{
-    for (size_t i = 0; i < name.size; i++)
-        hash = (hash ^ name.data[i]) * 0x100000001b3;
-    return hash;
-}
-
 /* NULL: there is no memory, or the roster has had no room for the client. */
 static struct finding *finding_add(struct rehearsal *rehearsal, const struct finding_key *key,
                                    struct rehearsal_question question, struct slice user)
@@ -228,7 +221,8 @@ void rehearsal_note(const struct broker *broker, const struct requester *user, u
     struct finding_key key;
     memset(&key, 0, sizeof key);
     key.roster_id = roster_id;
-    key.name_hash = name_hash(rehearsal->seed, question.name);
+    /* Clients choose the names, so the hash starts from a random seed. */
+    key.name_hash = fnv_add(rehearsal->seed, question.name);
     key.operation = (int32_t)question.operation;
     key.resource = (int32_t)question.resource;
     struct finding *finding;

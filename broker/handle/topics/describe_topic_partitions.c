@@ -129,11 +129,6 @@ static bool list_all(struct listing *listing)
     return true;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static bool list_asked(struct listing *listing)
 {
     const struct describe_topic_partitions_request *body = listing->request->body;
@@ -143,7 +138,7 @@ static bool list_asked(struct listing *listing)
         return false;
     for (uint32_t i = 0; i < count; i++)
         names[i] = body->topics[i].name;
-    qsort(names, count, sizeof *names, compare_names);
+    qsort(names, count, sizeof *names, slice_order);
     for (uint32_t i = 0; i < count && !listing->ended; i++) {
         bool again = i > 0 && slice_equals(names[i], names[i - 1]);
         bool before = body->cursor != NULL && slice_compare(names[i], body->cursor->topic_name) < 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TransactionFates: a leader asks whether the markers of its open transactions will still come. */
+#include "base/search.h"
 #include "handle/handlers.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/marker_write.h"
@@ -26,24 +27,18 @@ static void producer_answer(void *context, const struct transaction_view *view)
     struct request *request = context;
     const struct transaction_fates_request *body = request->body;
     struct transaction_fates_response *response = request->response;
-    uint32_t low = 0, high = body->transactions_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (body->transactions[middle].producer_id < view->producer_id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    for (; low < body->transactions_count; low++) {
-        const open_transaction *asked = &body->transactions[low];
+    uint32_t first = lower_bound(i, 0, body->transactions_count,
+                                 body->transactions[i].producer_id < view->producer_id);
+    for (uint32_t i = first; i < body->transactions_count; i++) {
+        const open_transaction *asked = &body->transactions[i];
         if (asked->producer_id != view->producer_id)
             return;
         struct transaction_inquiry inquiry = {.producer_epoch = asked->producer_epoch,
                                               .has_partition =
                                                   has_partition(request->broker, view, asked),
                                               .has_lost_records = asked->has_lost_records};
-        response->fates[low] = (int8_t)transaction_fate_of(request->broker->transactions,
-                                                           view->transactional_id, inquiry);
+        response->fates[i] = (int8_t)transaction_fate_of(request->broker->transactions,
+                                                         view->transactional_id, inquiry);
     }
 }
 

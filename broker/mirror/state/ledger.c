@@ -3,6 +3,7 @@
  * The notes are named ledger.0.CLUSTER to ledger.f.CLUSTER. */
 #include "mirror/state/ledger.h"
 
+#include "base/hash.h"
 #include "handle/security/quota_entity.h"
 #include "secure/acl.h"
 
@@ -21,14 +22,12 @@ enum {
 /* FNV-1a, with a zero byte behind the text. The hashes are stored and sent, so it must stay. */
 static uint64_t hash_add(uint64_t hash, struct slice text)
 {
-    for (size_t i = 0; i <= text.size; i++)
-        hash = (hash ^ (i < text.size ? text.data[i] : 0)) * UINT64_C(0x100000001b3);
-    return hash;
+    return fnv_add(fnv_add(hash, text), slice_from("", 1));
 }
 
 uint64_t ledger_id(enum catalog_resource resource, struct slice name, struct slice key)
 {
-    return hash_add(hash_add(UINT64_C(0xcbf29ce484222325) ^ (uint64_t)resource, name), key);
+    return hash_add(hash_add(FNV_START ^ (uint64_t)resource, name), key);
 }
 
 struct listing {

@@ -4,14 +4,9 @@
 #include "mirror/state/groups.h"
 
 #include "base/crc32c.h"
+#include "base/search.h"
 
 #include <stdlib.h>
-
-static int by_value(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
 
 void mirror_pass_keep_marks(struct mirror_pass *pass)
 {
@@ -21,7 +16,7 @@ void mirror_pass_keep_marks(struct mirror_pass *pass)
     pass->has_earlier_marks = true;
     if (pass->earlier_marks.size > 0)
         qsort(pass->earlier_marks.bytes, pass->earlier_marks.size / sizeof(uint64_t),
-              sizeof(uint64_t), by_value);
+              sizeof(uint64_t), uint64_order);
 }
 
 /* A sum, because the source may give the offsets in any order. */
@@ -43,7 +38,7 @@ void pass_mark_check(struct pass_run *run, const struct pass_group *group)
         pass_abort(run, ERROR_OUT_OF_MEMORY);
     else if (pass->has_earlier_marks &&
              (earlier->size == 0 || bsearch(&mark, earlier->bytes, earlier->size / sizeof mark,
-                                            sizeof mark, by_value) == NULL))
+                                            sizeof mark, uint64_order) == NULL))
         pass_tell(run, PASS_OBSTACLE, "group %.*s still commits offsets on the source",
                   SLICE_PRINT(group->id));
 }

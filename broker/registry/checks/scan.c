@@ -4,6 +4,7 @@
 
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "record/walk.h"
 
 #include <stdio.h>
@@ -63,17 +64,11 @@ struct check_table *check_table_with(const struct check_table *base,
 static const struct check_entry *table_find(const struct check_table *table,
                                             const struct check_use *use)
 {
-    for (uint32_t low = 0, high = table == NULL ? 0 : table->count; low < high;) {
-        uint32_t middle = (low + high) / 2;
-        int order = use_compare(&table->entries[middle]->use, use);
-        if (order == 0)
-            return table->entries[middle];
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    uint32_t count = table == NULL ? 0 : table->count;
+    uint32_t at = lower_bound(i, 0, count, use_compare(&table->entries[i]->use, use) < 0);
+    if (at == count || use_compare(&table->entries[at]->use, use) != 0)
+        return NULL;
+    return table->entries[at];
 }
 
 /* ---- one key or value ---- */
@@ -261,23 +256,16 @@ static enum error missing_add(struct check_findings *findings, const struct chec
         findings->missing = memory_allocate_array(CHECK_SCHEMAS_MAX, sizeof *use);
     if (findings->missing == NULL)
         return ERROR_OUT_OF_MEMORY;
-    uint32_t low = 0;
-    for (uint32_t high = findings->missing_count; low < high;) {
-        uint32_t middle = (low + high) / 2;
-        int order = use_compare(&findings->missing[middle], use);
-        if (order == 0)
-            return ERROR_NONE;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t at =
+        lower_bound(i, 0, findings->missing_count, use_compare(&findings->missing[i], use) < 0);
+    if (at < findings->missing_count && use_compare(&findings->missing[at], use) == 0)
+        return ERROR_NONE;
     findings->has_too_many = findings->missing_count == CHECK_SCHEMAS_MAX;
     if (findings->has_too_many)
         return ERROR_NONE;
-    memmove(&findings->missing[low + 1], &findings->missing[low],
-            (findings->missing_count++ - low) * sizeof *use);
-    findings->missing[low] = *use;
+    memmove(&findings->missing[at + 1], &findings->missing[at],
+            (findings->missing_count++ - at) * sizeof *use);
+    findings->missing[at] = *use;
     return ERROR_NONE;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of GET for subjects and settings. Listings leave out whatever the user may not read.
  */
+#include "base/search.h"
 #include "registry/rest/call.h"
 #include "registry/settings.h"
 #include "schema/json_print.h"
@@ -120,11 +121,6 @@ static void context_add(struct listing *listing, struct slice context)
         text_add_bytes(&listing->names, &name, sizeof name);
 }
 
-static int name_order(const void *first, const void *second)
-{
-    return slice_compare(*(const struct slice *)first, *(const struct slice *)second);
-}
-
 static void list_context(void *argument, const struct registry_subject *subject)
 {
     struct listing *listing = argument;
@@ -145,7 +141,7 @@ void rest_get_contexts(struct rest_call *call)
     struct slice *names = (void *)listing.names.bytes;
     size_t count = listing.names.size / sizeof *names;
     if (count > 0)
-        qsort(names, count, sizeof *names, name_order);
+        qsort(names, count, sizeof *names, slice_order);
     for (size_t i = 0; i < count; i++) {
         if (rest_element_begins(call))
             rest_print_text(&call->response->body, names[i]);
@@ -393,12 +389,6 @@ static void referrer_add(void *context, const struct registry_version *referrer)
         text_add_bytes(&referrers->ids, &referrer->schema->id, sizeof referrer->schema->id);
 }
 
-static int id_compare(const void *first, const void *second)
-{
-    int32_t a = *(const int32_t *)first, b = *(const int32_t *)second;
-    return (a > b) - (a < b);
-}
-
 void rest_get_referrers(struct rest_call *call)
 {
     struct referrers referrers = {.call = call};
@@ -410,7 +400,7 @@ void rest_get_referrers(struct rest_call *call)
     int32_t *ids = (void *)referrers.ids.bytes;
     size_t count = referrers.ids.size / sizeof *ids;
     if (count > 0)
-        qsort(ids, count, sizeof *ids, id_compare);
+        qsort(ids, count, sizeof *ids, int32_order);
     call->response->body.failed = referrers.ids.failed;
     for (size_t i = 0; i < count; i++) {
         if ((i == 0 || ids[i] != ids[i - 1]) && rest_element_begins(call))

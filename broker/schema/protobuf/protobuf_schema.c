@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/memory.h"
+#include "base/search.h"
 #include "schema/formats.h"
 
 static const char plain[] = "int32, int64, uint32, uint64, bool or an enum";
@@ -35,48 +36,28 @@ const struct protobuf_type_row protobuf_types[PROTOBUF_TYPE_END] = {
 
 const struct protobuf_name *protobuf_name_find(struct protobuf_names names, struct slice text)
 {
-    uint32_t low = 0;
-    for (uint32_t high = names.count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (slice_compare(slice_of(names.names[middle].text), text) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    bool is_found = low < names.count && slice_equals_text(text, names.names[low].text);
-    return is_found ? &names.names[low] : NULL;
+    uint32_t at =
+        lower_bound(i, 0, names.count, slice_compare(slice_of(names.names[i].text), text) < 0);
+    bool is_found = at < names.count && slice_equals_text(text, names.names[at].text);
+    return is_found ? &names.names[at] : NULL;
 }
 
 const struct protobuf_field *protobuf_field_find(const struct protobuf_message *message,
                                                  uint32_t number)
 {
     const struct protobuf_field *fields = message->fields;
-    uint32_t low = 0;
     if (number - 1 < message->field_count && fields[number - 1].number == number)
         return &fields[number - 1];
-    for (uint32_t high = message->field_count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (fields[middle].number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < message->field_count && fields[low].number == number ? &fields[low] : NULL;
+    uint32_t at = lower_bound(i, 0, message->field_count, fields[i].number < number);
+    return at < message->field_count && fields[at].number == number ? &fields[at] : NULL;
 }
 
 const struct protobuf_constant *protobuf_constant_find(const struct protobuf_enum *type,
                                                        int32_t number)
 {
-    uint32_t low = 0;
-    for (uint32_t high = type->names.count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (type->constants[middle].number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    bool is_found = low < type->names.count && type->constants[low].number == number;
-    return is_found ? &type->constants[low] : NULL;
+    uint32_t at = lower_bound(i, 0, type->names.count, type->constants[i].number < number);
+    bool is_found = at < type->names.count && type->constants[at].number == number;
+    return is_found ? &type->constants[at] : NULL;
 }
 
 const struct protobuf_message *protobuf_message_find(const struct protobuf_file *file,

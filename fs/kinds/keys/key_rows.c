@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/polite.h"
+#include "base/search.h"
 #include "base/varint.h"
 #include "fs/kinds/keys/key_name.h"
 
@@ -172,15 +173,7 @@ enum error key_rows_sort(struct key_rows *rows)
 
 uint32_t key_rows_seek(const struct key_rows *rows, uint64_t order)
 {
-    uint32_t low = 0, high = rows->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (key_row_order(key_rows_at(rows, middle)) < order)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, 0, rows->count, key_row_order(key_rows_at(rows, i)) < order);
 }
 
 void key_rows_done(struct key_rows *rows)

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/polite.h"
+#include "base/search.h"
 
 enum { BLOCK_BYTES = 4096, WRITE_BYTES = 128 << 10, READ_BYTES = 64 << 10 };
 
@@ -154,13 +155,8 @@ enum error key_cursor_seek(struct key_cursor *cursor, uint64_t order, struct fai
         cursor->next = key_rows_seek(cursor->rows, order);
         return key_cursor_next(cursor, failure);
     }
-    for (uint32_t high = cursor->run->head.block_count; cursor->next < high;) {
-        uint32_t middle = cursor->next + (high - cursor->next) / 2;
-        if (fences_of(cursor->run)[middle].last_order < order)
-            cursor->next = middle + 1;
-        else
-            high = middle;
-    }
+    cursor->next = lower_bound(i, cursor->next, cursor->run->head.block_count,
+                               fences_of(cursor->run)[i].last_order < order);
     enum error error = blocks_read(cursor, failure);
     if (cursor->at == NULL)
         return error;

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/search.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -169,16 +170,10 @@ void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct ma
     if (marks == NULL)
         return;
     (void)pthread_mutex_lock(&marks->lock);
-    uint32_t low = 0, high = marks->base == base ? marks->count : 0;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (marks->each[middle].position <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    if (low > 0)
-        *ret_mark = marks->each[low - 1];
+    uint32_t count = marks->base == base ? marks->count : 0;
+    uint32_t after = lower_bound(i, 0, count, marks->each[i].position <= position);
+    if (after > 0)
+        *ret_mark = marks->each[after - 1];
     (void)pthread_mutex_unlock(&marks->lock);
 }
 

@@ -3,6 +3,7 @@
 #include "fs/kinds/tables/tags.h"
 
 #include "base/memory.h"
+#include "base/search.h"
 
 int tag_compare(const void *one, const void *other)
 {
@@ -16,20 +17,12 @@ int tag_compare(const void *one, const void *other)
 
 enum error used_tags_add(struct used_tags *tags, const struct schema_tag *tag, int64_t offset)
 {
-    uint32_t low = 0, high = tags->count;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        int order = tag_compare(tag, &tags->each[middle]);
-        if (order == 0) {
-            tags->each[middle].last_offset = offset;
-            return ERROR_NONE;
-        }
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
+    uint32_t at = lower_bound(i, 0, tags->count, tag_compare(tag, &tags->each[i]) > 0);
+    if (at < tags->count && tag_compare(tag, &tags->each[at]) == 0) {
+        tags->each[at].last_offset = offset;
+        return ERROR_NONE;
     }
-    if (low == USED_TAGS_MAX)
+    if (at == USED_TAGS_MAX)
         return ERROR_NONE;
     if (tags->count < USED_TAGS_MAX) {
         struct used_tag *more = memory_resize(tags->each, (tags->count + 1) * sizeof *more);
@@ -38,8 +31,8 @@ enum error used_tags_add(struct used_tags *tags, const struct schema_tag *tag, i
         tags->each = more;
         tags->count++;
     }
-    memmove(&tags->each[low + 1], &tags->each[low], (tags->count - 1 - low) * sizeof *tags->each);
-    tags->each[low] = (struct used_tag){.tag = *tag, .last_offset = offset};
+    memmove(&tags->each[at + 1], &tags->each[at], (tags->count - 1 - at) * sizeof *tags->each);
+    tags->each[at] = (struct used_tag){.tag = *tag, .last_offset = offset};
     return ERROR_NONE;
 }
 
