@@ -152,6 +152,31 @@ void topic_settings_wait_stop(struct settings_wait *wait)
     wait->is_waiting = false;
 }
 
+struct awaited_settings {
+    struct settings_wait wait;
+    struct procedure *waiter;
+};
+
+static void awaited_known(struct settings_wait *wait)
+{
+    procedure_resume(container_of(wait, struct awaited_settings, wait)->waiter);
+}
+
+static void awaited_cancel(void *wait)
+{
+    topic_settings_wait_stop(wait);
+    awaited_known(wait);
+}
+
+enum error topic_settings_await(struct procedure *self, struct tree *tree,
+                                const struct uuid *topic_id)
+{
+    struct awaited_settings awaited = {{.done = awaited_known}, self};
+    if (procedure_error(self) == ERROR_NONE && topic_settings_wait(tree, topic_id, &awaited.wait))
+        return operation_await(self, awaited_cancel, &awaited.wait);
+    return procedure_error(self);
+}
+
 void topic_settings_doubt(struct tree *tree, const struct uuid *topic_id, enum error error)
 {
     if (error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_INVALID_RECORD ||

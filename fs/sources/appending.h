@@ -13,6 +13,7 @@
 #ifndef FS_APPENDING_H
 #define FS_APPENDING_H
 
+#include "base/procedure.h"
 #include "client/producer.h"
 #include "fs/tree/tree.h"
 #include "record/codec.h"
@@ -78,6 +79,10 @@ bool topic_settings_wait(struct tree *tree, const struct uuid *topic_id,
 
 /* Afterwards `done` does not come. Accepts one that does not wait. */
 void topic_settings_wait_stop(struct settings_wait *wait);
+
+/* The same wait for a procedure. Only a cancel is an error. */
+enum error topic_settings_await(struct procedure *self, struct tree *tree,
+                                const struct uuid *topic_id);
 
 /* Records were refused with this error, so the settings may have changed. */
 void topic_settings_doubt(struct tree *tree, const struct uuid *topic_id, enum error error);

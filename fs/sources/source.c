@@ -5,6 +5,7 @@
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "catalog/ids.h"
+#include "fs/sources/find_await.h"
 #include "fs/sources/leader.h"
 #include "fs/sources/leader_end.h"
 #include "handle/ask/backend.h"
@@ -158,6 +159,32 @@ void source_find_stop(struct source_find *find)
     remote_look_stop(&find->look);
     leader_end_stop(find);
     log_lookup_end(&find->lookup);
+}
+
+static void awaited_found(struct source_find *find)
+{
+    struct awaited_find *awaited = container_of(find, struct awaited_find, find);
+    awaited->extent = source_extent(find->source);
+    procedure_resume(awaited->waiter);
+}
+
+static void awaited_cancel(void *operation)
+{
+    struct awaited_find *awaited = operation;
+    source_find_stop(&awaited->find);
+    procedure_resume(awaited->waiter);
+}
+
+enum error source_find_await(struct procedure *self, struct awaited_find *awaited)
+{
+    if (procedure_error(self) == ERROR_NONE) {
+        awaited->waiter = self;
+        awaited->find.done = awaited_found;
+        source_find_start(&awaited->find);
+        if (operation_await(self, awaited_cancel, awaited) == ERROR_NONE)
+            return awaited->find.error;
+    }
+    return awaited->find.error = procedure_error(self);
 }
 
 /* ---- waiting ---- */

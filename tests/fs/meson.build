@@ -64,6 +64,7 @@ foreach name : [
     'remote_test',
     'request_buffers_test',
     'source_test',
+    'tables_test',
     'tx_test',
     'worker_test',
 ]

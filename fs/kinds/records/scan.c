@@ -361,6 +361,32 @@ void scan_close(struct scan *scan)
     scan->read = (struct source_read){0};
 }
 
+static void awaited_ended(struct scan *scan)
+{
+    procedure_resume(scan->waiter);
+}
+
+static void awaited_cancel(void *operation)
+{
+    struct scan *scan = operation;
+    scan_stop(scan);
+    source_close(scan->source);
+}
+
+enum error scan_await(struct procedure *self, struct scan *scan)
+{
+    if (procedure_error(self) == ERROR_NONE) {
+        scan->waiter = self;
+        scan->done = awaited_ended;
+        scan_start(scan);
+        (void)operation_await(self, awaited_cancel, scan);
+        scan_close(scan);
+    }
+    if (scan->error == ERROR_NONE)
+        scan->error = procedure_error(self);
+    return scan->error;
+}
+
 bool scan_place_is_due(struct source *source, struct client_place place)
 {
     return source_cursor_is_due(&(struct source_cursor){.source = source, .place = &place});

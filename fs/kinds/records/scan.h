@@ -10,6 +10,7 @@
 #ifndef FS_SCAN_H
 #define FS_SCAN_H
 
+#include "base/procedure.h"
 #include "fs/sources/source.h"
 #include "record/walk.h"
 
@@ -62,6 +63,7 @@ struct scan {
     bool is_cold; /* The next batch is not cached. */
     struct task task;
     struct timer timer;
+    struct procedure *waiter;
 };
 
 #define SCAN_UNCOMMITTED_REASON                                                                    \
@@ -73,6 +75,11 @@ void scan_start(struct scan *scan);
 
 /* Makes `done` come soon. Accepts a scan that is not running. */
 void scan_stop(struct scan *scan);
+
+/* Runs a scan and closes it. Returns scan->error, which a cancel sets unless the scan has failed.
+ * A cancel also closes the source at once, because the scan may end after the node has closed its
+ * partitions. It uses `done`. */
+enum error scan_await(struct procedure *self, struct scan *scan);
 
 /* Frees the buffers of a scan that is not running. It can be started again, with any source. */
 void scan_close(struct scan *scan);

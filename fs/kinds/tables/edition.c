@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*   the versions of both subjects --> a load for each tag --> the trial --> the layout (pool)
- *
- * The registry's calls cannot be cancelled, so a job outlives its fetch and even its tree. */
+/* The registry's calls cannot be cancelled, so a job outlives its fetch and even its tree. */
 #include "fs/kinds/tables/edition.h"
 
 #include "fs/kinds/records/schema_choice.h"
@@ -38,16 +36,12 @@ struct job_load {
 };
 
 struct edition_job {
-    struct edition_fetch *fetch; /* NULL: it was stopped. */
+    struct edition_fetch *fetch; /* NULL: it has ended. */
+    struct procedure *waiter;
     struct tree *tree;
-    struct inode *directory;
-    enum table_types types;
     struct trial trial;
     struct edition *edition;
-    uint32_t pending, loads_begun;
-    struct failure failure;
-    struct timer deadline;
-    struct work work;
+    uint32_t pending; /* Calls of the registry. */
     char topic[TOPIC_NAME_BYTES_MAX + 1];
     struct job_question questions[2];
     struct job_load loads[LOADS_AT_ONCE];
@@ -184,9 +178,9 @@ static struct table_schemas part_order(struct edition_part *part, const struct s
     return (struct table_schemas){out, count};
 }
 
-static void layout_run(struct work *work)
+static void layout_make(void *context)
 {
-    const struct edition_job *job = container_of(work, struct edition_job, work);
+    const struct edition_job *job = context;
     struct edition *edition = job->edition;
     struct edition_part *parts = edition->parts;
     uint64_t hash = edition->has_registry;
@@ -197,7 +191,7 @@ static void layout_run(struct work *work)
     struct table_schemas values = part_order(&parts[0], all, &hash);
     hash = table_hash(hash, UINT64_MAX); /* The keys' tags begin here. */
     struct table_schemas keys = part_order(&parts[1], all + values.count, &hash);
-    if (table_layout_new(keys, values, job->types, &edition->layout) == ERROR_NONE)
+    if (table_layout_new(keys, values, job->fetch->types, &edition->layout) == ERROR_NONE)
         edition->digest = table_digest(table_hash(hash, table_layout_fingerprint(edition->layout)));
     memory_free(all);
 }
@@ -210,47 +204,19 @@ static void job_free(struct edition_job *job)
     memory_free(job);
 }
 
-void edition_fetch_stop(struct edition_fetch *fetch)
-{
-    struct edition_job *job = fetch->job;
-    if (job == NULL)
-        return;
-    executor_timer_stop(tree_executor(job->tree), &job->deadline);
-    trial_stop(&job->trial);
-    fetch->job = NULL;
-    job->fetch = NULL;
-    if (job->pending == 0)
-        job_free(job);
-}
-
-static void job_end(struct edition_job *job)
-{
-    struct edition_fetch *fetch = job->fetch;
-    struct failure failure = job->failure;
-    struct edition *edition = failure.code == ERROR_NONE ? job->edition : NULL;
-    if (edition != NULL)
-        edition->holds++;
-    edition_fetch_stop(fetch);
-    fetch->done(fetch, edition, failure.code, failure.where);
-}
-
 static void job_fail(struct edition_job *job, enum error error, const char *reason)
 {
-    if (job->fetch == NULL || job->failure.code != ERROR_NONE)
+    if (job->fetch == NULL || job->fetch->failure.code != ERROR_NONE)
         return;
     if (reason[0] == '\0' && error != ERROR_OUT_OF_MEMORY)
         reason = registry_silence(job->tree->broker->registry);
-    (void)failure_because(&job->failure, error, "%s", reason);
+    (void)failure_because(&job->fetch->failure, error, "%s", reason);
 }
 
-static void deadline_passed(struct timer *timer)
+static bool job_goes_on(const struct edition_job *job)
 {
-    struct edition_job *job = container_of(timer, struct edition_job, deadline);
-    job_fail(job, ERROR_REQUEST_TIMED_OUT, "");
-    job_end(job);
+    return job->fetch->failure.code == ERROR_NONE && procedure_error(job->waiter) == ERROR_NONE;
 }
-
-static void job_go_on(struct edition_job *job);
 
 static void call_end(struct edition_job *job)
 {
@@ -258,18 +224,23 @@ static void call_end(struct edition_job *job)
         return;
     if (job->fetch == NULL)
         job_free(job);
-    else if (job->failure.code != ERROR_NONE || job->edition->digest != 0)
-        job_end(job);
     else
-        job_go_on(job);
+        procedure_signal(job->waiter);
 }
 
-static void layout_done(struct work *work)
+/* This await and those below return whether the job goes on. */
+static bool calls_await(struct edition_job *job)
 {
-    struct edition_job *job = container_of(work, struct edition_job, work);
-    if (job->edition->digest == 0)
-        job_fail(job, ERROR_OUT_OF_MEMORY, "");
-    call_end(job);
+    struct executor *executor = job->waiter->executor;
+    int64_t deadline_ms = executor_monotonic_ms(executor) + job->tree->options.write_timeout_ms;
+    while (job->pending > 0) {
+        int64_t left_ms = deadline_ms - executor_monotonic_ms(executor);
+        if (left_ms <= 0)
+            job_fail(job, ERROR_REQUEST_TIMED_OUT, "");
+        if (left_ms <= 0 || signal_await(job->waiter, left_ms) != ERROR_NONE)
+            return false;
+    }
+    return job_goes_on(job);
 }
 
 static void load_done(struct registry_load *load)
@@ -285,23 +256,31 @@ static void load_done(struct registry_load *load)
     call_end(own->job);
 }
 
-static void deadline_set(struct edition_job *job)
+static bool loads_await(struct edition_job *job)
 {
-    executor_timer_start(tree_executor(job->tree), &job->deadline,
-                         job->tree->options.write_timeout_ms);
+    struct edition_part *parts = job->edition->parts;
+    for (uint32_t index = 0; index < parts[0].count + parts[1].count; index++) {
+        bool is_key = index >= parts[0].count;
+        struct job_load *own = &job->loads[job->pending++];
+        own->job = job;
+        own->entry = &parts[is_key].schemas[is_key ? index - parts[0].count : index];
+        own->load = (struct registry_load){.tag = own->entry->tag,
+                                           .topic = slice_of(job->topic),
+                                           .is_key = is_key,
+                                           .done = load_done};
+        registry_load_start(job->tree->broker->registry, &own->load);
+        if (job->pending == LOADS_AT_ONCE && !calls_await(job))
+            return false;
+    }
+    return calls_await(job);
 }
 
 static void judged(struct trial *trial, enum error error, const char *reason)
 {
     struct edition_job *job = container_of(trial, struct edition_job, trial);
-    if (error != ERROR_NONE) {
+    if (error != ERROR_NONE)
         job_fail(job, error, reason);
-        job_end(job);
-        return;
-    }
-    job->pending = 1;
-    job->work = (struct work){.run = layout_run, .done = layout_done};
-    executor_work(tree_executor(job->tree), &job->work);
+    procedure_signal(job->waiter);
 }
 
 /* Drops the forbidden schemas, and adds the doubtful claims to the trial. False: out of memory. */
@@ -326,32 +305,17 @@ static bool part_judge(struct edition_job *job, bool is_key)
     return true;
 }
 
-/* Starts the next loads, or else the trial. */
-static void job_go_on(struct edition_job *job)
+static bool trial_await(struct edition_job *job, struct inode *directory)
 {
-    struct edition_part *parts = job->edition->parts;
-    while (job->pending < LOADS_AT_ONCE && job->loads_begun < parts[0].count + parts[1].count) {
-        uint32_t index = job->loads_begun++;
-        bool is_key = index >= parts[0].count;
-        struct job_load *own = &job->loads[job->pending++];
-        own->job = job;
-        own->entry = &parts[is_key].schemas[is_key ? index - parts[0].count : index];
-        own->load = (struct registry_load){.tag = own->entry->tag,
-                                           .topic = slice_of(job->topic),
-                                           .is_key = is_key,
-                                           .done = load_done};
-        registry_load_start(job->tree->broker->registry, &own->load);
-    }
-    if (job->pending > 0) {
-        deadline_set(job);
-        return;
-    }
-    executor_timer_stop(tree_executor(job->tree), &job->deadline);
     job->trial.done = judged;
-    if (!part_judge(job, false) || !part_judge(job, true))
-        judged(&job->trial, ERROR_OUT_OF_MEMORY, "");
-    else if (!trial_start(&job->trial, job->tree, job->directory))
-        judged(&job->trial, ERROR_NONE, "");
+    if (!part_judge(job, false) || !part_judge(job, true)) {
+        job_fail(job, ERROR_OUT_OF_MEMORY, "");
+    } else if (trial_start(&job->trial, job->tree, directory)) {
+        while (job->trial.job != NULL && signal_await(job->waiter, PROCEDURE_FOREVER) == ERROR_NONE)
+            continue;
+    }
+    trial_stop(&job->trial);
+    return job_goes_on(job);
 }
 
 /* The GUID counts at once, so that the names stay when the first record with it comes. */
@@ -374,14 +338,15 @@ static void versions_done(struct registry_question *question, enum error error, 
     call_end(job);
 }
 
-static void versions_ask(struct edition_job *job, const char *topic, bool is_key,
-                         const struct used_tags *tags)
+static void versions_ask(struct edition_job *job, bool is_key)
 {
+    const struct used_tags *tags = &job->fetch->tags[is_key];
     struct job_question *own = &job->questions[is_key];
     for (uint32_t i = 0; i < tags->count; i++)
         if (!part_add(&job->edition->parts[is_key], tags->each[i].tag, 0))
             job_fail(job, ERROR_OUT_OF_MEMORY, "");
-    (void)snprintf(own->subject, sizeof own->subject, "%s-%s", topic, is_key ? "key" : "value");
+    (void)snprintf(own->subject, sizeof own->subject, "%s-%s", job->topic,
+                   is_key ? "key" : "value");
     own->job = job;
     own->is_key = is_key;
     own->question = (struct registry_question){.kind = QUESTION_VERSIONS,
@@ -392,31 +357,38 @@ static void versions_ask(struct edition_job *job, const char *topic, bool is_key
     registry_ask(job->tree->broker->registry, &own->question);
 }
 
-bool edition_fetch_start(struct edition_fetch *fetch, struct tree *tree, struct inode *directory,
-                         const struct used_tags tags[2])
+static bool versions_await(struct edition_job *job)
 {
-    const char *topic = topic_around(directory)->name;
+    if (job->edition->has_registry && job_goes_on(job)) {
+        versions_ask(job, false);
+        versions_ask(job, true);
+    }
+    return calls_await(job);
+}
+
+enum error edition_fetch_await(struct procedure *self, struct edition_fetch *fetch,
+                               struct tree *tree, struct inode *directory)
+{
     struct edition_job *job = memory_allocate(sizeof *job);
     struct edition *edition = job == NULL ? NULL : memory_allocate(sizeof *edition);
     if (edition == NULL) {
         memory_free(job);
-        return false;
+        return fetch->failure.code = ERROR_OUT_OF_MEMORY;
     }
     *edition = (struct edition){.holds = 1, .has_registry = tree->broker->registry != NULL};
-    *job = (struct edition_job){.fetch = fetch,
-                                .tree = tree,
-                                .directory = directory,
-                                .types = fetch->types,
-                                .edition = edition,
-                                .deadline.fire = deadline_passed};
-    (void)snprintf(job->topic, sizeof job->topic, "%s", topic);
-    fetch->job = job;
-    if (!edition->has_registry) {
-        job_go_on(job);
-        return true;
+    *job = (struct edition_job){.fetch = fetch, .waiter = self, .tree = tree, .edition = edition};
+    (void)snprintf(job->topic, sizeof job->topic, "%s", topic_around(directory)->name);
+    if (versions_await(job) && loads_await(job) && trial_await(job, directory) &&
+        work_await(self, WORK_REQUEST, layout_make, job) == ERROR_NONE && edition->digest == 0)
+        job_fail(job, ERROR_OUT_OF_MEMORY, "");
+    if (procedure_error(self) != ERROR_NONE)
+        fetch->failure = (struct failure){.code = procedure_error(self)};
+    if (fetch->failure.code == ERROR_NONE) {
+        edition->holds++;
+        fetch->edition = edition;
     }
-    deadline_set(job);
-    versions_ask(job, topic, false, &tags[0]);
-    versions_ask(job, topic, true, &tags[1]);
-    return true;
+    job->fetch = NULL;
+    if (job->pending == 0)
+        job_free(job);
+    return fetch->failure.code;
 }

@@ -6,6 +6,7 @@
 #ifndef FS_TABLES_EDITION_H
 #define FS_TABLES_EDITION_H
 
+#include "base/procedure.h"
 #include "fs/kinds/tables/tags.h"
 #include "fs/tree/tree.h"
 #include "table/table.h"
@@ -33,19 +34,19 @@ enum { EDITION_PROBLEM_BYTES = 96 };
 void edition_read(const struct edition *edition, const struct record *record, bool is_key,
                   struct table_part *ret_part, char problem[EDITION_PROBLEM_BYTES]);
 
-/* A zeroed one is not under way. */
+/* Zero-initialised. */
 struct edition_fetch {
-    struct edition_job *job;
     const struct principal *user; /* NULL: every schema may be read. */
     enum table_types types;
-    /* Once and never from inside, unless it is stopped. It takes over the edition's hold. */
-    void (*done)(struct edition_fetch *fetch, struct edition *edition, enum error error,
-                 const char *reason);
+    struct used_tags tags[2]; /* The schemas that the values and the keys name. */
+
+    /* Results. */
+    struct edition *edition; /* The caller takes over its hold. NULL after an error. */
+    struct failure failure;  /* Its reason may be empty. */
 };
 
-/* False: out of memory. */
-bool edition_fetch_start(struct edition_fetch *fetch, struct tree *tree, struct inode *directory,
-                         const struct used_tags tags[2]);
-void edition_fetch_stop(struct edition_fetch *fetch);
+/* Returns failure.code. It uses the procedure's signal. */
+enum error edition_fetch_await(struct procedure *self, struct edition_fetch *fetch,
+                               struct tree *tree, struct inode *directory);
 
 #endif

@@ -19,9 +19,8 @@
 struct inference {
     struct node_op *op;
     struct registry_load load;
-    struct timer deadline; /* For the load. */
-    struct edition_fetch fetch;
-    struct edition *edition; /* NULL: the topic has no schema. */
+    struct timer deadline;      /* For the load. */
+    struct edition_fetch fetch; /* Without an edition if the topic has no schema. */
     struct sample sample;
 
     /* A pool thread uses these. */
@@ -106,28 +105,16 @@ static bool latest_load_await(struct node_op *op, struct inference *job)
     return true;
 }
 
-static void edition_fetched(struct edition_fetch *fetch, struct edition *edition, enum error error,
-                            const char *reason)
-{
-    struct inference *job = container_of(fetch, struct inference, fetch);
-    job->edition = edition;
-    procedure_resume(&job->op->procedure);
-    if (error != ERROR_NONE)
-        registry_fail(job->op, error, reason);
-}
-
 /* An older version may hold a user's choice that the latest lacks, so all versions count. The fetch
  * has a deadline of its own. */
 static bool columns_await(struct node_op *op, struct inference *job)
 {
-    static const struct used_tags no_tags[2];
+    struct edition_fetch *fetch = &job->fetch;
     if (job->load.schema == NULL)
         return true;
-    job->fetch.done = edition_fetched;
-    if (edition_fetch_start(&job->fetch, op->op.tree, op->op.inode, no_tags))
-        (void)operation_await(&op->procedure, NULL, NULL);
-    else
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    enum error error = edition_fetch_await(&op->procedure, fetch, op->op.tree, op->op.inode);
+    if (error != ERROR_NONE && !op->op.complete)
+        node_op_fail(op, error, "%s", fetch->failure.where);
     return !op->op.complete;
 }
 
@@ -144,8 +131,8 @@ static void sample_cancel(void *sample)
 static bool records_await(struct node_op *op, struct inference *job)
 {
     struct sample *sample = &job->sample;
-    job->proposal =
-        proposal_new(job->load.schema, job->edition == NULL ? NULL : job->edition->layout);
+    const struct edition *edition = job->fetch.edition;
+    job->proposal = proposal_new(job->load.schema, edition == NULL ? NULL : edition->layout);
     if (job->proposal == NULL) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return false;
@@ -187,7 +174,7 @@ static void inferred_render_run(struct node_op *op)
     if (latest_load_await(op, &job) && columns_await(op, &job) && records_await(op, &job))
         print_await(op, &job);
     proposal_free(job.proposal);
-    edition_release(job.edition);
+    edition_release(job.fetch.edition);
     schema_release(job.load.schema);
     text_done(&job.text);
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The work for one file. It goes on when its readers have left, since the next query needs it.
  *
- *   look in the cache --> find the edition --> wait for a turn --> find --> scan --> finish
- *          '-- found ------------------------------------------------------------------'--> end */
+ *   look in the cache --> find the edition --> wait for a turn --> turn_run
+ *          '-- found ------------------------------------------------'--> end
+ *
+ * Every file of a topic may wait at once, so only a turn has a stack. */
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "fs/formats/file_time.h"
@@ -28,16 +30,13 @@ struct making {
     struct tree *tree;
     struct inode *inode;
     struct list waits;
-    enum { MAKING_WORKING, MAKING_LISTING, MAKING_QUEUED, MAKING_FINDING, MAKING_SCANNING } step;
-    bool has_turn;
+    enum { MAKING_LOOKING, MAKING_LISTING, MAKING_QUEUED, MAKING_IN_TURN } step;
     bool runs_alone; /* The second try: the cache was removed, or had no room beside the others. */
     struct trouble trouble;
     struct table_wait census_wait;
-    struct source source;
-    struct source_find find;
+    struct work look;
+    struct procedure turn;
     struct scan scan;
-    struct removal_guard guard;
-    struct work work;
 
     /* A pool thread uses these. */
     struct table_name name;
@@ -86,15 +85,6 @@ static const struct table_name *listed_as(const struct table *table, const struc
 
 /* ---- the end ---- */
 
-static void turn_end(struct making *making)
-{
-    removal_guard_end(&making->guard, making->trouble.error == ERROR_NONE);
-    scan_close(&making->scan);
-    source_close(&making->source);
-    making->tree->kinds->tables->running -= making->has_turn;
-    making->has_turn = false;
-}
-
 static void trouble_keep(struct making *making)
 {
     struct table *table = table_around(making);
@@ -111,7 +101,6 @@ static void making_end(struct making *making)
 {
     struct tree *tree = making->tree;
     struct table_file *file = table_file_of(making->inode);
-    turn_end(making);
     list_remove(&making->link);
     file->making = NULL;
     if (making->trouble.error == ERROR_NONE) {
@@ -204,9 +193,9 @@ static enum error file_finish(struct making *making)
                                 &making->failure);
 }
 
-static void finish_run(struct work *work)
+static void writing_end(void *context)
 {
-    struct making *making = container_of(work, struct making, work);
+    struct making *making = context;
     if (making->failure.code == ERROR_NONE)
         making->failure.code = file_finish(making);
     table_writer_free(making->writer);
@@ -215,20 +204,73 @@ static void finish_run(struct work *work)
 
 /* ---- a turn ---- */
 
-static void finish_done(struct work *work)
+static void records_await(struct making *making, struct source *source)
 {
-    struct making *making = container_of(work, struct making, work);
+    struct tree *tree = making->tree;
+    const struct table_name *name = &making->name;
+    struct awaited_find ends = {
+        .find = {.source = source_bind(source, tree, making->inode, name->partition),
+                 .timeout_ms = tree->options.answer_timeout_ms}};
+    const struct source_extent *extent = &ends.extent;
+    enum error error = source_find_await(&making->turn, &ends);
+    if (error != ERROR_NONE || extent->error != ERROR_NONE)
+        trouble_of_find(&making->trouble, &ends.find, error != ERROR_NONE ? error : extent->error);
+    else if (name->first < extent->offsets.log_start_offset ||
+             (name->last >= extent->offsets.log_end_offset && name->last >= extent->end_offset &&
+              !extent->may_lag))
+        trouble_set(&making->trouble, ERROR_STALE, RECORDS_REASON);
+    if (making->trouble.error != ERROR_NONE)
+        return;
+    making->scan = (struct scan){.source = source,
+                                 .offset = name->first,
+                                 .limit_offset = name->last + 1,
+                                 .record = record_take};
+    error = scan_await(&making->turn, &making->scan);
+    trouble_set(&making->trouble, making->failure.code, making->failure.where);
+    trouble_set(&making->trouble, error,
+                making->scan.loss == SCAN_WHOLE ? making->scan.reason : RECORDS_REASON);
+}
+
+static void turn_run(struct procedure *self)
+{
+    struct making *making = container_of(self, struct making, turn);
+    struct tree *tree = making->tree;
     struct table *table = table_around(making);
+    struct removal_guard guard = {0};
+    struct source source = {.tree = NULL};
+    making->sum = 0;
+    making->made = (struct table_facts){0};
+    making->failure = (struct failure){0};
+    if (trouble_stands(tree, &table->making_trouble))
+        making->trouble = table->making_trouble;
+    trouble_set(&making->trouble,
+                removal_guard_begin(&guard, tree->kinds->cache, &making->inode->topic_id,
+                                    making->name.partition),
+                NULL);
+    if (making->name.digest != 0 && making->trouble.error == ERROR_NONE)
+        records_await(making, &source);
+    source_close(&source);
+
+    /* Also after a failure, so that the writer's memory is freed outside the monitor. */
+    making->failure.code = making->trouble.error;
+    procedure_shield(self, true);
+    (void)work_await(self, WORK_UPKEEP, writing_end, making);
     trouble_set(&making->trouble, making->failure.code, making->failure.where);
     if (making->has_other_records && listed_as(table, &making->name) != NULL)
         table->partitions[making->name.partition].is_doubted = true;
+    removal_guard_end(&guard, making->trouble.error == ERROR_NONE);
+}
+
+static void turn_ended(struct procedure *turn)
+{
+    struct making *making = container_of(turn, struct making, turn);
     bool is_cache_at_fault = making->failure.where[0] != '\0' && !making->has_other_records;
+    making->tree->kinds->tables->running--;
     if (!is_cache_at_fault || making->tree->closing || making->runs_alone ||
         list_empty(&making->waits)) {
         making_end(making);
         return;
     }
-    turn_end(making);
     derived_file_close(making->bytes);
     making->bytes = NULL;
     making->trouble.error = ERROR_NONE;
@@ -237,81 +279,12 @@ static void finish_done(struct work *work)
     turns_give(making->tree);
 }
 
-/* Also after a failure, so that the writer's memory is freed outside the monitor. */
-static void finish_start(struct making *making)
-{
-    making->failure.code = making->trouble.error;
-    making->step = MAKING_WORKING;
-    making->work = (struct work){.run = finish_run, .done = finish_done};
-    executor_work_as(tree_executor(making->tree), WORK_UPKEEP, &making->work);
-}
-
-static void scanned(struct scan *scan)
-{
-    struct making *making = container_of(scan, struct making, scan);
-    trouble_set(&making->trouble, making->failure.code, making->failure.where);
-    trouble_set(&making->trouble, scan->error,
-                scan->loss == SCAN_WHOLE ? scan->reason : RECORDS_REASON);
-    finish_start(making);
-}
-
-static void found(struct source_find *find)
-{
-    struct making *making = container_of(find, struct making, find);
-    struct source_extent extent = source_extent(&making->source);
-    if (find->error != ERROR_NONE || extent.error != ERROR_NONE)
-        trouble_of_find(&making->trouble, find,
-                        find->error != ERROR_NONE ? find->error : extent.error);
-    else if (making->name.first < extent.offsets.log_start_offset ||
-             (making->name.last >= extent.offsets.log_end_offset &&
-              making->name.last >= extent.end_offset && !extent.may_lag))
-        trouble_set(&making->trouble, ERROR_STALE, RECORDS_REASON);
-    if (making->trouble.error != ERROR_NONE) {
-        finish_start(making);
-        return;
-    }
-    making->step = MAKING_SCANNING;
-    making->scan = (struct scan){.source = &making->source,
-                                 .offset = making->name.first,
-                                 .limit_offset = making->name.last + 1,
-                                 .record = record_take,
-                                 .done = scanned};
-    scan_start(&making->scan);
-}
-
-static void turn_begin(struct making *making)
-{
-    struct tree *tree = making->tree;
-    const struct trouble *shared = &table_around(making)->making_trouble;
-    tree->kinds->tables->running++;
-    making->has_turn = true;
-    making->sum = 0;
-    making->made = (struct table_facts){0};
-    making->failure = (struct failure){0};
-    if (trouble_stands(tree, shared))
-        making->trouble = *shared;
-    trouble_set(&making->trouble,
-                removal_guard_begin(&making->guard, tree->kinds->cache, &making->inode->topic_id,
-                                    making->name.partition),
-                NULL);
-    if (making->name.digest == 0 || making->trouble.error != ERROR_NONE) {
-        finish_start(making);
-        return;
-    }
-    making->step = MAKING_FINDING;
-    making->find = (struct source_find){
-        .source = source_bind(&making->source, tree, making->inode, making->name.partition),
-        .timeout_ms = tree->options.answer_timeout_ms,
-        .done = found};
-    source_find_start(&making->find);
-}
-
 /* A file that a reader waits for comes first. */
 static struct making *next_in_turn(struct tables *tables)
 {
     struct making *next = NULL;
     list_each(struct making, making, &tables->makings, link) {
-        if (making->has_turn && making->runs_alone)
+        if (making->step == MAKING_IN_TURN && making->runs_alone)
             return NULL;
         if (making->step == MAKING_QUEUED &&
             (next == NULL || (list_empty(&next->waits) && !list_empty(&making->waits))))
@@ -330,8 +303,11 @@ static void turns_give(struct tree *tree)
     struct tables *tables = tree->kinds->tables;
     struct making *next;
     while (!tree->closing && tables->running < width_of(tree) &&
-           (next = next_in_turn(tables)) != NULL)
-        turn_begin(next);
+           (next = next_in_turn(tables)) != NULL) {
+        tables->running++;
+        next->step = MAKING_IN_TURN;
+        procedure_start(&next->turn, tree_executor(tree), turn_run, turn_ended);
+    }
 }
 
 /* ---- the edition ---- */
@@ -370,7 +346,7 @@ static bool bytes_are_awaited(const struct making *making)
 
 static void look_run(struct work *work)
 {
-    struct making *making = container_of(work, struct making, work);
+    struct making *making = container_of(work, struct making, look);
     struct text note = {0};
     if (making->known.size == 0)
         stored_note_read(making->tree, making->inode, making->inode->name, &note);
@@ -384,7 +360,7 @@ static void look_run(struct work *work)
 
 static void look_done(struct work *work)
 {
-    struct making *making = container_of(work, struct making, work);
+    struct making *making = container_of(work, struct making, look);
     if (making->trouble.error != ERROR_NONE || making->bytes != NULL ||
         (making->known.size != 0 && !bytes_are_awaited(making))) {
         making_end(making);
@@ -400,8 +376,8 @@ static void look_done(struct work *work)
 static void look_start(struct making *making)
 {
     making->needs_bytes = bytes_are_awaited(making);
-    making->work = (struct work){.run = look_run, .done = look_done};
-    executor_work(tree_executor(making->tree), &making->work);
+    making->look = (struct work){.run = look_run, .done = look_done};
+    executor_work(tree_executor(making->tree), &making->look);
 }
 
 /* ---- life ---- */
@@ -482,12 +458,8 @@ void tables_close(struct tree *tree)
         trouble_set(&making->trouble, ERROR_INTERRUPTED, NULL);
         if (making->step == MAKING_LISTING)
             census_leave(making->inode->parent, &making->census_wait);
-        else if (making->step == MAKING_FINDING)
-            source_find_stop(&making->find);
-        else if (making->step == MAKING_SCANNING)
-            scan_stop(&making->scan);
-        source_close(&making->source);
-        if (making->step != MAKING_WORKING && making->step != MAKING_SCANNING)
+        procedure_cancel(&making->turn);
+        if (making->step == MAKING_LISTING || making->step == MAKING_QUEUED)
             making_end(making);
     }
 }

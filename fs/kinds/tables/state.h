@@ -11,6 +11,7 @@
 #include "fs/kinds/tables/edition.h"
 #include "fs/kinds/tables/ranges.h"
 #include "fs/kinds/tables/stored.h"
+#include "fs/sources/find_await.h"
 #include "fs/sources/lag.h"
 
 enum { TABLE_EDITIONS_KEPT = 8 };
@@ -92,31 +93,17 @@ struct inode *table_file_get(struct tree *tree, struct inode *directory,
 
 /* ---- survey.c: brings the ranges of one partition up to its end ---- */
 
-struct survey {
-    struct census *census;
-    struct table_partition *partition;
+/* The surveys of one census share it. */
+struct surveys {
+    struct tree *tree;
+    struct inode *directory;
     bool may_compact;
-    int64_t since_ms;                    /* The end is at least as new as this monotonic time. */
-    void (*done)(struct survey *survey); /* Once, never from inside. */
-    struct trouble trouble;
-
-    /* Private. */
-    enum { SURVEY_IDLE, SURVEY_WORKING, SURVEY_FINDING, SURVEY_SCANNING } step;
-    bool has_news;
-    uint32_t attempts;
-    int64_t deadline_ms, delay_ms, end_offset;
-    struct stretch rest;
-    struct source source;
-    struct source_find find;
-    struct scan scan;
-    struct work work;
-    struct task task;
-    struct timer timer;
+    int64_t since_ms;        /* The ends are at least as new as this monotonic time. */
+    struct trouble *trouble; /* Takes the first failure. */
 };
 
-void survey_start(struct survey *survey, struct tree *tree, struct inode *directory, int32_t index);
-/* Makes `done` come soon. Accepts an idle one. */
-void survey_stop(struct survey *survey);
+/* An item of each_await, whose context is a `struct surveys`. */
+enum error survey_await(struct procedure *self, void *context, size_t index);
 
 /* Removes the saved ranges of a partition. Outside the monitor. */
 void survey_forget(struct tree *tree, const struct inode *inode, int32_t index);
