@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A link has one job at a time on the pool: reading its file, looking for a change, or closing. */
+/* A link is one procedure. It reads its file, looks for a change, and closes, each on the pool. */
 #include "daemon/mirror_files.h"
 
 #include "base/memory.h"
+#include "base/procedure.h"
 #include "daemon/client_link.h"
 #include "registry/remote/remote.h"
 
@@ -23,24 +24,10 @@ struct file_link {
     struct client_properties properties;
     struct client_link client;
     struct registry *registry;
-    struct work work;
-    struct timer timer;
-    bool is_working, is_closing, has_changed;
+    struct procedure procedure; /* A cancel closes the link. */
+    bool has_changed;
     struct failure failure;
 };
-
-static void job_start(struct file_link *link, void (*run)(struct work *),
-                      void (*done)(struct work *))
-{
-    link->work = (struct work){.run = run, .done = done};
-    link->is_working = true;
-    executor_work(monitor_executor(link->files->monitor), &link->work);
-}
-
-static void step_after(struct file_link *link, int64_t delay_ms)
-{
-    executor_timer_start(monitor_executor(link->files->monitor), &link->timer, delay_ms);
-}
 
 /* ---- closing ---- */
 
@@ -49,9 +36,9 @@ static void peers_closed(void *context)
     (void)context; /* peers_free waits for the thread. */
 }
 
-static void close_run(struct work *work)
+static void connections_close(void *context)
 {
-    struct file_link *link = container_of(work, struct file_link, work);
+    struct file_link *link = context;
     if (link->client.peers != NULL)
         peers_close(link->client.peers, peers_closed, NULL);
     peers_free(link->client.peers);
@@ -59,60 +46,17 @@ static void close_run(struct work *work)
     client_properties_done(&link->properties);
 }
 
-static void close_done(struct work *work)
-{
-    struct file_link *link = container_of(work, struct file_link, work);
-    link->owner->closed(link->owner);
-    memory_free(link);
-}
-
-static void link_stop(struct mirror_dialer *dialer, struct mirror_link *owner)
-{
-    (void)dialer;
-    remote_registry_stop(owner->registry);
-}
-
-static void link_close(struct mirror_dialer *dialer, struct mirror_link *owner)
-{
-    (void)dialer;
-    struct file_link *link = owner->state;
-    link->is_closing = true;
-    if (!link->is_working)
-        step_after(link, 0);
-}
-
 /* ---- a changed file ---- */
 
 /* A file that is removed counts too: the operator has withdrawn the login. */
-static void look_run(struct work *work)
+static void file_look(void *context)
 {
-    struct file_link *link = container_of(work, struct file_link, work);
+    struct file_link *link = context;
     struct stat now;
     link->has_changed = stat(link->path, &now) != 0 || now.st_ino != link->seen.st_ino ||
                         now.st_size != link->seen.st_size ||
                         now.st_ctim.tv_sec != link->seen.st_ctim.tv_sec ||
                         now.st_ctim.tv_nsec != link->seen.st_ctim.tv_nsec;
-}
-
-static void look_done(struct work *work)
-{
-    struct file_link *link = container_of(work, struct file_link, work);
-    link->is_working = false;
-    if (link->has_changed && !link->is_closing)
-        link->owner->changed(link->owner);
-    else
-        step_after(link, link->is_closing ? 0 : LOOK_MS);
-}
-
-static void step(struct timer *timer)
-{
-    struct file_link *link = container_of(timer, struct file_link, timer);
-    if (!link->is_closing)
-        job_start(link, look_run, look_done);
-    else if (remote_registry_is_idle(link->registry))
-        job_start(link, close_run, close_done);
-    else
-        step_after(link, CLOSE_STEP_MS);
 }
 
 /* ---- opening ---- */
@@ -155,9 +99,9 @@ static enum error file_read(struct file_link *link, struct failure *failure)
     return error == ERROR_NONE ? error : failure_at(failure, error, "%s", link->owner->client);
 }
 
-static void open_run(struct work *work)
+static void connections_open(void *context)
 {
-    struct file_link *link = container_of(work, struct file_link, work);
+    struct file_link *link = context;
     enum error error = file_find(link, &link->failure);
     if (error == ERROR_NONE)
         error = file_read(link, &link->failure);
@@ -174,26 +118,46 @@ static void open_run(struct work *work)
         return;
     if (link->failure.code == ERROR_NONE)
         (void)failure_at(&link->failure, error, "%s", link->owner->client);
-    close_run(work);
+    connections_close(link);
 }
 
-static void open_done(struct work *work)
+/* ---- inside the monitor ---- */
+
+static void link_run(struct procedure *self)
 {
-    struct file_link *link = container_of(work, struct file_link, work);
+    struct file_link *link = container_of(self, struct file_link, procedure);
     struct mirror_link *owner = link->owner;
-    if (link->failure.code != ERROR_NONE) {
-        owner->opened(owner, &link->failure);
-        memory_free(link);
+    /* The owner cannot close the link before it is open. */
+    (void)work_await(self, WORK_REQUEST, connections_open, link);
+    if (link->failure.code != ERROR_NONE)
         return;
-    }
-    link->is_working = false;
-    step_after(link, LOOK_MS);
     owner->caller = peers_caller(link->client.peers);
     owner->bootstrap = link->properties.brokers.each;
     owner->bootstrap_count = link->properties.brokers.count;
     owner->registry = link->registry;
     owner->state = link;
     owner->opened(owner, NULL);
+
+    while (!link->has_changed && pause_await(self, LOOK_MS) == ERROR_NONE)
+        (void)work_await(self, WORK_REQUEST, file_look, link);
+    if (procedure_error(self) == ERROR_NONE)
+        owner->changed(owner);
+    (void)signal_await(self, PROCEDURE_FOREVER); /* Only the cancel ends it. */
+
+    procedure_shield(self, true);
+    while (!remote_registry_is_idle(link->registry))
+        (void)pause_await(self, CLOSE_STEP_MS);
+    (void)work_await(self, WORK_REQUEST, connections_close, link);
+}
+
+static void link_ended(struct procedure *procedure)
+{
+    struct file_link *link = container_of(procedure, struct file_link, procedure);
+    if (link->failure.code != ERROR_NONE)
+        link->owner->opened(link->owner, &link->failure);
+    else
+        link->owner->closed(link->owner);
+    memory_free(link);
 }
 
 static enum error link_open(struct mirror_dialer *dialer, struct mirror_link *owner)
@@ -203,13 +167,24 @@ static enum error link_open(struct mirror_dialer *dialer, struct mirror_link *ow
         return ERROR_OUT_OF_MEMORY;
     link->files = container_of(dialer, struct mirror_files, dialer);
     link->owner = owner;
-    link->timer.fire = step;
     link->client = (struct client_link){.properties = &link->properties,
                                         .cluster = &owner->cluster,
                                         .id = "topicfs-mirror",
                                         .login_timeout_ms = MIRROR_LOGIN_TIMEOUT_MS};
-    job_start(link, open_run, open_done);
+    procedure_start(&link->procedure, monitor_executor(link->files->monitor), link_run, link_ended);
     return ERROR_NONE;
+}
+
+static void link_stop(struct mirror_dialer *dialer, struct mirror_link *owner)
+{
+    (void)dialer;
+    remote_registry_stop(owner->registry);
+}
+
+static void link_close(struct mirror_dialer *dialer, struct mirror_link *owner)
+{
+    (void)dialer;
+    procedure_cancel(&((struct file_link *)owner->state)->procedure);
 }
 
 struct mirror_dialer *mirror_files_init(struct mirror_files *files, struct monitor *monitor,
