@@ -49,7 +49,6 @@ enum config_foreign {
     CONFIG_FOREIGN_NONE,    /* It is no such key. */
     CONFIG_FOREIGN_UNUSED,  /* It is kept, and ignoring it does no harm. */
     CONFIG_FOREIGN_REFUSED, /* The operator relies on it. */
-    CONFIG_FOREIGN_UNSAFE,  /* The same, but release 0.1 accepted it: its nodes still start. */
 };
 
 /* Whether a node key belongs to the node, or must be the same on all. catalog/agreement.h compares
@@ -195,7 +194,7 @@ enum error config_node_check(const struct config_set *node, char ret_reason[CONF
 bool config_list_next(const char **list, struct slice *ret_element);
 
 /* Judges a node key that has a foreign row, also behind a listener's prefix, or no row. For REFUSED
- * and UNSAFE `ret_why` says what the key would not do. */
+ * `ret_why` says what the key would not do. */
 enum config_foreign config_foreign_check(const char *key, const char *value, const char **ret_why);
 
 enum { CONFIG_HUMAN_BYTES = 24 };

@@ -103,7 +103,7 @@ enum config_foreign config_foreign_check(const char *key, const char *value, con
 {
     const struct config_row *row = config_find(CONFIG_NODE, key);
     const struct config_row *behind = config_find_behind_prefix(key);
-    if (behind != NULL && behind->foreign == CONFIG_FOREIGN_UNSAFE)
+    if (behind != NULL && behind->foreign == CONFIG_FOREIGN_REFUSED)
         row = behind;
     if (row != NULL && row->why == NULL)
         return row->foreign;

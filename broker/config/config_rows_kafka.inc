@@ -23,26 +23,26 @@
 #define KAFKA_CLASSES "org.apache.kafka.*"
 
 /* The operator relies on these for protection. */
-KAFKA_GUARDED("alter.config.policy.class.name", REFUSED,
+KAFKA_GUARDED("alter.config.policy.class.name",
               "policies for settings are not enforced here"),
-KAFKA_GUARDED("client.quota.callback.class", REFUSED,
+KAFKA_GUARDED("client.quota.callback.class",
               "quotas are those of kafka-configs only"),
-KAFKA_GUARDED("config.providers", REFUSED,
+KAFKA_GUARDED("config.providers",
               "values from other files or services are not resolved here"),
-KAFKA_GUARDED("create.topic.policy.class.name", REFUSED,
+KAFKA_GUARDED("create.topic.policy.class.name",
               "policies for new topics are not enforced here"),
-KAFKA_GUARDED("max.connections.per.ip.overrides", UNSAFE,
+KAFKA_GUARDED("max.connections.per.ip.overrides",
               "max.connections.per.ip applies to every address alike"),
-KAFKA_GUARDED_EXCEPT("principal.builder.class", UNSAFE, KAFKA_CLASSES,
+KAFKA_GUARDED_EXCEPT("principal.builder.class", KAFKA_CLASSES,
                      "no Java class is loaded, so users would get other names than the access "
                      "rules expect"),
-KAFKA_GUARDED_EXCEPT("sasl.oauthbearer.jwt.validator.class", UNSAFE, KAFKA_CLASSES,
+KAFKA_GUARDED_EXCEPT("sasl.oauthbearer.jwt.validator.class", KAFKA_CLASSES,
                      "no Java class is loaded, so its checks of a token would not run"),
-KAFKA_GUARDED_EXCEPT("sasl.server.callback.handler.class", UNSAFE, KAFKA_CLASSES,
+KAFKA_GUARDED_EXCEPT("sasl.server.callback.handler.class", KAFKA_CLASSES,
                      "no Java class is loaded, so its checks of a login would not run"),
-KAFKA_GUARDED_EXCEPT("ssl.engine.factory.class", UNSAFE, KAFKA_CLASSES,
+KAFKA_GUARDED_EXCEPT("ssl.engine.factory.class", KAFKA_CLASSES,
                      "no Java class is loaded, so its checks of a certificate would not run"),
-KAFKA_GUARDED_EXCEPT("ssl.trustmanager.algorithm", UNSAFE, "PKIX,SunX509",
+KAFKA_GUARDED_EXCEPT("ssl.trustmanager.algorithm", "PKIX,SunX509",
                      "certificates are checked against the truststore only"),
 
 /* These can be ignored without harm. */

@@ -46,7 +46,6 @@ LISTENER_TEXT(STRING, "ssl.principal.mapping.rules", "DEFAULT", NULL, GATE,
               "RULE:PATTERN/REPLACEMENT/, and a final L or U makes the name lower or upper case. "
               "DEFAULT uses the whole subject."),
 NODE_TEXT(BOOLEAN, "topicfs.principal.earlier.names", "false", BOOLEANS, FIXED, SAME,
-          "Release 0.1 derived other user names from some certificates than Apache Kafka and later "
-          "releases do. With true, ALLOW rules, super.users and quotas for the old name still "
-          "apply. If the key is not set, it is true for a data directory that release 0.1 "
-          "created."),
+          "Only false is accepted. It confirms that no rule relies on the user names that release "
+          "0.1 gave to certificates. A node needs this line if release 0.1 created its data "
+          "directory and clients log in with certificates."),

@@ -8,8 +8,8 @@
 #include <ctype.h>
 #include <stdio.h>
 
-/* Release 0.1 applied ssl.client.auth to listeners with SASL, too. An upgrade must not drop that
- * requirement unasked. Both meanings are reported: nodes of one cluster may differ in this. */
+/* ssl.client.auth without the prefix does not apply to the clients of a listener with SASL. On a
+ * data directory of release 0.1 it did, and an upgrade must not drop that requirement unasked. */
 static enum error settings_of(const struct settings *settings, const struct endpoint *listener,
                               struct tls_settings *ret_wanted, struct failure *failure)
 {
@@ -21,21 +21,20 @@ static enum error settings_of(const struct settings *settings, const struct endp
     for (size_t i = 0; listener->name[i] != '\0'; i++)
         prefix[i] = (char)tolower((unsigned char)listener->name[i]);
     (void)snprintf(subject, sizeof subject, "listener=%s", listener->name);
-    /* Without a truststore 0.1 did not start, so there is no requirement to keep. */
     enum error error = tls_settings_read_sasl(config, listener->name, ret_wanted, failure);
-    bool keeps =
-        error == ERROR_NONE && settings->earlier_data && tls_store_is_set(&ret_wanted->truststore);
-    if (keeps)
-        ret_wanted->client_auth = ret_wanted->node_auth;
-    if (error == ERROR_NONE)
-        report(REPORT_WARNING, "client_auth_without_prefix", subject,
-               "reason=\"%s\" lost=nothing do=\"set listener.name.%s.ssl.client.auth to required, "
-               "requested or none\"",
-               keeps ? "ssl.client.auth still applies to this SASL listener, because release 0.1 "
-                       "made the data directory; on a new node it does not"
-                     : "ssl.client.auth does not apply to the clients of a SASL listener",
-               prefix);
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    /* Without a truststore no client was ever asked for a certificate. */
+    if (settings->earlier_data && tls_store_is_set(&ret_wanted->truststore))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "ssl.client.auth no longer applies to the clients of a SASL listener: "
+                               "set listener.name.%s.ssl.client.auth to required, requested or none",
+                               prefix);
+    report(REPORT_WARNING, "client_auth_without_prefix", subject,
+           "reason=\"ssl.client.auth does not apply to the clients of a SASL listener\" "
+           "lost=nothing do=\"set listener.name.%s.ssl.client.auth to required, requested or none\"",
+           prefix);
+    return ERROR_NONE;
 }
 
 enum error certificates_open(const struct settings *settings, struct certificates *ret_certificates,

@@ -7,6 +7,7 @@
 #include "base/report_output.h"
 #include "config/node/access_settings.h"
 #include "daemon/admitted.h"
+#include "config/node/settings_mistakes.h"
 #include "daemon/naming_digests.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
@@ -396,7 +397,7 @@ static void serve(struct node *node)
            node->data.fresh || log_directory_was_clean(node->data.directory) ? "yes" : "no",
            (long long)(took_ns / 1000000));
     unused_keys_report_static(node->settings);
-    settings_report_tolerated(node->settings);
+    settings_mistakes_report(node->settings);
     budgets_report(&node->settings->budgets, node->settings->config);
     if (node->settings->kept_to_machine)
         report(REPORT_WARNING, "listener_local", "",

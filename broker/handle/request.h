@@ -40,8 +40,6 @@ struct requester {
     bool asks_for_user;
     bool user_is_client;      /* That user came through a listener: wire/user.h. */
     bool retries_are_few;     /* A client that gives up after a few errors: partition/refusals.h. */
-    bool earlier_only_denies; /* These two are of secure/certificate_user.h; null: none. */
-    struct slice earlier_principal;
     struct slice groups; /* See secure/user_groups.h; null: none. */
 };
 

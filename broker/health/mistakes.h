@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The health lines about this node's misspelt or ambiguous settings. Inside the monitor. */
+/* The health lines about misspelt or ambiguous settings and principals. Inside the monitor. */
 #ifndef BROKER_HEALTH_MISTAKES_H
 #define BROKER_HEALTH_MISTAKES_H
 

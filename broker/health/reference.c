@@ -176,8 +176,9 @@ static const struct reference_entry health_lines[] = {
      "topicfs-cluster(7)."},
     {"wrong setting",
      "A key that protects something is misspelt on this node, so the protection is missing. Or a "
-     "retention such as 6M or 7 has no clear unit. The line says what to write. See "
-     "\"Misspelt keys\" in topicfs(1)."},
+     "retention such as 6M or 7 has no clear unit. Or a rule, a quota or super.users spells "
+     "a certificate's subject without its escapes. The line says what to write. See \"Misspelt "
+     "keys\" and TLS in topicfs(1)."},
     {0},
 };
 

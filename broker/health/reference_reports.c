@@ -59,10 +59,9 @@ const struct reference_entry reference_reports[] = {
                            "changed or out of date. The node has taken the offsets from its copy "
                            "of the file, or else from the logs. Check the disk."},
     {"client_auth_without_prefix",
-     "ssl.client.auth is set, and the node has a SASL_SSL listener. The key applies to that "
-     "listener's clients only if a truststore is set and release 0.1 created the data directory "
-     "(format 1 or 2). Set listener.name.NAME.ssl.client.auth to say whether that listener's "
-     "clients need certificates."},
+     "ssl.client.auth is set, and the node has a SASL_SSL listener. The key does not apply to "
+     "that listener's clients. Set listener.name.NAME.ssl.client.auth to say whether they need "
+     "certificates."},
     {"client_refused, listener_local",
      "This listener does not accept clients of other machines. They are let in only with a "
      "certificate or a password (topicfs(1), TLS and USERS), or with topicfs.insecure=true. "
@@ -113,11 +112,6 @@ const struct reference_entry reference_reports[] = {
      "No other node can take the replicas of the node that is being drained; add a node or lower "
      "the replication factor. Or a partition of the node has no leader to copy from: start the "
      "node that has its records, or see \"A disk is lost\" in topicfs-cluster(7)."},
-    {"earlier_name_used",
-     "A client's certificate maps to another user name than it did in release 0.1, and access "
-     "rules apply to both names. Write the client's rules and quotas for the new name. If the line "
-     "shows the name none, correct ssl.principal.mapping.rules, which gives this certificate no "
-     "name. Then set topicfs.principal.earlier.names=false (topicfs(1), TLS)."},
     {"files_scarce, accept_failed",
      "The node is near its limit of open files, or could not accept a connection. Raise that limit "
      "(ulimit -n, or LimitNOFILE= for the service)."},
@@ -155,14 +149,6 @@ const struct reference_entry reference_reports[] = {
      "The node could not save the value of the variable TOPICFS_INSTANCE in its data directory. If "
      "you removed this node from the cluster now, it would join again at its next start. Check its "
      "disk, and restart the node before you remove it."},
-    {"jaas_malformed",
-     "Apache Kafka would refuse this sasl.jaas.config, and so does a node with a new data "
-     "directory. This node still accepts the value, because release 0.1 created its data directory "
-     "(format 1 or 2). The line says what to correct."},
-    {"jaas_password_changed",
-     "Release 0.1 read another password for this user of plain.sasl.jaas.config, or found the user "
-     "in a comment. That password no longer logs in. To end this report, remove the user from the "
-     "value or list it exactly once. Use a backslash only to escape a quote or a backslash."},
     {"journal_damaged, journal_gap, journal_given_up",
      "The journal, or a segment that it belongs to, was damaged when the node replayed it after a "
      "crash; or you started the node without its journal. The newest records of some partitions "
@@ -282,16 +268,6 @@ const struct reference_entry reference_reports[] = {
      "the object. Put it back from a copy of the bucket, or from an earlier version if the bucket "
      "has versioning. topicfs backup repair finds all such objects, and uploads their records "
      "again if a node's disk still has them."},
-    {"principal_ambiguous",
-     "The named line of the principals file has an escape, or a comment after the principal. The "
-     "node reads that text literally as part of the name, because release 0.1 created its data "
-     "directory (format 1 or 2). Move the comment to a line of its own, or spell the name as the "
-     "report shows. A line with \\x0d, \\x23, \\x2c, \\x2f, \\x3b or \\x5c is an exception: the "
-     "node decodes its escapes, and reports principal_unescaped."},
-    {"principals_missing",
-     "The file that topicfs.mount.principals.file names was missing at the start, so rules for its "
-     "users do not apply, DENY rules included. Restore the file, or create an empty one. A node "
-     "starts without this file only if release 0.1 created its data directory (format 1 or 2)."},
     {"principals_unread",
      "The principals file, which names the users of the mount, has an error or has gone missing; "
      "correct or restore it. Until then the node uses the names that it last read from the file."},
@@ -350,15 +326,6 @@ const struct reference_entry reference_reports[] = {
      "retention or a guard can end. Look at .health for the cause."},
     {"setting_mistaken", "The node has started with a misspelt key or an ambiguous retention. See "
                          "the health line \"wrong setting\"."},
-    {"setting_tolerated",
-     "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
-     "start reports at most eight such settings. For a key of consumer, share or streams groups, "
-     "dead letters or tiered storage, the default applies instead. With any other such setting, "
-     "the node starts only because release 0.1 created its data directory (format 1 or 2). Typical "
-     "cases are an advertised address that no client can reach, a Java class for logins, and "
-     "Kafka's keys for a cluster on a node that has run alone. Nodes that ran alone are separate "
-     "clusters, and topicfs.nodes does not merge their data. Start one new cluster with empty "
-     "directories, and copy the topics into it."},
     {"settings_without_effect, config_without_effect",
      "A key is set that has no effect here, and topicfs --help=config says why. Each start reports "
      "all such keys. If several topics or groups set the same key, the line names one and counts "

@@ -96,7 +96,6 @@ static void connection_free(struct connection *connection)
     roster_leave(connection->seat.roster, connection->seat.id);
     memory_free(connection->door);
     memory_free(connection->principal);
-    memory_free(connection->earlier_principal);
     bool is_watched = connection->login != NULL && connection->login->is_watched;
     if (is_watched)
         monitor_enter(loop->net->monitor);

@@ -33,8 +33,6 @@ struct connection {
     bool greeting;           /* The TLS handshake is not over; */
     bool greeting_writes;    /* it waits to send. */
     char *principal;         /* "User:ann" by its certificate; NULL: nobody knows. Owned. */
-    char *earlier_principal; /* As struct certificate_user has these two; NULL: none. Owned. */
-    bool earlier_only_denies;
     bool peer_hung_up;  /* Seen while not reading: it sends no more. */
     bool peer_finished; /* Everything it sent has been read. */
     uint32_t holds; /* The poll handle, every exchange that is STARTED or deferred, and a load. */

@@ -125,8 +125,6 @@ static void requester_fill(struct exchange *exchange, const struct frame_request
     *ret_requester = (struct requester){
         .principal = principal_of(connection),
         .groups = user_groups_of(exchange->groups),
-        .earlier_principal = slice_of(connection->earlier_principal),
-        .earlier_only_denies = connection->earlier_only_denies,
         .client_id = head->client_id,
         .client_host = slice_of(connection->client_host),
         .listener_name = connection->listener->name,

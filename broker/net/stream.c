@@ -47,41 +47,19 @@ static bool refuse(struct connection *connection, const char *reason)
     return false;
 }
 
-static void report_earlier_name(const struct connection *connection,
-                                const struct certificate_user *user)
-{
-    const char *earlier =
-        user->earlier_principal[0] == '\0' ? user->principal : user->earlier_principal;
-    const char *name = user->earlier_principal[0] == '\0' ? "none" : user->principal;
-    char subject[ADDRESS_TEXT_BYTES + 8], shown[2][200];
-    (void)snprintf(subject, sizeof subject, "peer=%s", connection->client_host + 1);
-    report(REPORT_WARNING, "earlier_name_used", subject,
-           "name=\"%s\" earlier=\"%s\" lost=nothing do=\"write the rules for the name, then set "
-           "topicfs.principal.earlier.names=false\"",
-           report_escape(name, strlen(name), shown[0], sizeof shown[0]),
-           report_escape(earlier, strlen(earlier), shown[1], sizeof shown[1]));
-}
-
 /* Who the client is by its certificate. With SASL only its login names it, as in Kafka. */
 static bool identify(struct connection *connection)
 {
     if (listener_protocol_has_sasl(connection->listener->protocol))
         return true;
-    struct certificate_user user;
-    enum error error = tls_session_user(connection->tls, &user);
+    char principal[PRINCIPAL_BYTES_MAX];
+    enum error error = tls_session_user(connection->tls, principal);
     if (error == ERROR_NOT_FOUND)
         return refuse(connection, "ssl.principal.mapping.rules has no rule for its certificate");
     if (error != ERROR_NONE)
         return refuse(connection, error_text(error));
-    if (user.needs_earlier)
-        report_earlier_name(connection, &user);
-    size_t earlier_size = strlen(user.earlier_principal);
-    connection->principal = memory_copy_text(user.principal, strlen(user.principal));
-    if (earlier_size > 0)
-        connection->earlier_principal = memory_copy_text(user.earlier_principal, earlier_size);
-    connection->earlier_only_denies = user.earlier_only_denies;
-    if (connection->principal == NULL ||
-        (earlier_size > 0 && connection->earlier_principal == NULL))
+    connection->principal = memory_copy_text(principal, strlen(principal));
+    if (connection->principal == NULL)
         return refuse(connection, error_text(ERROR_OUT_OF_MEMORY));
     return true;
 }

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/table.h"
 #include "secure/address_range.h"
+#include "secure/certificate_user.h"
 #include "secure/super_users.h"
 #include "secure/user_groups.h"
 
@@ -346,14 +347,15 @@ static void judge(const struct authorizer *authorizer, uint32_t group,
               verdict);
     if (authorizer->groups[group].count_for_groups > 0 && !slice_is_null(subject->groups))
         verdict_add(verdict, judge_user_groups_cached(authorizer, group, subject, operation));
-    if (slice_is_null(subject->earlier_principal))
+    /* A stored DENY rule must not stop holding because it lacks Kafka's escapes. */
+    char buffer[PRINCIPAL_BYTES_MAX];
+    struct slice plain = certificate_user_without_escapes(subject->principal, buffer);
+    if (slice_is_null(plain))
         return;
-    struct verdict earlier = {.has_rules = true};
-    judge_for(authorizer, &authorizer->groups[group], subject->earlier_principal, subject->host,
-              operation, &earlier);
-    if (subject->earlier_only_denies)
-        earlier.allows = NULL;
-    verdict_add(verdict, earlier);
+    struct verdict other = {.has_rules = true};
+    judge_for(authorizer, &authorizer->groups[group], plain, subject->host, operation, &other);
+    other.allows = NULL;
+    verdict_add(verdict, other);
 }
 
 /* By the rules on the name itself. */
@@ -400,8 +402,7 @@ static bool is_super(const struct authorizer_subject *subject)
 {
     struct slice user;
     for (const char *rest = subject->super_users; super_users_next(&rest, &user);) {
-        if (slice_equals(user, subject->principal) ||
-            (!subject->earlier_only_denies && slice_equals(user, subject->earlier_principal)))
+        if (slice_equals(user, subject->principal))
             return true;
     }
     return false;

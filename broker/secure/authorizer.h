@@ -38,8 +38,6 @@ struct authorizer_subject {
     struct slice host;        /* "10.0.0.7", "::1": spelled as by acl_rule_address. */
     const char *super_users;  /* "User:root;User:admin"; may be NULL. */
     bool allows_unruled;      /* allow.everyone.if.no.acl.found */
-    bool earlier_only_denies; /* These two are of certificate_user.h; null: none. */
-    struct slice earlier_principal;
     struct slice groups; /* See user_groups.h. If they are partial, every group's DENY applies. */
 };
 

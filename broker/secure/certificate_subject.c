@@ -84,7 +84,7 @@ static bool add_escaped(BIO *text, const ASN1_STRING *value)
     return fits;
 }
 
-static bool add_entry(BIO *text, const X509_NAME_ENTRY *entry, enum principal_naming naming)
+static bool add_entry(BIO *text, const X509_NAME_ENTRY *entry)
 {
     const char *keyword = keyword_of(OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry)));
     const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
@@ -92,15 +92,11 @@ static bool add_entry(BIO *text, const X509_NAME_ENTRY *entry, enum principal_na
         return add_number(text, entry) && add_encoded(text, entry);
     if (BIO_printf(text, "%s=", keyword) <= 0)
         return false;
-    if (naming == NAMING_EARLIER)
-        return ASN1_STRING_print_ex(text, value,
-                                    ASN1_STRFLGS_ESC_2253 | ASN1_STRFLGS_ESC_CTRL |
-                                        ASN1_STRFLGS_UTF8_CONVERT) >= 0;
     return is_text(ASN1_STRING_type(value)) ? add_escaped(text, value) : add_encoded(text, entry);
 }
 
 /* The parts last to first; what is of one part in its own order, with '+' between. */
-static bool add_name(BIO *text, const X509_NAME *name, enum principal_naming naming)
+static bool add_name(BIO *text, const X509_NAME *name)
 {
     int end = X509_NAME_entry_count(name);
     while (end > 0) {
@@ -111,7 +107,7 @@ static bool add_name(BIO *text, const X509_NAME *name, enum principal_naming nam
         for (int i = begin; i < end; i++) {
             if (i > begin && BIO_write(text, "+", 1) != 1)
                 return false;
-            if (!add_entry(text, X509_NAME_get_entry(name, i), naming))
+            if (!add_entry(text, X509_NAME_get_entry(name, i)))
                 return false;
         }
         end = begin;
@@ -121,12 +117,12 @@ static bool add_name(BIO *text, const X509_NAME *name, enum principal_naming nam
     return true;
 }
 
-enum error certificate_subject(const X509 *certificate, enum principal_naming naming,
+enum error certificate_subject(const X509 *certificate,
                                char *ret_subject, size_t size)
 {
     BIO *text = BIO_new(BIO_s_mem());
     enum error error = ERROR_OUT_OF_MEMORY;
-    if (text != NULL && add_name(text, X509_get_subject_name(certificate), naming)) {
+    if (text != NULL && add_name(text, X509_get_subject_name(certificate))) {
         char *bytes = NULL;
         long used = BIO_get_mem_data(text, &bytes);
         error = used < 0 || (size_t)used >= size ? ERROR_TOO_LARGE : ERROR_NONE;

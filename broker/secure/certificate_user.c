@@ -1,98 +1,66 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names a certificate in both ways, and decides what the earlier name counts for. */
+/* Names the user of a certificate, and recognises subjects without Kafka's escapes. */
 #include "secure/certificate_user.h"
 
-#include <openssl/crypto.h>
+#include "secure/acl.h"
 
-enum error certificate_users_init(struct certificate_users *users, const char *rules,
-                                  bool keeps_earlier, struct failure *failure)
-{
-    *users = (struct certificate_users){.keeps_earlier = keeps_earlier};
-    if (principal_rules_parse(rules, NAMING_EARLIER, &users->earlier, NULL) == ERROR_OUT_OF_MEMORY)
-        return ERROR_OUT_OF_MEMORY;
-    bool may_be_invalid = keeps_earlier && users->earlier != NULL;
-    enum error error =
-        principal_rules_parse(rules, NAMING_KAFKA, &users->rules, may_be_invalid ? NULL : failure);
-    if (error == ERROR_NONE || (error == ERROR_INVALID_CONFIG && may_be_invalid))
-        return ERROR_NONE;
-    certificate_users_done(users);
-    return error;
-}
+#include <ctype.h>
+#include <stdio.h>
 
-void certificate_users_done(struct certificate_users *users)
-{
-    principal_rules_free(users->rules);
-    principal_rules_free(users->earlier);
-    *users = (struct certificate_users){0};
-}
+enum { TYPE_BYTES = sizeof ACL_USER_TYPE - 1 };
 
-/* Leaves the principal empty when it fails. */
-static enum error name(const struct principal_rules *rules, enum principal_naming naming,
-                       const X509 *certificate, char ret_principal[PRINCIPAL_BYTES_MAX])
+enum error certificate_user_find(const struct principal_rules *rules, const X509 *certificate,
+                                 char ret_principal[PRINCIPAL_BYTES_MAX])
 {
-    static const char kind[] = "User:";
     char subject[SUBJECT_BYTES_MAX];
-    enum error error = rules == NULL
-                           ? ERROR_NOT_FOUND
-                           : certificate_subject(certificate, naming, subject, sizeof subject);
-    memcpy(ret_principal, kind, sizeof kind);
-    if (error == ERROR_NONE)
-        error = principal_rules_apply(rules, subject, ret_principal + strlen(kind),
-                                      PRINCIPAL_BYTES_MAX - strlen(kind));
-    if (error != ERROR_NONE)
-        ret_principal[0] = '\0';
-    return error;
-}
-
-/* The next byte, with "\c" and "\XX" decoded; -1 at the end. */
-static int unescaped_take(const char **text)
-{
-    const unsigned char *at = (const unsigned char *)*text;
-    if (at[0] == '\0')
-        return -1;
-    if (at[0] != '\\' || at[1] == '\0') {
-        *text += 1;
-        return at[0];
-    }
-    int high = OPENSSL_hexchar2int(at[1]);
-    int low = OPENSSL_hexchar2int(at[2]);
-    bool is_hexadecimal = high >= 0 && low >= 0;
-    *text += is_hexadecimal ? 3 : 2;
-    return is_hexadecimal ? high * 16 + low : at[1];
-}
-
-static bool differ_in_escapes_only(const char *a, const char *b)
-{
-    for (;;) {
-        int byte = unescaped_take(&a);
-        if (byte != unescaped_take(&b))
-            return false;
-        if (byte < 0)
-            return true;
-    }
-}
-
-enum error certificate_user_find(const struct certificate_users *users, const X509 *certificate,
-                                 struct certificate_user *ret_user)
-{
-    *ret_user = (struct certificate_user){.principal = "User:ANONYMOUS"};
+    (void)snprintf(ret_principal, PRINCIPAL_BYTES_MAX, ACL_USER_TYPE "ANONYMOUS");
     if (certificate == NULL)
         return ERROR_NONE;
-    char *earlier = ret_user->earlier_principal;
-    enum error error = name(users->rules, NAMING_KAFKA, certificate, ret_user->principal);
-    enum error earlier_error = name(users->earlier, NAMING_EARLIER, certificate, earlier);
-    /* A DENY rule may be for the name that is missing. */
-    if (error == ERROR_OUT_OF_MEMORY || earlier_error == ERROR_OUT_OF_MEMORY)
-        return ERROR_OUT_OF_MEMORY;
-    if (earlier_error != ERROR_NONE || (error != ERROR_NONE && !users->keeps_earlier))
-        return error;
-    if (!differ_in_escapes_only(ret_user->principal, earlier)) {
-        ret_user->needs_earlier = users->keeps_earlier;
-        ret_user->earlier_only_denies = !users->keeps_earlier;
-    }
+    enum error error = certificate_subject(certificate, subject, sizeof subject);
     if (error != ERROR_NONE)
-        memcpy(ret_user->principal, earlier, PRINCIPAL_BYTES_MAX);
-    if (strcmp(ret_user->principal, earlier) == 0)
-        earlier[0] = '\0';
-    return ERROR_NONE;
+        return error;
+    return principal_rules_apply(rules, subject, ret_principal + TYPE_BYTES,
+                                 PRINCIPAL_BYTES_MAX - TYPE_BYTES);
+}
+
+bool certificate_user_lacks_escapes(struct slice principal)
+{
+    bool is_in_value = false;
+    for (size_t i = TYPE_BYTES; i < principal.size; i++) {
+        uint8_t byte = principal.data[i];
+        if (!is_in_value) {
+            is_in_value = byte == '=';
+            if (!is_in_value && !isupper(byte) && !isdigit(byte) && byte != '.')
+                return false; /* It is no subject. */
+            /* A '#' at the start of a value introduces its bytes in hexadecimal. */
+            i += is_in_value && i + 1 < principal.size && principal.data[i + 1] == '#';
+        } else if (byte == '=' || byte == '#') {
+            return true;
+        } else {
+            is_in_value = byte != ',' && byte != '+';
+            i += byte == '\\';
+        }
+    }
+    return false;
+}
+
+struct slice certificate_user_without_escapes(struct slice principal,
+                                              char buffer[PRINCIPAL_BYTES_MAX])
+{
+    if (principal.size == 0 || principal.size > PRINCIPAL_BYTES_MAX ||
+        memchr(principal.data, '\\', principal.size) == NULL)
+        return SLICE_NULL;
+    size_t size = 0, value_start = TYPE_BYTES;
+    for (size_t i = 0; i < principal.size; i++) {
+        if (principal.data[i] == '=') {
+            value_start = i + 1;
+        } else if (principal.data[i] == '\\' && i + 1 < principal.size) {
+            uint8_t next = principal.data[i + 1];
+            if (next != '=' && (next != '#' || i == value_start))
+                buffer[size++] = '\\';
+            i++;
+        }
+        buffer[size++] = (char)principal.data[i];
+    }
+    return size == principal.size ? SLICE_NULL : slice_from(buffer, size);
 }

@@ -12,7 +12,6 @@ secure_library = build_target('secure', files(
     'gssapi.c',
     'https.c',
     'jaas.c',
-    'jaas_earlier.c',
     'java_pattern.c',
     'jwks.c',
     'jws.c',

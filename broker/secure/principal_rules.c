@@ -38,7 +38,7 @@ static const char *part_end(const char *at)
 }
 
 /* What is behind "RULE:". `*at` moves behind the rule. */
-static enum error parse_rule(const char **at, enum principal_naming naming, struct rule *rule,
+static enum error parse_rule(const char **at, struct rule *rule,
                              struct failure *failure)
 {
     const char *pattern = *at;
@@ -48,13 +48,12 @@ static enum error parse_rule(const char **at, enum principal_naming naming, stru
         return refuse(failure, pattern, "is not RULE:PATTERN/REPLACEMENT/, with L or U behind it");
     char why[REGEX_WHY_BYTES] = "";
     struct slice source = slice_from(pattern, (size_t)(pattern_end - pattern));
-    enum error error = naming == NAMING_KAFKA ? rewrite_compile(source, &rule->pattern, why)
-                                              : regex_compile(source, 0, &rule->pattern, why);
+    enum error error = rewrite_compile(source, &rule->pattern, why);
     if (error != ERROR_NONE)
         return error == ERROR_INVALID_REGULAR_EXPRESSION ? refuse(failure, pattern, why) : error;
     if (!rewrite_translate(
             slice_from(pattern_end + 1, (size_t)(end - pattern_end - 1)), rule->pattern,
-            naming == NAMING_KAFKA ? DOLLAR_BEFORE_DIGIT : DOLLAR_ANYWHERE, &rule->replacement))
+            DOLLAR_BEFORE_DIGIT, &rule->replacement))
         return refuse(failure, pattern, "a $ names no group; write \\$ for the sign itself");
     if (rule->replacement.failed)
         return ERROR_OUT_OF_MEMORY;
@@ -88,7 +87,7 @@ static enum error parse_all(struct principal_rules *rules, const char *at, struc
             at += 7;
         } else if (strncmp(at, "RULE:", 5) == 0) {
             at += 5;
-            error = parse_rule(&at, rules->rewriter.naming, rule, failure);
+            error = parse_rule(&at, rule, failure);
         } else {
             return refuse(failure, begin, "is neither DEFAULT nor RULE:PATTERN/REPLACEMENT/");
         }
@@ -101,13 +100,13 @@ static enum error parse_all(struct principal_rules *rules, const char *at, struc
     return ERROR_NONE;
 }
 
-enum error principal_rules_parse(const char *text, enum principal_naming naming,
+enum error principal_rules_parse(const char *text,
                                  struct principal_rules **ret_rules, struct failure *failure)
 {
     struct principal_rules *rules = memory_allocate(sizeof *rules);
     if (rules == NULL)
         return ERROR_OUT_OF_MEMORY;
-    enum error error = rewriter_init(&rules->rewriter, naming);
+    enum error error = rewriter_init(&rules->rewriter);
     if (error == ERROR_NONE)
         error = parse_all(rules, text, failure);
     if (error != ERROR_NONE) {
@@ -132,16 +131,6 @@ void principal_rules_free(struct principal_rules *rules)
 
 /* ---- applying ---- */
 
-static enum error matches(const struct principal_rules *rules, const struct rule *rule,
-                          const char *subject, bool *ret_matches)
-{
-    enum error error =
-        regex_match(rule->pattern, rules->rewriter.limits, slice_of(subject), ret_matches);
-    /* Without a verdict the next rule must not be tried: it would give another name. */
-    return error == ERROR_TOO_LARGE && rules->rewriter.naming == NAMING_EARLIER ? ERROR_NONE
-                                                                                : error;
-}
-
 enum error principal_rules_apply(const struct principal_rules *rules, const char *subject,
                                  char *ret_name, size_t size)
 {
@@ -152,7 +141,8 @@ enum error principal_rules_apply(const struct principal_rules *rules, const char
             return needed < 0 || (size_t)needed >= size ? ERROR_TOO_LARGE : ERROR_NONE;
         }
         bool is_match = false;
-        enum error error = matches(rules, rule, subject, &is_match);
+        enum error error = regex_match(rule->pattern, rules->rewriter.limits, slice_of(subject), &is_match);
+        /* Without a verdict the next rule must not be tried: it would give another name. */
         if (error == ERROR_NONE && !is_match)
             continue;
         char name[SUBJECT_BYTES_MAX];

@@ -17,14 +17,10 @@
 
 enum { PRINCIPAL_RULES_MAX = 64, SUBJECT_BYTES_MAX = 2048 };
 
-/* How subjects are spelled and rules are read: as Apache Kafka does, or as release 0.1 did. That
- * one left '=' and '#' unescaped, gave patterns to PCRE2 as they were, and knew no ${name}. */
-enum principal_naming { NAMING_KAFKA, NAMING_EARLIER };
-
 struct principal_rules;
 
 /* INVALID_CONFIG: the failure quotes the rule. */
-enum error principal_rules_parse(const char *text, enum principal_naming naming,
+enum error principal_rules_parse(const char *text,
                                  struct principal_rules **ret_rules, struct failure *failure);
 
 /* Accepts NULL. */
@@ -37,7 +33,7 @@ enum error principal_rules_apply(const struct principal_rules *rules, const char
 
 /* The subject as Java prints it (X500Principal.getName, RFC 2253), so that rules and access lists
  * written for Apache Kafka fit: "CN=ann,OU=staff,O=acme". TOO_LARGE; OUT_OF_MEMORY. */
-enum error certificate_subject(const X509 *certificate, enum principal_naming naming,
+enum error certificate_subject(const X509 *certificate,
                                char *ret_subject, size_t size);
 
 #endif

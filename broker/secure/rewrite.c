@@ -11,22 +11,17 @@ enum { GROUP_NAME_BYTES = 129 };
 enum { MATCH_STEPS_MAX = 1000000 }; /* A name that takes a pattern longer is refused. */
 
 /* How the case of a name is changed: PCRE2 does it letter by letter, and Java has exceptions. */
-static const struct {
-    const char *pattern, *lower, *upper;
-} cases[] = {
-    [NAMING_KAFKA] = {"(?s)(ß)|(ı)|(İ)|([µμ])|(?<=\\p{L})(Σ)(?!\\p{L})|(Σ)|([σς])|(ι)|.",
-                      "${3:+i\u0307:${5:+ς:${6:+σ:\\L$0}}}",
-                      "${1:+SS:${2:+I:${4:+Μ:${7:+Σ:${8:+Ι:\\U$0}}}}}"},
-    [NAMING_EARLIER] = {"(?s).+", "\\L$0", "\\U$0"},
-};
+static const char each_letter[] = "(?s)(ß)|(ı)|(İ)|([µμ])|(?<=\\p{L})(Σ)(?!\\p{L})|(Σ)|([σς])|(ι)|.";
+static const char to_lower[] = "${3:+i\u0307:${5:+ς:${6:+σ:\\L$0}}}";
+static const char to_upper[] = "${1:+SS:${2:+I:${4:+Μ:${7:+Σ:${8:+Ι:\\U$0}}}}}";
 
-enum error rewriter_init(struct rewriter *rewriter, enum principal_naming naming)
+enum error rewriter_init(struct rewriter *rewriter)
 {
     char why[REGEX_WHY_BYTES];
-    *rewriter = (struct rewriter){.naming = naming, .limits = regex_limits_new(MATCH_STEPS_MAX)};
+    *rewriter = (struct rewriter){.limits = regex_limits_new(MATCH_STEPS_MAX)};
     if (rewriter->limits == NULL)
         return ERROR_OUT_OF_MEMORY;
-    return regex_compile(slice_of(cases[naming].pattern), 0, &rewriter->everything, why);
+    return regex_compile(slice_of(each_letter), 0, &rewriter->everything, why);
 }
 
 void rewriter_done(struct rewriter *rewriter)
@@ -91,8 +86,7 @@ bool rewrite_translate(struct slice replacement, const pcre2_code *pattern,
         size_t left = replacement.size - i - 1;
         size_t digits = from[i] == '$' ? group_digits(next, left, groups) : 0;
         bool may_be_literal =
-            literal == DOLLAR_ANYWHERE ||
-            (literal == DOLLAR_BEFORE_DIGIT && left > 0 && isdigit((unsigned char)*next));
+            literal == DOLLAR_BEFORE_DIGIT && left > 0 && isdigit((unsigned char)*next);
         if (digits > 0) {
             text_add(out, "${%.*s}", (int)digits, next);
             i += digits;
@@ -137,8 +131,8 @@ enum error rewrite_case(const struct rewriter *rewriter, char letters, const cha
                         size_t size)
 {
     const char *replacement = letters == 0     ? "$0"
-                              : letters == 'L' ? cases[rewriter->naming].lower
-                                               : cases[rewriter->naming].upper;
+                              : letters == 'L' ? to_lower
+                                               : to_upper;
     return substitute(rewriter, rewriter->everything,
                       PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED, name, replacement, out,
                       size);

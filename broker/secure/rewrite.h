@@ -6,16 +6,14 @@
 
 #include "base/regex.h"
 #include "base/text.h"
-#include "secure/principal_rules.h"
 
 struct rewriter {
-    enum principal_naming naming;
     pcre2_match_context *limits;
     pcre2_code *everything; /* For changing the case of a name. */
 };
 
 /* OUT_OF_MEMORY. The caller owes rewriter_done in any case. */
-enum error rewriter_init(struct rewriter *rewriter, enum principal_naming naming);
+enum error rewriter_init(struct rewriter *rewriter);
 void rewriter_done(struct rewriter *rewriter);
 
 /* Works as regex_compile, for a pattern of Java. */
@@ -23,7 +21,7 @@ enum error rewrite_compile(struct slice pattern, pcre2_code **ret_code,
                            char ret_why[REGEX_WHY_BYTES]);
 
 /* Says where a '$' that names no group stands for itself. */
-enum literal_dollar { DOLLAR_NOWHERE, DOLLAR_BEFORE_DIGIT, DOLLAR_ANYWHERE };
+enum literal_dollar { DOLLAR_NOWHERE, DOLLAR_BEFORE_DIGIT };
 
 /* Adds Java's replacement to `out` in PCRE2's spelling. False: a '$' names no group, or a backslash
  * is the last character. */

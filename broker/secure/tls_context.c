@@ -25,7 +25,7 @@ enum { SUITES_BYTES = 2048, SUITE_NAME_BYTES = 80 };
 struct tls_context {
     bool is_outdated; /* The last refresh has failed. */
     struct tls_settings settings;
-    struct certificate_users users;
+    struct principal_rules *principal_rules;
     struct tls_store_state keystore, truststore; /* As of the last attempt to read them. */
     struct tls_store_state sni_keystores[TLS_NAMES_MAX];
     pthread_mutex_t mutex; /* Guards the rest. */
@@ -270,8 +270,7 @@ enum error tls_context_new(const struct tls_settings *settings, struct tls_conte
     context->settings = *settings;
     (void)files_changed(context);
     (void)pthread_mutex_init(&context->mutex, NULL);
-    enum error error = certificate_users_init(&context->users, settings->principal_rules,
-                                              settings->keeps_earlier_names, failure);
+    enum error error = principal_rules_parse(settings->principal_rules, &context->principal_rules, failure);
     if (error == ERROR_NONE)
         error = load(context, failure);
     if (error != ERROR_NONE) {
@@ -288,7 +287,7 @@ void tls_context_free(struct tls_context *context)
         return;
     SSL_CTX_free(context->current);
     tls_names_done(&context->names);
-    certificate_users_done(&context->users);
+    principal_rules_free(context->principal_rules);
     (void)pthread_mutex_destroy(&context->mutex);
     memory_free(context);
 }
@@ -338,7 +337,7 @@ SSL *tls_context_session(struct tls_context *context)
     return session;
 }
 
-const struct certificate_users *tls_context_users(const struct tls_context *context)
+const struct principal_rules *tls_context_principal_rules(const struct tls_context *context)
 {
-    return &context->users;
+    return context->principal_rules;
 }

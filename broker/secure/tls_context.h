@@ -40,6 +40,6 @@ enum tls_client_auth tls_context_node_auth(const struct tls_context *context);
 /* A connection's own state, on the newest certificate; NULL: out of memory. Any thread. */
 SSL *tls_context_session(struct tls_context *context);
 
-const struct certificate_users *tls_context_users(const struct tls_context *context);
+const struct principal_rules *tls_context_principal_rules(const struct tls_context *context);
 
 #endif

@@ -100,7 +100,6 @@ static enum error settings_read(const struct config_set *config, const char *lis
         .client_auth = client_auth_of(config_listener_value(config, listener, "ssl.client.auth")),
         .cipher_suites = config_listener_value(config, listener, "ssl.cipher.suites"),
         .principal_rules = config_listener_value(config, listener, "ssl.principal.mapping.rules"),
-        .keeps_earlier_names = config_node_boolean(config, "topicfs.principal.earlier.names"),
     };
     if (tls_store_is_set(&settings.truststore))
         settings.node_auth = settings.client_auth;

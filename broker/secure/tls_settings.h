@@ -29,7 +29,6 @@ struct tls_settings {
     int oldest_version, newest_version; /* TLS1_2_VERSION, TLS1_3_VERSION. */
     const char *cipher_suites;          /* By their IANA names; empty: the usual ones. */
     const char *principal_rules;
-    bool keeps_earlier_names;
 };
 
 /* INVALID_CONFIG: keys that do not go together; the failure names them. */

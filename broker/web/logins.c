@@ -423,17 +423,10 @@ enum error web_login_by_certificate(const struct web_listener *listener,
                                     const struct x509_st *certificate, struct request *request)
 {
     struct requester *requester = &request->requester;
-    struct certificate_user user;
-    enum error error = certificate_user_find(tls_context_users(listener->tls), certificate, &user);
+    char principal[PRINCIPAL_BYTES_MAX];
+    enum error error = certificate_user_find(tls_context_principal_rules(listener->tls), certificate, principal);
     if (error != ERROR_NONE)
         return error;
-    requester->earlier_only_denies = user.earlier_only_denies;
-    if (user.earlier_principal[0] != '\0') {
-        requester->earlier_principal =
-            arena_copy(&request->arena, slice_of(user.earlier_principal));
-        if (slice_is_null(requester->earlier_principal))
-            return ERROR_OUT_OF_MEMORY;
-    }
-    requester->principal = arena_copy(&request->arena, slice_of(user.principal));
+    requester->principal = arena_copy(&request->arena, slice_of(principal));
     return slice_is_null(requester->principal) ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The user for whom a node makes a request, as one slice.
- * Access rules also match a client's address and the earlier name of its certificate
- * (secure/certificate_user.h), so a user of `topicfs files` has an origin too:
+ * Access rules also match a client's address, so a user of `topicfs files` has an origin too:
  *
  *   "User:ann" [ NUL '=' UID ] [ NUL '#' GROUPS ] [ NUL ORIGIN ]
- *   ORIGIN: "/10.0.0.7" [ NUL ('+' | '-') "User:CN=ann" ]                '-': only denials count
+ *   ORIGIN: "/10.0.0.7" [ NUL ... ]                 a node of 0.7.0 may add bytes, which are ignored
  *
  * The groups are those of secure/user_groups.h. The uid says whose Unix groups they are, and is not
  * sent. A request header has fields for the groups and the origin, which older nodes pass over. */

@@ -3,11 +3,9 @@
 #include "fs/tree/mappings.h"
 
 #include "base/memory.h"
-#include "base/report.h"
 #include "base/typed_text.h"
 
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -88,40 +86,25 @@ static bool has_part(struct slice text, const char *part)
     return text.size > 0 && memmem(text.data, text.size, part, strlen(part)) != NULL;
 }
 
-/* Release 0.1 took the rest of a line as the principal, without comments or escapes. True where
- * that reading differs from today's, or today's refuses the line. The escapes that the warning
- * advises are read as escapes all the same: no line could be corrected otherwise. */
-static bool keeps_earlier_meaning(struct slice rest, uint32_t number)
+/* Release 0.1 took the rest of a line as the principal, without comments or escapes, and so did the
+ * later releases on its data directories. They read a line's escapes only if it had one of these. */
+static const char *earlier_meaning_problem(struct slice rest, struct slice name)
 {
-    static const char *const advised[] = {"\\x0d", "\\x23", "\\x2c", "\\x2f", "\\x3b", "\\x5c"};
-    char subject[24];
-    struct slice name;
-    bool has_advised = false;
-    for (size_t i = 0; i < sizeof advised / sizeof advised[0]; i++)
-        has_advised = has_advised || has_part(rest, advised[i]);
-    (void)snprintf(subject, sizeof subject, "line=%u", number);
-    if (typed_principal(rest, &name) == NULL && name.size == rest.size &&
-        typed_principal_doubt(rest) == NULL && !has_part(rest, "\r") &&
-        (has_advised || !has_part(rest, "\\x"))) {
-        if (has_advised)
-            report(REPORT_NOTICE, "principal_unescaped", subject,
-                   "reason=\"this line of the principals file has an escape; release 0.1 read "
-                   "none\"");
-        return false;
-    }
-    struct text spelling = {0};
-    typed_escape_principal(&spelling, rest, false);
-    report(REPORT_WARNING, "principal_ambiguous", subject,
-           "reason=\"all of this line of the principals file after the id is the principal, as in "
-           "release 0.1\" lost=nothing do=\"put a comment on a line of its own, or write %s\"",
-           spelling.failed ? "the principal with escapes" : spelling.bytes);
-    text_done(&spelling);
-    return true;
+    static const char *const escapes[] = {"\\x0d", "\\x23", "\\x2c", "\\x2f", "\\x3b", "\\x5c"};
+    if (name.size != rest.size)
+        return "release 0.1 read the comment as a part of the principal: put it on a line of its "
+               "own, or write \\x23 for the #";
+    for (size_t i = 0; i < sizeof escapes / sizeof escapes[0]; i++)
+        if (has_part(rest, escapes[i]))
+            return NULL;
+    return has_part(rest, "\\x") ? "release 0.1 read no escapes: write the character itself, or "
+                                   "\\x5c for the backslash"
+                                 : NULL;
 }
 
 /* "uid 1000 User:billing"; NULL: it is one, else what is wrong. */
 static const char *line_parse(struct principals_file file, struct list *all, struct slice line,
-                              uint32_t number, struct mapping *ret_mapping)
+                              struct mapping *ret_mapping)
 {
     static const char no_principal[] = "no principal stands at its end, such as User:ann";
     uint8_t bytes[PRINCIPAL_NAME_BYTES - 1];
@@ -131,16 +114,16 @@ static const char *line_parse(struct principals_file file, struct list *all, str
         return "it begins neither with uid nor with gid";
     if (!mappings_id_parse(typed_word(&line), &ret_mapping->id))
         return "no number stands behind uid or gid";
-    struct slice name = line;
-    if (!file.earlier_data || !keeps_earlier_meaning(line, number)) {
-        const char *problem = typed_principal(line, &name);
-        if (problem == NULL)
-            problem = typed_principal_doubt(name);
-        if (problem != NULL)
-            return problem;
-        if (!typed_unescape(name, bytes, sizeof bytes, &name))
-            return no_principal;
-    }
+    struct slice name;
+    const char *problem = typed_principal(line, &name);
+    if (problem == NULL)
+        problem = typed_principal_doubt(name);
+    if (problem == NULL && file.earlier_data)
+        problem = earlier_meaning_problem(line, name);
+    if (problem != NULL)
+        return problem;
+    if (!typed_unescape(name, bytes, sizeof bytes, &name))
+        return no_principal;
     if (name.size <= strlen(PRINCIPAL_PREFIX) || name.size > sizeof bytes ||
         memcmp(name.data, PRINCIPAL_PREFIX, strlen(PRINCIPAL_PREFIX)) != 0 ||
         memchr(name.data, '\0', name.size) != NULL)
@@ -160,15 +143,13 @@ enum error mappings_parse(struct principals_file file, struct slice text, struct
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "read %s", file.path);
     struct slice line;
     const char *wrong = NULL;
-    /* Release 0.1 took a carriage return inside a line, which the reader of settings refuses. */
-    struct typed_text reader =
-        typed_text_start(text, file.earlier_data ? TYPED_DATA : TYPED_SETTINGS);
+    struct typed_text reader = typed_text_start(text, TYPED_SETTINGS);
     while (wrong == NULL && typed_text_next(&reader, &line)) {
         line = typed_trim(line);
         if (line.size == 0 || line.data[0] == '#')
             continue;
         struct mapping *mapping = &ret_mappings->each[ret_mappings->count++];
-        wrong = line_parse(file, all, line, reader.line, mapping);
+        wrong = line_parse(file, all, line, mapping);
         ret_mappings->group_count += mapping->is_group;
     }
     if (wrong != NULL || reader.problem != NULL) {

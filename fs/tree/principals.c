@@ -114,23 +114,16 @@ static enum error mappings_take(struct principals *principals, struct slice text
 /* Without its map a user has another name, and the DENY rules for him no longer apply. */
 static enum error file_read_first(struct principals *principals, struct failure *failure)
 {
-    bool is_named = principals->is_named;
     principals->follows_file = true;
     size_t size = 0;
     const char *path = principals->path;
     principals->file = file_state_of(path);
     if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) {
-        char shown[200];
-        if (is_named ? !principals->earlier_data : access(principals->mark, F_OK) == 0)
+        if (principals->is_named || access(principals->mark, F_OK) == 0)
             return failure_because(failure, ERROR_INVALID_CONFIG,
                                    "topicfs.mount.principals.file: %s is missing: restore it, or "
                                    "make it empty to map nobody",
                                    path);
-        if (is_named)
-            report(REPORT_WARNING, "principals_missing", "",
-                   "path=\"%s\" lost=\"rules for mapped users do not apply, DENY rules too\" "
-                   "do=\"restore the file, or make it empty to map nobody\"",
-                   report_escape(path, strlen(path), shown, sizeof shown));
         return ERROR_NONE;
     }
     char *text = file_load(path, &size, failure);

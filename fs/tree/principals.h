@@ -89,7 +89,7 @@ struct principals_file {
     /* The data directory. It remembers if a default file maps users, which must then exist too. */
     const char *mark_directory;
     bool is_deferred;  /* It is not read before principals_read_deferred. */
-    bool earlier_data; /* Release 0.1 made the data directory: what it took keeps its meaning. */
+    bool earlier_data; /* The data directory is of release 0.1, which read some lines otherwise. */
 };
 
 /* `passwd` NULL: the system's. INVALID_CONFIG: a line of the file is wrong, or it cannot be read.

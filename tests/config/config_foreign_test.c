@@ -24,11 +24,11 @@ TEST(what_protects_is_refused)
 {
     is("create.topic.policy.class.name", "org.example.Policy", CONFIG_FOREIGN_REFUSED);
     is("port", "9093", CONFIG_FOREIGN_REFUSED);
-    is("principal.builder.class", "org.example.Names", CONFIG_FOREIGN_UNSAFE);
+    is("principal.builder.class", "org.example.Names", CONFIG_FOREIGN_REFUSED);
     is("principal.builder.class", " org.apache.kafka.Names ", CONFIG_FOREIGN_UNUSED);
-    is("listener.name.a.b.plain.sasl.server.callback.handler.class", "x.Y", CONFIG_FOREIGN_UNSAFE);
+    is("listener.name.a.b.plain.sasl.server.callback.handler.class", "x.Y", CONFIG_FOREIGN_REFUSED);
     is("ssl.trustmanager.algorithm", "SunX509", CONFIG_FOREIGN_UNUSED);
-    is("ssl.trustmanager.algorithm", "PKIX2", CONFIG_FOREIGN_UNSAFE);
+    is("ssl.trustmanager.algorithm", "PKIX2", CONFIG_FOREIGN_REFUSED);
     is("max.connections.per.ip.overrides", "", CONFIG_FOREIGN_UNUSED);
 }
 

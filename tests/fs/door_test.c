@@ -172,15 +172,14 @@ TEST_WITH(refused_memory_gives_no_wrong_key, NULL, NULL)
 TEST_WITH(another_node_gets_the_origin_beside_the_name, NULL, NULL)
 {
     const struct requester client = {.principal = slice_of("User:ann"),
-                                     .client_host = slice_of("/10.0.0.7"),
-                                     .earlier_principal = slice_of("User:CN=ann"),
-                                     .earlier_only_denies = true};
+                                     .client_host = slice_of("/10.0.0.7")};
     struct requester there = {0};
     struct text user = {0};
     struct outgoing outgoing;
     struct frame_request head;
     struct reader reader;
     requester_write_user(&client, &user);
+    text_add_bytes(&user, "\0-User:CN=ann", 13); /* A node of 0.7.0 may add a second name. */
     assert_int_equal(frame_request_encode_for(slice_from(user.bytes, user.size),
                                               api_find(API_FILES), 0, 1, SLICE_NULL,
                                               &(struct files_request){0}, &outgoing),
@@ -192,8 +191,6 @@ TEST_WITH(another_node_gets_the_origin_beside_the_name, NULL, NULL)
         &there,
         (struct user_parts){.principal = head.user, .groups = head.groups, .origin = head.origin});
     assert_slice(there.client_host, "/10.0.0.7");
-    assert_slice(there.earlier_principal, "User:CN=ann");
-    assert_true(there.earlier_only_denies);
     outgoing_done(&outgoing);
     text_done(&user);
 }

@@ -186,7 +186,7 @@ TEST(wrong_lines_are_named)
     assert_int_equal(unlink(path), 0);
 }
 
-TEST(lines_of_release_0_1_keep_their_meaning)
+TEST(a_line_that_release_0_1_read_otherwise_is_refused_on_its_data)
 {
     static const char *const cases[][2] = {
         {"User:CN=Team #1,O=shop", NULL},
@@ -201,10 +201,13 @@ TEST(lines_of_release_0_1_keep_their_meaning)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct principals *principals;
         char text[100];
-        (void)snprintf(text, sizeof text, " # a\rnote\n \nuid 1001 %s \r\n", cases[i][0]);
+        (void)snprintf(text, sizeof text, " # note\n \nuid 1001 %s \r\n", cases[i][0]);
         write_file(text);
-        assert_int_equal(principals_new(earlier, passwd, &principals, NULL), ERROR_NONE);
-        assert_string_equal(name_of(principals, ANN, 1), cases[i][cases[i][1] != NULL]);
+        assert_int_equal(principals_new(earlier, passwd, &principals, NULL),
+                         cases[i][1] == NULL ? ERROR_INVALID_CONFIG : ERROR_NONE);
+        if (cases[i][1] == NULL)
+            continue;
+        assert_string_equal(name_of(principals, ANN, 1), cases[i][1]);
         principals_free(principals);
     }
 }

@@ -257,24 +257,6 @@ TEST(the_most_specific_entity_counts)
     assert_int_equal(produce(f, "User:ann", "x", 700), 11000);
 }
 
-TEST(a_quota_for_the_earlier_name_of_a_certificate_counts)
-{
-    struct broker_fixture *f = *state;
-    set(f, "CN=a=b", absent, "producer_byte_rate", 1000);
-    set(f, NULL, absent, "producer_byte_rate", 1e9);
-    for (int only_denies = 0; only_denies < 2; only_denies++) {
-        struct exchange exchange;
-        (void)exchange_begin(f, &exchange, API_PRODUCE, 9);
-        ((struct produce_request *)exchange.body)->acks = 1;
-        as_client(&exchange, "User:CN=a\\=b", "x", 100000);
-        exchange.request.requester.earlier_principal = slice_of("User:CN=a=b");
-        exchange.request.requester.earlier_only_denies = only_denies;
-        const struct produce_response *answer = exchange_run(f, &exchange);
-        assert_int_equal(answer->throttle_time_ms > 0, !only_denies);
-        exchange_done(&exchange);
-    }
-}
-
 TEST(many_clients_take_no_more_memory)
 {
     struct broker_fixture *f = *state;

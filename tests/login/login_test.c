@@ -143,16 +143,16 @@ static enum api_key request_answer(struct peer *peer, struct slice frame)
 
 static bool handshake(struct peer *peer)
 {
-    struct certificate_user user;
+    char user[PRINCIPAL_BYTES_MAX];
     const char *reason;
     enum tls_handshake state;
     peer->conversation.tls = tls_session_new(peer->tls, peer->conversation.descriptor);
     while ((state = tls_session_handshake(peer->conversation.tls, &reason)) == TLS_HANDSHAKE_READS)
         (void)conversation_wait(&peer->conversation, POLLIN);
     if (state != TLS_HANDSHAKE_DONE ||
-        tls_session_user(peer->conversation.tls, &user) != ERROR_NONE)
+        tls_session_user(peer->conversation.tls, user) != ERROR_NONE)
         return false;
-    (void)snprintf(peer->user, sizeof peer->user, "%.200s", user.principal);
+    (void)snprintf(peer->user, sizeof peer->user, "%.200s", user);
     return true;
 }
 

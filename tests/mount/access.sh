@@ -123,21 +123,21 @@ check 'a map that goes missing is reported' wait_for 20 grep -q 'event=principal
 check_error 'and stays in force' 'Permission denied' as $ann cat "$MOUNT/orders/0"
 stop_node
 ruled=("topicfs.mount.principals.file=$map" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
-check_error 'without it the node does not start' 'principals is missing' timeout 60 "$TOPICFS" -f --override "log.dirs=$TEST_DIR/data" \
-    --override "listeners=PLAINTEXT://127.0.0.1:$PORT" --override "${ruled[0]}" --override "${ruled[1]}" "$MOUNT"
+refuses_to_start() { # WORDS REASON
+    check_error "$1" "$2" timeout 60 "$TOPICFS" -f --override "log.dirs=$TEST_DIR/data" \
+        --override "listeners=PLAINTEXT://127.0.0.1:$PORT" --override "${ruled[0]}" --override "${ruled[1]}" "$MOUNT"
+}
+refuses_to_start 'without it the node does not start' 'principals is missing'
 
 # ---- the data of release 0.1 ----
 rm "$TEST_DIR/data/topicfs.origin"{,.copy}
+refuses_to_start 'it does not start without the map either' 'principals is missing'
+printf 'uid %s User:bob # night\n' $bob > "$map"
+refuses_to_start 'nor with a comment, which was a part of the name' 'line 1: release 0.1 read the comment'
+printf 'uid %s User:bob \\x23 night\n' $bob > "$map"
 start_node "${ruled[@]}"
-check 'it starts without the map, with a warning' grep -q 'event=principals_missing' "$NODE_LOG"
-stop_node
-printf 'uid %s User:CN=Team #1,O=shop\nuid %s User:bob # night\n' $ann $bob > "$map"
-start_node "${ruled[@]}"
-rule 'TOPIC LITERAL secret ALLOW READ * User:CN=Team \x231,O=shop'
 rule 'TOPIC LITERAL secret ALLOW READ * User:bob'
-check 'a # stays part of the principal' as $ann cat "$MOUNT/secret/0"
-check_error 'so nobody gains rights' 'No such file' as $bob cat "$MOUNT/secret/0"
-check 'the warning has the line and its spelling' grep -q 'event=principal_ambiguous line=2 .*User:bob \\x23 night' "$NODE_LOG"
+check_error 'with the escape nobody gains rights' 'No such file' as $bob cat "$MOUNT/secret/0"
 stop_node
 
 # ---- without an authorizer all is as modes say ----

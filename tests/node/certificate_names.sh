@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A certificate's user has Apache Kafka's name, and rules that were written for his name in release 0.1 go on matching.
+# A certificate's user has Apache Kafka's name. A rule without Kafka's escapes still denies, allows nothing, and is named in .health.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 needs jq kcat openssl
@@ -20,10 +20,13 @@ issue eve /OU=CN=ann/CN=eve "${signed[@]}"
 cat node.key node.pem > keystore.pem
 
 choose_port
-start() {
-    start_node "listeners=SSL://$BOOTSTRAP" ssl.client.auth=required "ssl.keystore.location=$TEST_DIR/keystore.pem" \
-        "ssl.truststore.location=$TEST_DIR/authority.pem" \
-        authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer "$@"
+settings=("listeners=SSL://$BOOTSTRAP" ssl.client.auth=required "ssl.keystore.location=$TEST_DIR/keystore.pem"
+    "ssl.truststore.location=$TEST_DIR/authority.pem" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
+start() { start_node "${settings[@]}" "$@"; }
+refuses_to_start() { # WORDS KEY=VALUE...
+    local setting overrides=()
+    for setting in "log.dirs=$TEST_DIR/data" "${settings[@]}" "${@:2}"; do overrides+=(--override "$setting"); done
+    check_error "$1" 'then set this key to false' timeout 60 "$TOPICFS" -f --no-mount "${overrides[@]}"
 }
 client() { # NAME OPTION...
     kcat -m 30 -b "$BOOTSTRAP" -X security.protocol=SSL -X ssl.ca.location=authority.pem \
@@ -42,20 +45,20 @@ TOPIC LITERAL shared DENY ALL * User:CN=app=billing,OU=Team \x231
 TOPIC LITERAL kafka ALLOW ALL * User:CN=app\=billing,OU=Team \#1
 TOPIC LITERAL earlier ALLOW ALL * User:CN=app=billing,OU=Team \x231
 TOPIC LITERAL ann ALLOW ALL * User:ann
-TOPIC LITERAL shared DENY ALL * User:${cn}
-TOPIC LITERAL earlier ALLOW ALL * User:${cn}
 RULES
-sees 'rules hold under both spellings of a subject, DENY rules too' billing 'all earlier kafka'
+echo producer_byte_rate=1000000 > "$MOUNT/.users/CN=a=b/quota"
+sees 'a subject without its escapes still denies, and allows nothing' billing 'all kafka'
+check '.health names each such principal once' grep -qF 'super.users: "User:CN=app=billing,OU=Team #1" "User:CN=a=b" "User:CN=role=boss"; write' "$MOUNT/.health"
 is_audited() { jq -r .principal "$MOUNT/__audit/0" 2> /dev/null | grep -qxF "$1"; }
 client billing -L -t ann > /dev/null
 check "the audit has Kafka's spelling" wait_for 20 is_audited 'User:CN=app\=billing,OU=Team \#1'
-sees 'super.users holds under the earlier spelling' boss 'all ann earlier kafka shared'
+sees 'super.users needs the escapes too' boss 'all shared'
 stop_node
 
 # shellcheck disable=SC2016 # It is the name of a group.
 named='ssl.principal.mapping.rules=RULE:^CN=(?<cn>[^,]+),.*$/${cn}/'
 start "$named"
-sees 'a group is named by its name, and the earlier name only denies' ann 'all ann'
+sees 'a group is named by its name' ann 'all ann shared'
 stop_node
 
 # shellcheck disable=SC2016 # It is the number of a group.
@@ -63,12 +66,10 @@ start 'ssl.principal.mapping.rules=RULE:^.*CN=([^,]*).*$/$1/'
 sees 'a value that holds CN= does not name the user' eve 'all shared'
 stop_node
 
+refuses_to_start 'the names of release 0.1 cannot be turned on' topicfs.principal.earlier.names=true
 rm data/topicfs.origin{,.copy} # Release 0.1 did not write them.
-start "$named"
-sees 'with the data of release 0.1 the earlier name also allows' ann 'all ann earlier'
-check 'and is reported' wait_for 10 grep -q 'event=earlier_name_used.*name="User:ann"' "$NODE_LOG"
-stop_node
+refuses_to_start 'on the data of release 0.1 the operator must give them up'
 start "$named" topicfs.principal.earlier.names=false
-sees 'until the operator turns it off' ann 'all ann'
+sees 'and then the node serves' ann 'all ann shared'
 stop_node
 finish

@@ -58,19 +58,7 @@ refuses_to_start 'a // that hides the continued lines' $'x required \\\n // user
 refuses_to_start 'a missing semicolon' 'x required user_ann="sesame"' 'the closing ; is missing'
 
 rm "$TEST_DIR/data/topicfs.origin"{,.copy} # Release 0.1 did not write them.
-start_node
-logs_in 'with the data of release 0.1 the text without a semicolon goes on' ann sesame
-check 'with a warning' grep -q "event=jaas_malformed.*key=$key" "$NODE_LOG"
-stop_node
-check_not 'the report shows no password' grep -q sesame "$NODE_LOG"
-printf '%s %s\n' "$key"'=x required user_bs="sesame\\b" user_dup="sesame1" user_dup="sesame2" /* user_gone="sesame" */' \
-    'user_same="sesame\\"" /* user_same="sesame3" */;' > "$file"
-start_node
-stop_node
-check_equal 'the users whose password 0.1 read differently are named' 'bs dup gone' \
-    "$(sed -n 's/.*event=jaas_password_changed.* user="\([^"]*\)".*/\1/p' "$NODE_LOG" | xargs)"
-check_not 'without their passwords' grep -q sesame "$NODE_LOG"
-refuses_to_start 'even then an unclosed quote' 'x required user_ann="sesame;' 'the quote is not closed'
+refuses_to_start 'also on the data of release 0.1, a missing semicolon' 'x required user_ann="sesame"' 'the closing ; is missing'
 
 printf '%s\n' "$key=x required user_ann= \\ " '    "sesame";' > "$file"
 check_not 'a blank after the backslash stops the start' timeout 20 "$TOPICFS" -f --no-mount --override "log.dirs=$TEST_DIR/data" \

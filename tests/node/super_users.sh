@@ -19,10 +19,4 @@ check_equal 'so are entries with a comma between them' User:ann,User:bob "$(repo
 printf '%s\nsuper.users=User:ann;root\n' "$rules_on" > "$TEST_DIR/server.properties"
 check_error 'an entry without a type stops the start' 'line 2: super.users: "root"' timeout 20 "$TOPICFS" -f --no-mount \
     -c "$TEST_DIR/server.properties" --override "log.dirs=$TEST_DIR/data" --override "listeners=PLAINTEXT://$BOOTSTRAP"
-
-rm "$TEST_DIR/data/topicfs.origin"{,.copy} # Release 0.1 did not write them.
-: > "$NODE_LOG"
-start_node "$rules_on" 'super.users=User:ann;root'
-stop_node
-check_equal 'with the data of release 0.1 it is only reported' root "$(reported)"
 finish

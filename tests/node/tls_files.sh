@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Keys and certificates work as they are issued, also after a renewal. A truststore trusts what Java trusts.
-# ssl.client.auth applies to the clients of a SASL_SSL listener only with its prefix, or on data of release 0.1.
+# ssl.client.auth applies to the clients of a SASL_SSL listener only with its prefix.
 limit_seconds=600 # The release may have to be built.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=tests/older_release.sh
-older_release=922f401 . "$source_root/tests/older_release.sh"
 needs openssl kcat keytool
 cd "$TEST_DIR" || exit 1
 
@@ -116,16 +114,11 @@ start_node "${with_sasl[@]}" listener.name.users.ssl.client.auth=required
 check 'with the prefix it does' refuses certificate USERS "${login[@]}"
 stop_node
 
-has_older_release || finish
-rm -r "$TEST_DIR/data"
-TOPICFS=$TOPICFS_OLD start_node "${with_sasl[@]}"
-echo secret > "$MOUNT/.users/ann/password"
-stop_node
-start_node "${with_sasl[@]}"
-check 'data of release 0.1 is warned of' grep -q 'event=client_auth_without_prefix.*still applies' "$NODE_LOG"
-check 'and keeps the requirement' refuses certificate USERS "${login[@]}"
-check 'which a certificate meets' connects USERS "${login[@]}" ssl.certificate.location=ann.crt ssl.key.location=ann.key
-stop_node
+rm "$TEST_DIR/data/topicfs.origin"{,.copy} # Release 0.1 did not write them, and applied the key to SASL listeners too.
+overrides=()
+for setting in "log.dirs=$TEST_DIR/data" "${with_sasl[@]}"; do overrides+=(--override "$setting"); done
+check_error 'on the data of release 0.1 the node does not start' 'set listener.name.users.ssl.client.auth' \
+    timeout 60 "$TOPICFS" -f --no-mount "${overrides[@]}"
 start_node "${with_sasl[@]}" listener.name.users.ssl.client.auth=none
 check 'until the prefixed key is set' connects USERS "${login[@]}"
 stop_node

@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Settings that would split a cluster, mislead clients or drop a protection are refused. A data directory that
-# release 922f401 made with them goes on, with a warning at each start.
+# Settings that would split a cluster, mislead clients or drop a protection are refused.
 limit_seconds=400
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
 needs kcat
-# shellcheck source=../older_release.sh
-older_release=922f401 . "$source_root/tests/older_release.sh"
 mount=no
 choose_port
 every_address=0.0.0.0
@@ -73,7 +70,6 @@ stop_node
 start_node "listeners=PLAINTEXT://:$PORT" "advertised.listeners=PLAINTEXT://:$PORT"
 check_equal 'or loopback where only that is served' "$BOOTSTRAP" "$(told)"
 stop_node
-check_not 'none of these is a warning' grep -q setting_tolerated "$NODE_LOG"
 refused 'controller is another node' process.roles=broker # The directory of this release has data by now.
 
 (umask 077 && head -c 32 /dev/urandom | base64 > "$TEST_DIR/token")
@@ -90,22 +86,8 @@ check_equal 'a cluster keeps the id that it was given' shop "$(cluster_id)"
 stop_node
 refused 'belongs to cluster shop, but cluster.id is other' cluster.id=other
 
-has_older_release || finish
-rm -r "$TEST_DIR/data"
-wrong=(process.roles=broker "advertised.listeners=PLAINTEXT://$every_address:$PORT" principal.builder.class=org.example.Names
-    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PLAINTEXT:SSL' security.inter.broker.protocol=SSL
-    group.share.max.size=5000 group.consumer.migration.policy=sideways)
-TOPICFS=$TOPICFS_OLD start_node "${wrong[@]}"
-produce orders 0 <<< 'from release 922f401'
-stop_node
-for start in first second; do
-    : > "$NODE_LOG"
-    start_node "${wrong[@]}"
-    await_service
-    check_equal "$start start on the old directory: its records" 'from release 922f401' "$(consume orders 0)"
-    for setting in "${wrong[@]}"; do
-        check "$start start: a warning for ${setting%%=*}" wait_for 10 grep -q "warning event=setting_tolerated.*${setting%%=*}" "$NODE_LOG"
-    done
-    stop_node
-done
+rm "$TEST_DIR/data/topicfs.origin"{,.copy} # Release 0.1 did not write them, and ran with these settings.
+refused 'controller is another node' process.roles=broker
+refused 'other names' principal.builder.class=org.example.Names
+refused 'group.share.max.size=5000' group.share.max.size=5000
 finish

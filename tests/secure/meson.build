@@ -2,7 +2,7 @@ secure_fixture = static_library('secure_fixture', ['scram_client.c', 'token_make
     dependencies: [secure_dep, openssl, cmocka])
 secure_fixture_dep = declare_dependency(link_with: secure_fixture, include_directories: include_directories('..'),
     dependencies: [secure_dep, openssl, cmocka])
-foreach name : ['acl_line_test', 'acl_test', 'authorizer_test', 'bearer_test', 'credential_test', 'jaas_earlier_test', 'jaas_test', 'jwks_test', 'jws_test', 'oauth_test', 'peer_handshake_test', 'peer_token_test', 'plain_test', 'scram_test']
+foreach name : ['acl_line_test', 'acl_test', 'authorizer_test', 'bearer_test', 'credential_test', 'jaas_test', 'jwks_test', 'jws_test', 'oauth_test', 'peer_handshake_test', 'peer_token_test', 'plain_test', 'scram_test']
     test(name, executable(name, name + '.c', dependencies: secure_fixture_dep), suite: 'unit')
 endforeach
 foreach name : ['address_range_test', 'groups_claim_test']

@@ -89,10 +89,10 @@ TEST(a_certificate_names_its_user)
     SSL *client = client_new(&scene, &scene.ann);
     struct tls_session *session = tls_session_new(scene.context, scene.ours);
     const char *reason = NULL;
-    struct certificate_user user;
+    char user[PRINCIPAL_BYTES_MAX];
     assert_int_equal(shake(session, client, &reason), TLS_HANDSHAKE_DONE);
-    assert_int_equal(tls_session_user(session, &user), ERROR_NONE);
-    assert_string_equal(user.principal, "User:ann");
+    assert_int_equal(tls_session_user(session, user), ERROR_NONE);
+    assert_string_equal(user, "User:ann");
     tls_session_free(session);
     SSL_free(client);
     scene_close(&scene);
@@ -240,11 +240,11 @@ TEST(certificates_are_renewed)
     SSL *client = client_new(&scene, NULL);
     struct tls_session *session = tls_session_new(scene.context, scene.ours);
     const char *reason = NULL;
-    struct certificate_user user;
+    char user[PRINCIPAL_BYTES_MAX];
     assert_int_equal(shake(session, client, &reason), TLS_HANDSHAKE_DONE);
     assert_int_equal(X509_cmp(SSL_get0_peer_certificate(client), next.certificate), 0);
-    assert_int_equal(tls_session_user(session, &user), ERROR_NONE);
-    assert_string_equal(user.principal, "User:ANONYMOUS");
+    assert_int_equal(tls_session_user(session, user), ERROR_NONE);
+    assert_string_equal(user, "User:ANONYMOUS");
     tls_session_free(session);
     SSL_free(client);
     issued_done(&next);

@@ -6,7 +6,6 @@
 #include "handle/security/login.h"
 #include "secure/acl_line.h"
 #include "secure/jaas.h"
-#include "secure/jaas_earlier.h"
 #include "secure/super_users.h"
 
 #include <ctype.h>
@@ -17,8 +16,7 @@ static enum error check_jaas(const struct settings *settings, const char *listen
 {
     const char *jaas = config_listener_value(settings->config, listener, key);
     struct failure reason = {0};
-    enum jaas_form form = jaas == NULL || jaas[0] == '\0' ? JAAS_VALID : jaas_check(jaas, &reason);
-    if (form == JAAS_VALID)
+    if (jaas == NULL || jaas[0] == '\0' || jaas_check(jaas, &reason) == JAAS_VALID)
         return ERROR_NONE;
     /* The key as it was written: the refusal is given its line by that name. */
     char own_key[ENDPOINT_NAME_BYTES + 64];
@@ -27,44 +25,14 @@ static enum error check_jaas(const struct settings *settings, const char *listen
         *at = (char)tolower((unsigned char)*at);
     if (config_set_get(settings->config, own_key) != NULL)
         key = own_key;
-    if (form == JAAS_INVALID || !settings->earlier_data)
-        return failure_because(failure, ERROR_INVALID_CONFIG, "%s: %s", key, reason.where);
-    char shown[2 * sizeof reason.where];
-    report(REPORT_WARNING, "jaas_malformed", "",
-           "key=%s reason=\"%s\" lost=nothing do=\"correct it: a node with a new data directory "
-           "refuses it\"",
-           key, report_escape(reason.where, strlen(reason.where), shown, sizeof shown));
-    return ERROR_NONE;
-}
-
-static void report_changed_user(void *context, const char *user)
-{
-    const char *const *listener = context;
-    char shown[100], subject[ENDPOINT_NAME_BYTES + sizeof shown + 20];
-    (void)snprintf(subject, sizeof subject, "listener=%s user=\"%s\"", *listener,
-                   report_escape(user, strlen(user), shown, sizeof shown));
-    report(REPORT_WARNING, "jaas_password_changed", subject,
-           "reason=\"comments, escapes and repeated users are read as Kafka reads them now\" "
-           "lost=\"logins with the password that release 0.1 read\" do=\"name the user once or "
-           "not at all, with backslashes only before quotes and backslashes\"");
-}
-
-static enum error check_plain(const struct settings *settings, const char *listener,
-                              struct failure *failure)
-{
-    static const char key[] = "plain.sasl.jaas.config";
-    const char *jaas = config_listener_value(settings->config, listener, key);
-    enum error error = check_jaas(settings, listener, key, failure);
-    if (error == ERROR_NONE && settings->earlier_data && jaas != NULL)
-        jaas_each_changed_user(jaas, report_changed_user, (void *)&listener);
-    return error;
+    return failure_because(failure, ERROR_INVALID_CONFIG, "%s: %s", key, reason.where);
 }
 
 static enum error check_super_users(const struct settings *settings, struct failure *failure)
 {
     const char *authorizer = config_set_get(settings->config, "authorizer.class.name");
     /* Kafka reads the key only where it has an authorizer. */
-    bool is_strict = authorizer != NULL && authorizer[0] != '\0' && !settings->earlier_data;
+    bool is_strict = authorizer != NULL && authorizer[0] != '\0';
     const char *rest = config_node_value(settings->config, "super.users", NULL);
     struct slice entry;
     while (super_users_next(&rest, &entry)) {
@@ -91,7 +59,7 @@ enum error access_settings_check(const struct settings *settings, struct failure
         if (!listener_protocol_has_sasl(settings->listeners[i].protocol))
             continue;
         if (login_enabled(settings->config, name, SASL_PLAIN))
-            error = check_plain(settings, name, failure);
+            error = check_jaas(settings, name, "plain.sasl.jaas.config", failure);
         if (error == ERROR_NONE && login_enabled(settings->config, name, SASL_OAUTHBEARER))
             error = check_jaas(settings, name, "oauthbearer.sasl.jaas.config", failure);
         if (error == ERROR_NONE && login_enabled(settings->config, name, SASL_GSSAPI))

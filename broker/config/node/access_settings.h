@@ -6,8 +6,7 @@
 
 #include "config/node/settings.h"
 
-/* INVALID_CONFIG: the failure names the key and the place. With the data directory of an earlier
- * release, mistakes that let nobody in are only reported. */
+/* INVALID_CONFIG: the failure names the key and the place. */
 enum error access_settings_check(const struct settings *settings, struct failure *failure);
 
 #endif

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define MARK_NAME "topicfs.origin"
-/* One lost file must not bring back the rules of release 0.1, such as its names of principals. */
+/* One lost file must not make the directory look like one of release 0.1. */
 #define SECOND_MARK_NAME "topicfs.origin.copy"
 #define KRAFT_NAME "__cluster_metadata-0"
 #define ADOPTED_NAME "__cluster_metadata.adopted"

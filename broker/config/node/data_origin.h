@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells a data directory that topicfs 0.1 made from a new one. Some settings that 0.1 accepted are
- * refused now, or mean something else. A directory of 0.1 keeps the old behaviour, with a warning,
- * so that an upgrade does not stop its node. */
+/* Tells a data directory that topicfs 0.1 made from a new one. Some settings meant something else
+ * on such a directory, so its node refuses them until the operator has said what they mean. */
 #ifndef BROKER_CONFIG_NODE_DATA_ORIGIN_H
 #define BROKER_CONFIG_NODE_DATA_ORIGIN_H
 

@@ -28,7 +28,7 @@
 struct loading {
     struct config_set *config;
     struct failure *failure;
-    struct settings *tolerant; /* Keeps the warnings of put_tolerantly. NULL in a container. */
+    bool is_in_container;
 };
 
 /* A line of JAAS text or of a private key in PEM is read as a key when the line before it is not
@@ -41,7 +41,7 @@ static bool may_be_of_secret(const char *key)
 }
 
 /* A key that only Apache Kafka has a use for is kept, so that the report can name it. Without a row
- * its value may be a secret, and is dropped. settings_check decides on UNSAFE ones. */
+ * its value may be a secret, and is dropped. */
 static enum error put_foreign(const struct loading *loading, const char *key, const char *value)
 {
     const char *why = NULL;
@@ -49,8 +49,6 @@ static enum error put_foreign(const struct loading *loading, const char *key, co
     case CONFIG_FOREIGN_UNUSED:
         return config_set_put_agreed(loading->config, CONFIG_NODE, key,
                                      config_find(CONFIG_NODE, key) == NULL ? "" : value);
-    case CONFIG_FOREIGN_UNSAFE:
-        return config_set_put_agreed(loading->config, CONFIG_NODE, key, value);
     case CONFIG_FOREIGN_REFUSED:
         return failure_because(loading->failure, ERROR_INVALID_CONFIG,
                                "%s has no effect here: %s; take the line out if that is all right",
@@ -136,43 +134,16 @@ enum error settings_put_in_container(struct config_set *config, const char *key,
     return settings_put_key(config, key, value, failure);
 }
 
-/* Release 0.1 started with any value of these keys, because it lacked their features. */
-static bool was_ignored(const char *key)
-{
-    static const char *const prefixes[] = {
-        "group.consumer.",         "group.share.", "group.streams.",      "share.",
-        "errors.deadletterqueue.", "remote.",      "log.local.retention."};
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
-            return true;
-    }
-    return false;
-}
-
-static enum error put_tolerantly(const struct loading *loading, const char *key, const char *value)
-{
-    if (loading->tolerant == NULL)
-        return settings_put_in_container(loading->config, key, value, loading->failure);
-    if (!was_ignored(key))
-        return put(loading, key, value);
-    struct failure why = {0};
-    enum error error = settings_put_key(loading->config, key, value, &why);
-    if (error != ERROR_INVALID_CONFIG)
-        return error;
-    (void)config_set_remove(loading->config, key);
-    settings_tolerate(loading->tolerant, "the default applies instead: %s", why.where);
-    return ERROR_NONE;
-}
-
 static enum error put_property(void *context, const char *key, const char *value,
                                struct failure *failure)
 {
-    struct loading loading = *(const struct loading *)context;
-    loading.failure = failure;
-    return put_tolerantly(&loading, key, value);
+    const struct loading *loading = context;
+    return loading->is_in_container
+               ? settings_put_in_container(loading->config, key, value, failure)
+               : settings_put_key(loading->config, key, value, failure);
 }
 
-static enum error load_override(const struct loading *loading, const char *text)
+static enum error load_override(struct loading *loading, const char *text)
 {
     const char *equals = strchr(text, '=');
     if (equals == NULL || equals == text)
@@ -181,18 +152,16 @@ static enum error load_override(const struct loading *loading, const char *text)
     char *key = memory_copy_text(text, (size_t)(equals - text));
     if (key == NULL)
         return ERROR_OUT_OF_MEMORY;
-    enum error error = put_tolerantly(loading, key, equals + 1);
+    enum error error = put_property(loading, key, equals + 1, loading->failure);
     memory_free(key);
     return error;
 }
 
-static enum error load_config(const struct options *options, struct settings *settings,
+static enum error load_config(const struct options *options, struct config_set *config,
                               struct failure *failure)
 {
-    struct config_set *config = settings->config;
-    /* Release 0.1 had no --container, so no such configuration has started before. */
     struct loading loading = {
-        .config = config, .failure = failure, .tolerant = options->container ? NULL : settings};
+        .config = config, .failure = failure, .is_in_container = options->container};
     const struct environment environment = environment_of_process();
     const char *file = options->config_file;
     if (file == NULL && options->container)
@@ -218,14 +187,14 @@ static enum error load_config(const struct options *options, struct settings *se
 enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
                               struct failure *failure)
 {
-    struct settings settings = {0};
-    enum error error = config_set_new(&settings.config);
+    struct config_set *config = NULL;
+    enum error error = config_set_new(&config);
     if (error == ERROR_NONE)
-        error = load_config(options, &settings, failure);
+        error = load_config(options, config, failure);
     if (error == ERROR_NONE)
-        *ret_config = settings.config;
+        *ret_config = config;
     else
-        config_set_free(settings.config);
+        config_set_free(config);
     return error;
 }
 
@@ -342,10 +311,6 @@ static enum error choose_data_directory(const struct options *options, struct se
         return error;
     settings->data_origin = data_origin_read(settings->data_directory);
     settings->earlier_data = settings->data_origin.is_earlier_release;
-    static const char names[] = "topicfs.principal.earlier.names";
-    char reason[CONFIG_REASON_BYTES];
-    if (settings->earlier_data && config_set_get(settings->config, names) == NULL)
-        return config_set_put(settings->config, CONFIG_NODE, names, "true", reason);
     return ERROR_NONE;
 }
 
@@ -449,7 +414,7 @@ enum error settings_load(const struct options *options, struct settings *ret_set
     struct settings settings = {.container = options->container};
     enum error error = config_set_new(&settings.config);
     if (error == ERROR_NONE)
-        error = load_config(options, &settings, failure);
+        error = load_config(options, settings.config, failure);
     if (error == ERROR_NONE)
         error = make_stores_absolute(settings.config);
     if (error == ERROR_NONE)

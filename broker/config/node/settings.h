@@ -13,8 +13,6 @@
 #include "fs/tree/options.h"
 #include "net/listener.h"
 
-enum { SETTINGS_TOLERATED_MAX = 8, SETTINGS_REASON_BYTES = 240 };
-
 struct node;
 
 struct settings {
@@ -22,7 +20,7 @@ struct settings {
     struct cluster_settings cluster;
     int32_t node_id;                /* In a cluster -1 until it is agreed, unless it is set. */
     char *data_directory;           /* Absolute. */
-    bool earlier_data;              /* An earlier release made the data directory: data_origin.h. */
+    bool earlier_data;              /* Release 0.1 made the data directory: data_origin.h. */
     char *mount_point;              /* Absolute; NULL: none. */
     struct data_origin data_origin; /* When the settings were read. */
     struct mount_options mount_options;
@@ -42,8 +40,6 @@ struct settings {
     bool tells_neighbours; /* See net_listener_options. */
     struct budgets budgets;
     struct net_limits limits;
-    char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_tolerate. */
-    uint32_t tolerated_count;
 };
 
 /* INVALID_CONFIG: the failure is one line that says which key or path and why. */
@@ -83,20 +79,11 @@ bool settings_is_controllers(const struct settings *settings, const char *listen
  * are chosen before. */
 enum error settings_choose_listeners(struct settings *settings, struct failure *failure);
 
-/* The last part of settings_load: refuses what release 0.1 accepted by mistake. */
+/* The last part of settings_load: refuses settings that are valid one by one, but unsafe or wrong together. */
 enum error settings_check(struct settings *settings, struct failure *failure);
 
 /* A key whose value needs more than one broker; NULL: none is set so. */
 const char *settings_key_of_several_brokers(const struct settings *settings);
-
-/* Keeps the reason why a setting is wrong, for the warning of settings_report_tolerated. */
-void settings_tolerate(struct settings *settings, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-/* INVALID_CONFIG with this reason. With a data directory of an earlier release it tolerates the
- * setting instead, and returns ERROR_NONE. */
-enum error settings_refuse_new(struct settings *settings, struct failure *failure,
-                               const char *format, ...) __attribute__((format(printf, 3, 4)));
-void settings_report_tolerated(const struct settings *settings);
 
 /* Whether clients have to prove who they are on this listener: then it may be off loopback. */
 bool settings_know_clients(const struct settings *settings, const struct endpoint *listener);

@@ -1,80 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Settings that are wrong although release 0.1 ran with them. A new data directory is refused; one
- * of an earlier release goes on, with a warning. */
+/* Refuses settings that would mislead clients, drop a protection or split a cluster. */
 #include "config/node/settings.h"
 
-#include "base/report.h"
 #include "config/node/settings_mistakes.h"
 #include "net/address.h"
 
 #include <arpa/inet.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
-void settings_tolerate(struct settings *settings, const char *format, ...)
+/* ---- names of certificates ---- */
+
+static bool names_by_certificate(const struct settings *settings, const struct endpoint *listener)
 {
-    /* The warnings beyond the limit appear when the first ones have been corrected. */
-    if (settings->tolerated_count == SETTINGS_TOLERATED_MAX)
-        return;
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(settings->tolerated[settings->tolerated_count++], SETTINGS_REASON_BYTES, format,
-                    arguments);
-    va_end(arguments);
+    const char *asked = config_listener_value(settings->config, listener->name, "ssl.client.auth");
+    return listener_protocol_has_tls(listener->protocol) &&
+           !listener_protocol_has_sasl(listener->protocol) && strcasecmp(asked, "none") != 0;
 }
 
-enum error settings_refuse_new(struct settings *settings, struct failure *failure,
-                               const char *format, ...)
+/* On a data directory of release 0.1 the key was true by default, so rules may rely on it. */
+static enum error check_earlier_names(const struct settings *settings, struct failure *failure)
 {
-    char reason[SETTINGS_REASON_BYTES];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(reason, sizeof reason, format, arguments);
-    va_end(arguments);
-    if (!settings->earlier_data)
-        return failure_because(failure, ERROR_INVALID_CONFIG, "%s", reason);
-    settings_tolerate(settings, "%s", reason);
-    return ERROR_NONE;
-}
-
-void settings_report_tolerated(const struct settings *settings)
-{
-    for (uint32_t i = 0; i < settings->tolerated_count; i++) {
-        char reason[SETTINGS_REASON_BYTES], subject[24];
-        memcpy(reason, settings->tolerated[i], sizeof reason);
-        for (char *at = reason; *at != '\0'; at++) {
-            if (*at == '"' || (unsigned char)*at < ' ')
-                *at = '\'';
-        }
-        /* Reports with the same subject would be taken for repetitions. */
-        (void)snprintf(subject, sizeof subject, "number=%u", i + 1);
-        report(REPORT_WARNING, "setting_tolerated", subject,
-               "reason=\"%s\" lost=nothing do=\"correct it: the node starts with it only because "
-               "an earlier release did\"",
-               reason);
-    }
-    settings_mistakes_report(settings);
-}
-
-/* ---- protection that is not here ---- */
-
-struct key_check {
-    struct settings *settings;
-    struct failure *failure;
-    enum error error;
-};
-
-static void check_key(void *context, const char *key, const char *value)
-{
-    struct key_check *check = context;
-    const char *why = NULL;
-    if (check->error == ERROR_NONE &&
-        config_foreign_check(key, value, &why) == CONFIG_FOREIGN_UNSAFE)
-        check->error = settings_refuse_new(
-            check->settings, check->failure,
-            "%s has no effect here: %s; take the line out if that is all right", key, why);
+    static const char key[] = "topicfs.principal.earlier.names";
+    bool may_rely = config_node_boolean(settings->config, key);
+    if (settings->earlier_data && config_set_get(settings->config, key) == NULL)
+        for (uint32_t i = 0; i < settings->listener_count; i++)
+            may_rely |= names_by_certificate(settings, &settings->listeners[i]);
+    if (!may_rely)
+        return ERROR_NONE;
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           "%s: certificates no longer have their names of release 0.1; write "
+                           "rules, quotas and super.users for Kafka's names, then set this key to "
+                           "false",
+                           key);
 }
 
 /* ---- addresses that clients are told ---- */
@@ -96,7 +54,7 @@ static enum error check_advertised(struct settings *settings, struct failure *fa
     for (uint32_t i = 0; error == ERROR_NONE && i < settings->listener_count; i++) {
         const struct endpoint *told = &settings->advertised[i];
         if (is_every_address(told->host) || told->host[strspn(told->host, host_letters)] != '\0')
-            error = settings_refuse_new(settings, failure,
+            error = failure_because(failure, ERROR_INVALID_CONFIG,
                                         "advertised.listeners: clients of %s cannot connect to "
                                         "%.80s: give a name or an address of this machine",
                                         told->name, told->host);
@@ -114,7 +72,7 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
     struct failure wrong = {0};
     enum error error = ERROR_NONE;
     if (endpoint_check_map(map, &wrong) != ERROR_NONE)
-        error = settings_refuse_new(settings, failure, "listener.security.protocol.map: %s",
+        error = failure_because(failure, ERROR_INVALID_CONFIG, "listener.security.protocol.map: %s",
                                     wrong.where);
     const char *wanted = config_set_get(config, "security.inter.broker.protocol");
     const struct endpoint *chosen = &settings->listeners[settings->node_listener];
@@ -123,7 +81,7 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
         (settings->cluster.roles & ROLES_CONTROLLER_ONLY) != 0 ||
         (endpoint_protocol_parse(slice_of(wanted), &protocol) && protocol == chosen->protocol))
         return error;
-    return settings_refuse_new(settings, failure,
+    return failure_because(failure, ERROR_INVALID_CONFIG,
                                "security.inter.broker.protocol is %s, but nodes would use the "
                                "listener %s, which has another protocol",
                                wanted, chosen->name);
@@ -207,7 +165,7 @@ static enum error check_zookeeper(struct settings *settings, struct failure *fai
     const char *key = settings_key_of_several_brokers(settings);
     if (key == NULL)
         return ERROR_NONE;
-    return settings_refuse_new(settings, failure,
+    return failure_because(failure, ERROR_INVALID_CONFIG,
                                "zookeeper.connect forms no cluster here, and %s needs several "
                                "brokers: for a cluster, give every broker controller.quorum.voters",
                                key);
@@ -243,8 +201,7 @@ static enum error check_alone(struct settings *settings, struct failure *failure
     const char *sign = sign_of_other_nodes(settings);
     if (sign == NULL)
         return has_zookeeper(settings) ? check_zookeeper(settings, failure) : ERROR_NONE;
-    return settings_refuse_new(
-        settings, failure,
+    return failure_because(failure, ERROR_INVALID_CONFIG,
         "%s, but it would run alone: a cluster needs topicfs.token.file and "
         "controller.quorum.voters or topicfs.nodes; take the line out for a single node",
         sign);
@@ -252,11 +209,9 @@ static enum error check_alone(struct settings *settings, struct failure *failure
 
 enum error settings_check(struct settings *settings, struct failure *failure)
 {
-    struct key_check check = {.settings = settings, .failure = failure};
-    config_set_each(settings->config, check_key, &check);
-    enum error error = check.error;
+    enum error error = settings_mistakes_check(settings, failure);
     if (error == ERROR_NONE)
-        error = settings_mistakes_check(settings, failure);
+        error = check_earlier_names(settings, failure);
     if (error == ERROR_NONE)
         error = check_advertised(settings, failure);
     if (error == ERROR_NONE)

@@ -186,8 +186,6 @@ static struct authorizer_subject subject_make(const struct access *access,
     if (host.size > 0 && host.data[0] == '/') /* "/10.0.0.7" */
         host = slice_from(host.data + 1, host.size - 1);
     return (struct authorizer_subject){.principal = requester->principal,
-                                       .earlier_principal = requester->earlier_principal,
-                                       .earlier_only_denies = requester->earlier_only_denies,
                                        .groups = requester->groups,
                                        .host = host,
                                        .super_users = access->super_users,

@@ -176,19 +176,12 @@ static bool limit_find(struct quotas *quotas, const struct requester *requester,
         return false;
     struct slice user = user_of(requester->principal);
     struct slice client_id = requester->client_id;
-    bool has_earlier =
-        !slice_is_null(requester->earlier_principal) && !requester->earlier_only_denies;
     for (size_t i = 0; i < sizeof precedence / sizeof precedence[0]; i++) {
         struct quota_entity entity = {.has = {false}};
         if (!name_part(&entity, QUOTA_CLIENT_ID, precedence[i].client_id, client_id))
             continue;
-        bool is_found = name_part(&entity, QUOTA_USER, precedence[i].user, user) &&
-                        rate_of(quotas, &entity, key, &ret_limit->rate);
-        if (!is_found && has_earlier && precedence[i].user == NAMED)
-            is_found =
-                name_part(&entity, QUOTA_USER, NAMED, user_of(requester->earlier_principal)) &&
-                rate_of(quotas, &entity, key, &ret_limit->rate);
-        if (!is_found)
+        if (!name_part(&entity, QUOTA_USER, precedence[i].user, user) ||
+            !rate_of(quotas, &entity, key, &ret_limit->rate))
             continue;
         ret_limit->id = limit_id(key, ret_limit->rate, entity.has[QUOTA_USER] ? user : SLICE_NULL,
                                  entity.has[QUOTA_CLIENT_ID] ? client_id : SLICE_NULL);

@@ -16,11 +16,6 @@ static inline void requester_write_user(const struct requester *requester, struc
     }
     text_add_bytes(user, "", 1);
     text_add(user, "%.*s", SLICE_PRINT(requester->client_host));
-    if (slice_is_null(requester->earlier_principal))
-        return;
-    text_add_bytes(user, "", 1);
-    text_add(user, "%c%.*s", requester->earlier_only_denies ? '-' : '+',
-             SLICE_PRINT(requester->earlier_principal));
 }
 
 /* To the rules a user without an origin is on this machine. The slices are borrowed. */
@@ -33,9 +28,6 @@ static inline void requester_ask_for(struct requester *requester, struct user_pa
     requester->principal = user.principal;
     requester->groups = user.groups;
     requester->client_host = slice_is_null(host) ? slice_of("/" ACCESS_LOCAL_HOST) : host;
-    requester->earlier_only_denies = origin.size > 0 && origin.data[0] == '-';
-    requester->earlier_principal =
-        origin.size == 0 ? SLICE_NULL : slice_from(origin.data + 1, origin.size - 1);
 }
 
 static inline void requester_ask_for_user(struct requester *requester, struct slice user)

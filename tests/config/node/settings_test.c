@@ -95,65 +95,15 @@ TEST(keys_without_effect_are_named)
     settings_done(&settings);
 }
 
-/* Release 0.1 checked these keys, although it ignored others with the same beginning. */
-static bool had_a_row(const char *key)
-{
-    static const char *const prefixes[] = {
-        "ssl.", "sasl.", "connection", "transaction.", "controller.", "controlled.shutdown.enable"};
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* Release 0.1 started with any value of the keys that match a pattern of config_foreign.c. A key's
- * row hides the pattern, so a suffix is added to ask for it. */
-TEST(an_invalid_value_of_a_key_that_was_ignored_gives_the_default)
-{
-    static const char *const values[] = {"a,a", "-99999999999", "\"5\""};
-    uint32_t tolerated = 0;
-    for (uint32_t i = 0; i < config_row_count * 3; i++) {
-        const struct config_row *row = &config_rows[i / 3];
-        char text[200], reason[CONFIG_REASON_BYTES], *overrides[] = {text};
-        const char *why, *value = values[i % 3];
-        (void)snprintf(text, sizeof text, "%s.other", row->key);
-        if (row->scope != CONFIG_NODE || row->foreign != CONFIG_FOREIGN_NONE ||
-            config_foreign_check(text, "", &why) != CONFIG_FOREIGN_UNUSED || had_a_row(row->key) ||
-            (value[0] != '"' && config_check(row, value, reason) == ERROR_NONE))
-            continue;
-        struct settings settings;
-        (void)snprintf(text, sizeof text, "%s=%s", row->key, value);
-        if (load(&settings, NULL, overrides, 1) != ERROR_NONE)
-            fail_msg("%s stops the start", text);
-        assert_null(config_set_get(settings.config, row->key));
-        assert_int_equal(settings.tolerated_count, 1);
-        assert_non_null(strstr(settings.tolerated[0], text));
-        settings_done(&settings);
-        tolerated++;
-    }
-    assert_true(tolerated > 150);
-}
-
-TEST(only_keys_that_were_ignored_are_tolerated_and_not_in_a_container)
+TEST(an_invalid_value_of_a_group_key_is_refused)
 {
     char good[] = "group.share.max.size=5", bad[] = "group.share.max.size=5000";
-    char classic[] = "group.max.size=0";
-    char *overrides[] = {good, bad, classic};
+    char *overrides[] = {good, bad};
     struct settings settings;
     assert_int_equal(load(&settings, NULL, overrides, 1), ERROR_NONE);
     assert_int_equal(config_node_number(settings.config, "group.share.max.size"), 5);
-    assert_int_equal(settings.tolerated_count, 0);
     settings_done(&settings);
-    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_NONE);
-    assert_int_equal(config_node_number(settings.config, "group.share.max.size"), 200);
-    settings_done(&settings);
-    assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_INVALID_CONFIG);
-    struct options options = {
-        .no_mount = true, .container = true, .overrides = overrides, .override_count = 2};
-    struct failure failure = {0};
-    assert_int_equal(settings_load(&options, &settings, &failure), ERROR_INVALID_CONFIG);
-    assert_non_null(strstr(failure.where, "group.share.max.size=5000 must be at most 1000"));
+    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_INVALID_CONFIG);
 }
 
 /* A server.properties for Kafka: the port of its controllers is left out, and is not advertised. */

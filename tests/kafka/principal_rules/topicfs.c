@@ -8,7 +8,7 @@ void answer(const struct slice *fields, size_t count, struct text *out)
     (void)count;
     struct principal_rules *rules = NULL;
     char name[SUBJECT_BYTES_MAX];
-    if (principal_rules_parse(field_text(fields[0]), NAMING_KAFKA, &rules, NULL) != ERROR_NONE) {
+    if (principal_rules_parse(field_text(fields[0]), &rules, NULL) != ERROR_NONE) {
         text_add(out, "refused");
         return;
     }
