@@ -98,16 +98,14 @@
         .scope = CONFIG_NODE, .type = CONFIG_PASSWORD, .key = key_, .read_only = true,             \
         .sensitive = true, .foreign = CONFIG_FOREIGN_UNUSED, .help = ACCEPTED(why_)                \
     }
-#define KAFKA_GUARDED(key_, why_)                                                        \
-    KAFKA_GUARDED_ROW(key_, NULL, "is not empty", why_)
-#define KAFKA_GUARDED_EXCEPT(key_, harmless_, why_)                                      \
+#define KAFKA_GUARDED(key_, why_) KAFKA_GUARDED_ROW(key_, NULL, "is not empty", why_)
+#define KAFKA_GUARDED_EXCEPT(key_, harmless_, why_)                                                \
     KAFKA_GUARDED_ROW(key_, harmless_, "has a value other than " harmless_, why_)
-#define KAFKA_GUARDED_ROW(key_, harmless_, when_, why_)                                  \
+#define KAFKA_GUARDED_ROW(key_, harmless_, when_, why_)                                            \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_,                                  \
-        .foreign = CONFIG_FOREIGN_REFUSED, .why = why_, .harmless = harmless_,                  \
-        .read_only = true, .no_effect = true,                                                      \
-        .help = "The node refuses to start if this key " when_ ": " why_ "."                       \
+        .foreign = CONFIG_FOREIGN_REFUSED, .why = why_, .harmless = harmless_, .read_only = true,  \
+        .no_effect = true, .help = "The node refuses to start if this key " when_ ": " why_ "."    \
     }
 
 /* FIXED needs a restart; LIVE may be altered while the node runs. */

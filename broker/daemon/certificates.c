@@ -26,14 +26,16 @@ static enum error settings_of(const struct settings *settings, const struct endp
         return error;
     /* Without a truststore no client was ever asked for a certificate. */
     if (settings->earlier_data && tls_store_is_set(&ret_wanted->truststore))
-        return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "ssl.client.auth no longer applies to the clients of a SASL listener: "
-                               "set listener.name.%s.ssl.client.auth to required, requested or none",
-                               prefix);
-    report(REPORT_WARNING, "client_auth_without_prefix", subject,
-           "reason=\"ssl.client.auth does not apply to the clients of a SASL listener\" "
-           "lost=nothing do=\"set listener.name.%s.ssl.client.auth to required, requested or none\"",
-           prefix);
+        return failure_because(
+            failure, ERROR_INVALID_CONFIG,
+            "ssl.client.auth no longer applies to the clients of a SASL listener: "
+            "set listener.name.%s.ssl.client.auth to required, requested or none",
+            prefix);
+    report(
+        REPORT_WARNING, "client_auth_without_prefix", subject,
+        "reason=\"ssl.client.auth does not apply to the clients of a SASL listener\" "
+        "lost=nothing do=\"set listener.name.%s.ssl.client.auth to required, requested or none\"",
+        prefix);
     return ERROR_NONE;
 }
 

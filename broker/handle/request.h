@@ -38,9 +38,9 @@ struct requester {
     int32_t peer_node_id;   /* Of the node whose connection it is; PEER_CLIENT, PEER_GUEST. */
     /* The mount or another node asks for a user of a mount: `principal` must be allowed it. */
     bool asks_for_user;
-    bool user_is_client;      /* That user came through a listener: wire/user.h. */
-    bool retries_are_few;     /* A client that gives up after a few errors: partition/refusals.h. */
-    struct slice groups; /* See secure/user_groups.h; null: none. */
+    bool user_is_client;  /* That user came through a listener: wire/user.h. */
+    bool retries_are_few; /* A client that gives up after a few errors: partition/refusals.h. */
+    struct slice groups;  /* See secure/user_groups.h; null: none. */
 };
 
 struct request {

@@ -33,8 +33,8 @@ struct connection {
     bool greeting;           /* The TLS handshake is not over; */
     bool greeting_writes;    /* it waits to send. */
     char *principal;         /* "User:ann" by its certificate; NULL: nobody knows. Owned. */
-    bool peer_hung_up;  /* Seen while not reading: it sends no more. */
-    bool peer_finished; /* Everything it sent has been read. */
+    bool peer_hung_up;       /* Seen while not reading: it sends no more. */
+    bool peer_finished;      /* Everything it sent has been read. */
     uint32_t holds; /* The poll handle, every exchange that is STARTED or deferred, and a load. */
     uint64_t id;
     uint8_t peer_key[16];

@@ -70,8 +70,6 @@ struct schema {
     /* Why it should not be registered anew, although other registries hold such schemas and its
      * records can be read: a default of the wrong type, for one. NULL: it is sound. */
     const char *flaw;
-    /* Avro: a union names the branch of a time that is shown as a number. */
-    bool names_times;
     /* Protobuf: records name some message by other indexes in the normal form than in this text. */
     bool normal_moves_messages;
 };

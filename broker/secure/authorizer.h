@@ -34,10 +34,10 @@ enum error authorizer_sort(struct authorizer *authorizer);
 
 /* Who asks for something. */
 struct authorizer_subject {
-    struct slice principal;   /* "User:ann" */
-    struct slice host;        /* "10.0.0.7", "::1": spelled as by acl_rule_address. */
-    const char *super_users;  /* "User:root;User:admin"; may be NULL. */
-    bool allows_unruled;      /* allow.everyone.if.no.acl.found */
+    struct slice principal;  /* "User:ann" */
+    struct slice host;       /* "10.0.0.7", "::1": spelled as by acl_rule_address. */
+    const char *super_users; /* "User:root;User:admin"; may be NULL. */
+    bool allows_unruled;     /* allow.everyone.if.no.acl.found */
     struct slice groups; /* See user_groups.h. If they are partial, every group's DENY applies. */
 };
 

@@ -117,8 +117,7 @@ static bool add_name(BIO *text, const X509_NAME *name)
     return true;
 }
 
-enum error certificate_subject(const X509 *certificate,
-                               char *ret_subject, size_t size)
+enum error certificate_subject(const X509 *certificate, char *ret_subject, size_t size)
 {
     BIO *text = BIO_new(BIO_s_mem());
     enum error error = ERROR_OUT_OF_MEMORY;

@@ -16,7 +16,9 @@
 
 enum jaas_form {
     JAAS_VALID,
-    /* Kafka refuses it, but it has only one meaning: it has no comment, and the module is missing, a semicolon is missing or misplaced, or a value without quotes has a slash. A client's file may have it, and a node's settings may not. */
+    /* Kafka refuses it, but it has only one meaning: it has no comment, and the module is missing,
+       a semicolon is missing or misplaced, or a value without quotes has a slash. A client's file
+       may have it, and a node's settings may not. */
     JAAS_LOOSE,
     JAAS_INVALID,
 };

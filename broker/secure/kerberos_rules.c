@@ -141,8 +141,7 @@ enum error kerberos_rules_parse(const char *text, struct kerberos_rules **ret_ru
     if (rules == NULL)
         return ERROR_OUT_OF_MEMORY;
     rules->text = memory_copy_text(text, strlen(text));
-    enum error error =
-        rules->text == NULL ? ERROR_OUT_OF_MEMORY : rewriter_init(&rules->rewriter);
+    enum error error = rules->text == NULL ? ERROR_OUT_OF_MEMORY : rewriter_init(&rules->rewriter);
     for (const char *rest = rules->text; error == ERROR_NONE && config_list_next(&rest, &element);)
         error = rule_parse(element, &rules->rules[rules->count++], failure);
     if (error == ERROR_NONE)

@@ -38,8 +38,7 @@ static const char *part_end(const char *at)
 }
 
 /* What is behind "RULE:". `*at` moves behind the rule. */
-static enum error parse_rule(const char **at, struct rule *rule,
-                             struct failure *failure)
+static enum error parse_rule(const char **at, struct rule *rule, struct failure *failure)
 {
     const char *pattern = *at;
     const char *pattern_end = part_end(pattern);
@@ -51,9 +50,8 @@ static enum error parse_rule(const char **at, struct rule *rule,
     enum error error = rewrite_compile(source, &rule->pattern, why);
     if (error != ERROR_NONE)
         return error == ERROR_INVALID_REGULAR_EXPRESSION ? refuse(failure, pattern, why) : error;
-    if (!rewrite_translate(
-            slice_from(pattern_end + 1, (size_t)(end - pattern_end - 1)), rule->pattern,
-            DOLLAR_BEFORE_DIGIT, &rule->replacement))
+    if (!rewrite_translate(slice_from(pattern_end + 1, (size_t)(end - pattern_end - 1)),
+                           rule->pattern, DOLLAR_BEFORE_DIGIT, &rule->replacement))
         return refuse(failure, pattern, "a $ names no group; write \\$ for the sign itself");
     if (rule->replacement.failed)
         return ERROR_OUT_OF_MEMORY;
@@ -100,8 +98,8 @@ static enum error parse_all(struct principal_rules *rules, const char *at, struc
     return ERROR_NONE;
 }
 
-enum error principal_rules_parse(const char *text,
-                                 struct principal_rules **ret_rules, struct failure *failure)
+enum error principal_rules_parse(const char *text, struct principal_rules **ret_rules,
+                                 struct failure *failure)
 {
     struct principal_rules *rules = memory_allocate(sizeof *rules);
     if (rules == NULL)
@@ -141,7 +139,8 @@ enum error principal_rules_apply(const struct principal_rules *rules, const char
             return needed < 0 || (size_t)needed >= size ? ERROR_TOO_LARGE : ERROR_NONE;
         }
         bool is_match = false;
-        enum error error = regex_match(rule->pattern, rules->rewriter.limits, slice_of(subject), &is_match);
+        enum error error =
+            regex_match(rule->pattern, rules->rewriter.limits, slice_of(subject), &is_match);
         /* Without a verdict the next rule must not be tried: it would give another name. */
         if (error == ERROR_NONE && !is_match)
             continue;

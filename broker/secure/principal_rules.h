@@ -20,8 +20,8 @@ enum { PRINCIPAL_RULES_MAX = 64, SUBJECT_BYTES_MAX = 2048 };
 struct principal_rules;
 
 /* INVALID_CONFIG: the failure quotes the rule. */
-enum error principal_rules_parse(const char *text,
-                                 struct principal_rules **ret_rules, struct failure *failure);
+enum error principal_rules_parse(const char *text, struct principal_rules **ret_rules,
+                                 struct failure *failure);
 
 /* Accepts NULL. */
 void principal_rules_free(struct principal_rules *rules);
@@ -33,7 +33,6 @@ enum error principal_rules_apply(const struct principal_rules *rules, const char
 
 /* The subject as Java prints it (X500Principal.getName, RFC 2253), so that rules and access lists
  * written for Apache Kafka fit: "CN=ann,OU=staff,O=acme". TOO_LARGE; OUT_OF_MEMORY. */
-enum error certificate_subject(const X509 *certificate,
-                               char *ret_subject, size_t size);
+enum error certificate_subject(const X509 *certificate, char *ret_subject, size_t size);
 
 #endif

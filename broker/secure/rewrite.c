@@ -11,7 +11,8 @@ enum { GROUP_NAME_BYTES = 129 };
 enum { MATCH_STEPS_MAX = 1000000 }; /* A name that takes a pattern longer is refused. */
 
 /* How the case of a name is changed: PCRE2 does it letter by letter, and Java has exceptions. */
-static const char each_letter[] = "(?s)(ß)|(ı)|(İ)|([µμ])|(?<=\\p{L})(Σ)(?!\\p{L})|(Σ)|([σς])|(ι)|.";
+static const char each_letter[] =
+    "(?s)(ß)|(ı)|(İ)|([µμ])|(?<=\\p{L})(Σ)(?!\\p{L})|(Σ)|([σς])|(ι)|.";
 static const char to_lower[] = "${3:+i\u0307:${5:+ς:${6:+σ:\\L$0}}}";
 static const char to_upper[] = "${1:+SS:${2:+I:${4:+Μ:${7:+Σ:${8:+Ι:\\U$0}}}}}";
 
@@ -130,9 +131,7 @@ enum error rewrite_replace(const struct rewriter *rewriter, const pcre2_code *pa
 enum error rewrite_case(const struct rewriter *rewriter, char letters, const char *name, char *out,
                         size_t size)
 {
-    const char *replacement = letters == 0     ? "$0"
-                              : letters == 'L' ? to_lower
-                                               : to_upper;
+    const char *replacement = letters == 0 ? "$0" : letters == 'L' ? to_lower : to_upper;
     return substitute(rewriter, rewriter->everything,
                       PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED, name, replacement, out,
                       size);

@@ -270,7 +270,8 @@ enum error tls_context_new(const struct tls_settings *settings, struct tls_conte
     context->settings = *settings;
     (void)files_changed(context);
     (void)pthread_mutex_init(&context->mutex, NULL);
-    enum error error = principal_rules_parse(settings->principal_rules, &context->principal_rules, failure);
+    enum error error =
+        principal_rules_parse(settings->principal_rules, &context->principal_rules, failure);
     if (error == ERROR_NONE)
         error = load(context, failure);
     if (error != ERROR_NONE) {

@@ -391,7 +391,8 @@ ssize_t tls_session_send_file(struct tls_session *session, int file, off_t posit
     return -1;
 }
 
-enum error tls_session_user(const struct tls_session *session, char ret_principal[PRINCIPAL_BYTES_MAX])
+enum error tls_session_user(const struct tls_session *session,
+                            char ret_principal[PRINCIPAL_BYTES_MAX])
 {
     return certificate_user_find(tls_context_principal_rules(session->context),
                                  SSL_get0_peer_certificate(session->ssl), ret_principal);

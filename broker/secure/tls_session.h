@@ -65,7 +65,8 @@ bool tls_session_sends_files(const struct tls_session *session);
 ssize_t tls_session_send_file(struct tls_session *session, int file, off_t position, size_t size);
 
 /* The other side's user by its certificate: see certificate_user_find. */
-enum error tls_session_user(const struct tls_session *session, char ret_principal[PRINCIPAL_BYTES_MAX]);
+enum error tls_session_user(const struct tls_session *session,
+                            char ret_principal[PRINCIPAL_BYTES_MAX]);
 
 /* ---- for tls_session.c ---- */
 

@@ -424,7 +424,8 @@ enum error web_login_by_certificate(const struct web_listener *listener,
 {
     struct requester *requester = &request->requester;
     char principal[PRINCIPAL_BYTES_MAX];
-    enum error error = certificate_user_find(tls_context_principal_rules(listener->tls), certificate, principal);
+    enum error error =
+        certificate_user_find(tls_context_principal_rules(listener->tls), certificate, principal);
     if (error != ERROR_NONE)
         return error;
     requester->principal = arena_copy(&request->arena, slice_of(principal));

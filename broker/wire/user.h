@@ -3,7 +3,8 @@
  * Access rules also match a client's address, so a user of `topicfs files` has an origin too:
  *
  *   "User:ann" [ NUL '=' UID ] [ NUL '#' GROUPS ] [ NUL ORIGIN ]
- *   ORIGIN: "/10.0.0.7" [ NUL ... ]                 a node of 0.7.0 may add bytes, which are ignored
+ *   ORIGIN: "/10.0.0.7" [ NUL ... ]                 a node of 0.7.0 may add bytes, which are
+ * ignored
  *
  * The groups are those of secure/user_groups.h. The uid says whose Unix groups they are, and is not
  * sent. A request header has fields for the groups and the origin, which older nodes pass over. */

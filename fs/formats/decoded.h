@@ -22,7 +22,7 @@ static inline bool format_is_decoded(const struct record_format *format)
 }
 
 /* Adds the record's line. While the cursor wants a schema, it adds nothing and only notes further
- * wants: PENDING. STALE: an older release has counted another line for it. OUT_OF_MEMORY. */
+ * wants: PENDING. OUT_OF_MEMORY. */
 enum error decoded_write(struct schema_cursor *cursor, const struct record_place *place,
                          const struct record *record, struct text *line);
 

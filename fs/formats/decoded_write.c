@@ -11,7 +11,6 @@ struct part {
     bool is_key;
     struct slice bytes;
     bool has_tag;
-    bool is_withheld; /* See schema_set.has_unjudged_lines. */
     struct schema_datum datum;
     struct schema_found found;
     enum error error;
@@ -26,7 +25,6 @@ static void part_find(struct part *part, struct schema_cursor *cursor, const str
     part->is_key = is_key;
     part->bytes = is_key ? record->key : record->value;
     part->error = ERROR_NONE;
-    part->is_withheld = false;
     part->has_tag = claim_read(record, is_key, &tag, &part->datum);
     if (part->has_tag)
         part->error =
@@ -75,9 +73,8 @@ static enum error value_put(struct text *line, struct part *part)
     }
     name_put(line, part, "\":");
     enum error error = schema_decode(schema, part->datum, line, &part->problem);
-    part->is_withheld = error == ERROR_NONE && schema_format_of(schema) == SCHEMA_JSON &&
-                        has_half_pair(part->datum.bytes);
-    if (part->is_withheld)
+    if (error == ERROR_NONE && schema_format_of(schema) == SCHEMA_JSON &&
+        has_half_pair(part->datum.bytes))
         return schema_refuse(&part->problem, ERROR_INVALID_RECORD,
                              "half of a surrogate pair is no character");
     return error;
@@ -105,33 +102,6 @@ static void warning_put(struct text *line, const struct part *part)
              former);
 }
 
-static bool line_has(const struct text *line, const char *text)
-{
-    return memmem(line->bytes, line->size, text, strlen(text)) != NULL;
-}
-
-/* Whether releases up to data format 4 may have shown the part in another way. They had the former
- * numbering, left out what JSON could not hold, named no time in a union, and had other words for
- * broken JSON. */
-static bool has_changed(const struct part *part, const struct text *line)
-{
-    struct schema_problem problem;
-    const char *former;
-    if (!part->has_tag || part->found.schema == NULL)
-        return false;
-    if (schema_format_of(part->found.schema) == SCHEMA_JSON)
-        return part->error == ERROR_INVALID_RECORD;
-    if (schema_format_of(part->found.schema) == SCHEMA_AVRO)
-        return part->found.schema->names_times &&
-               (line_has(line, "{\"int\":") || line_has(line, "{\"long\":"));
-    if (protobuf_numbering_compare(part->found.schema, part->datum, &former) !=
-        PROTOBUF_SAME_MESSAGE)
-        return true;
-    if (part->error != ERROR_NONE)
-        return schema_validate(part->found.schema, part->datum, &problem) == ERROR_NONE;
-    return line_has(line, "\"@unknown\":");
-}
-
 static void part_put(struct text *line, struct part *part)
 {
     if (!part->has_tag) {
@@ -139,7 +109,6 @@ static void part_put(struct text *line, struct part *part)
         json_field_write(part->bytes, line);
         return;
     }
-    part->is_withheld = part->found.verdict != CLAIM_ACCEPTED;
     if (part->found.id != 0 && part->found.verdict != CLAIM_DOUBTED) {
         name_put(line, part, "_schema_id\":");
         json_print_integer(line, part->found.id);
@@ -175,10 +144,6 @@ enum error decoded_write(struct schema_cursor *cursor, const struct record_place
     part_put(line, &value);
     if (key.error == ERROR_OUT_OF_MEMORY || value.error == ERROR_OUT_OF_MEMORY)
         return ERROR_OUT_OF_MEMORY;
-    if (cursor->set->has_former_lines && (has_changed(&key, line) || has_changed(&value, line)))
-        return ERROR_STALE;
-    if (cursor->set->has_unjudged_lines && (key.is_withheld || value.is_withheld))
-        return ERROR_STALE;
     if (key.error != ERROR_NONE)
         reason_put(line, ",\"error\":\"key: ", key.problem.reason);
     if (value.error != ERROR_NONE)

@@ -33,8 +33,6 @@ struct schema_set {
     uint64_t id_reuses; /* The registry's, at the first answer. Inside the monitor. */
     uint32_t unknown_count;
     bool has_forgotten;
-    bool has_former_lines; /* An older release counted the positions. Set before the first read. */
-    bool has_unjudged_lines; /* The same for a release that decoded every claim. */
     /* See schema_set_save. Changes are saved one by one until they outnumber the entries. */
     bool saves_changes;
     uint32_t change_count;

@@ -326,23 +326,8 @@ void kept_split_resume(const struct kept *kept, uint64_t id, struct kept_split *
     }
 }
 
-/* Earlier releases saved no outcomes. But they numbered the fifth batch after this one only when
- * this one was acknowledged. */
-static bool is_acknowledged(const struct numbers *numbers, size_t at)
-{
-    const struct kept_number *batch = &numbers->each[at];
-    for (size_t i = at + 1; i < numbers->count; i++) {
-        const struct kept_number *later = &numbers->each[i];
-        if (later->partition == batch->partition && later->producer_id == batch->producer_id &&
-            later->producer_epoch == batch->producer_epoch &&
-            later->ordinal == batch->ordinal + CLIENT_IN_FLIGHT_MAX)
-            return true;
-    }
-    return false;
-}
-
-void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_route *route,
-                       uint32_t ordinal, struct client_batch *batch)
+void kept_batch_resume(const struct kept *kept, uint64_t id, uint32_t ordinal,
+                       struct client_batch *batch)
 {
     const struct numbers *numbers = numbers_of(kept, id);
     for (size_t i = numbers == NULL ? 0 : numbers->count; i > 0; i--) {
@@ -350,9 +335,6 @@ void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_r
         uint32_t bits = known->ordinal & (KEPT_NUMBER_STORED | KEPT_NUMBER_IN_DOUBT);
         if (known->partition != batch->partition || known->ordinal != (ordinal | bits))
             continue;
-        /* They saved no route either, so a batch of a spread write may now hold other records. */
-        if (bits == 0 && route->partition_count == 0 && is_acknowledged(numbers, i - 1))
-            bits = KEPT_NUMBER_STORED;
         batch->stage = CLIENT_BATCH_NUMBERED;
         if (bits != 0)
             batch->stage = bits == KEPT_NUMBER_STORED ? CLIENT_BATCH_STORED : CLIENT_BATCH_IN_DOUBT;

@@ -114,8 +114,8 @@ void kept_batches_drop(struct kept *kept, uint64_t id);
 /* Set what the previous program saved, if anything. */
 void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *route);
 void kept_split_resume(const struct kept *kept, uint64_t id, struct kept_split *split);
-void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_route *route,
-                       uint32_t ordinal, struct client_batch *batch);
+void kept_batch_resume(const struct kept *kept, uint64_t id, uint32_t ordinal,
+                       struct client_batch *batch);
 
 /* Whether this close(2) of a buffered file waits for the records and reports their failure. A
  * process that has only inherited the file does not wait, nor does one that is being killed.

@@ -87,7 +87,8 @@ static bool has_part(struct slice text, const char *part)
 }
 
 /* Release 0.1 took the rest of a line as the principal, without comments or escapes, and so did the
- * later releases on its data directories. They read a line's escapes only if it had one of these. */
+ * later releases on its data directories. They read a line's escapes only if it had one of these.
+ */
 static const char *earlier_meaning_problem(struct slice rest, struct slice name)
 {
     static const char *const escapes[] = {"\\x0d", "\\x23", "\\x2c", "\\x2f", "\\x3b", "\\x5c"};

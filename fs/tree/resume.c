@@ -139,6 +139,16 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
     monitor_leave(tree->monitor);
 }
 
+/* A release before 0.7.0 has counted its positions, although a later one may have saved it. */
+static bool is_outdated(const struct tree *tree, const struct past_inode *past)
+{
+    const struct kept_inode *was = &past->was;
+    bool has_edition =
+        was->decoded_edition != 0 ||
+        (was->is_partition && kept_left(tree->kept, KEPT_SCHEMAS, past->kernel_number).size > 0);
+    return was->keeps_number || (has_edition && was->decoded_edition != KEPT_DECODED_EDITION);
+}
+
 static void inodes_resume(struct past *past)
 {
     struct tree *tree = past->tree;
@@ -149,9 +159,10 @@ static void inodes_resume(struct past *past)
                                       : kept_inode_of(tree->kept, one->was.parent);
         if (one->was.generation > tree->inodes.generation)
             tree->inodes.generation = one->was.generation;
-        struct inode *found = one->name.size >= sizeof((struct node_op *)NULL)->name
-                                  ? NULL
-                                  : child_find(tree, directory, one);
+        struct inode *found =
+            one->name.size >= sizeof((struct node_op *)NULL)->name || is_outdated(tree, one)
+                ? NULL
+                : child_find(tree, directory, one);
         if (found == NULL)
             continue;
         if (is_what_it_was(found, &one->was)) {
@@ -220,12 +231,15 @@ static void file_take(void *context, uint64_t id, struct slice value)
     struct past *past = context;
     struct kept_file was;
     struct slice user = kept_read(value, &was, sizeof was);
+    /* Releases before 0.7.0 wrote a shorter struct. Their files stay lost, and get ESTALE. */
+    bool is_usable = !slice_is_null(user) && was.size > offsetof(struct kept_file, buffered_inode);
     struct principal *caller =
-        slice_is_null(user) ? NULL : guard_caller_resume(past->tree, user, was.uid, was.opener);
+        !is_usable ? NULL : guard_caller_resume(past->tree, user, was.uid, was.opener);
     monitor_enter(past->tree->monitor);
-    if (!slice_is_null(user))
+    if (is_usable)
         file_resume(past, id, &was, caller);
-    if (was.buffered_inode != 0) /* If it is among the lost files, their closes must fail. */
+    /* If it is among the lost files, their closes must fail, because it may have held records. */
+    if (was.buffered_inode != 0 || (!is_usable && was.is_writable))
         kept_file_of(past->tree->kept, id)->is_buffered = true;
     monitor_leave(past->tree->monitor);
 }

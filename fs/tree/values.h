@@ -28,9 +28,9 @@ enum kept_kind {
     KEPT_RANGE,    /* For `all`: struct range (fs/kinds/all/range.h). */
     KEPT_WORK,     /* struct kept_work, the member's id behind it. */
     KEPT_TX,       /* struct kept_tx, the names of its group and topic behind it. */
-    KEPT_MARK,     /* struct mark: the place of a format's reader, for releases up to 0.6.0. */
+    KEPT_MARK,     /* Unused. */
     KEPT_OFFSETS,  /* For a queue file: struct kept_offset, several. */
-    KEPT_CURSOR,   /* For `all`: struct kept_cursor, a struct range behind it or nothing. */
+    KEPT_CURSOR,   /* For `all`: see fs/kinds/all/all_kept.c. */
     KEPT_LOCK,     /* One byte: LOCK_SH or LOCK_EX. */
     KEPT_ACK,      /* struct kept_ack. */
     KEPT_SUBJECTS, /* For `.decoded`: line_encoder.latest and its set's topic_mark, 16 bytes. */
@@ -75,6 +75,9 @@ struct kept_known {
     uint16_t was_read;
 };
 
+/* Raise it when the lines of `.decoded` change, because positions are counted by them. */
+enum { KEPT_DECODED_EDITION = 2 };
+
 struct kept_inode {
     uint32_t size;
     uint32_t generation;
@@ -83,12 +86,12 @@ struct kept_inode {
     uint8_t topic_id[16];
     uint64_t text_base;
     uint8_t is_based;
-    uint8_t keeps_number; /* Up to 0.6.0: the number is that of an earlier layout. */
+    uint8_t keeps_number; /* Set only for an inode of a release before 0.7.0, which is refused. */
     uint8_t is_partition; /* The next one and the anchor mean something. */
     int32_t index;
     char class_name[24];
     int64_t base_offset;      /* The log start that text_base stands for. */
-    uint64_t decoded_edition; /* Of the lines that positions in `.decoded` were counted by. */
+    uint64_t decoded_edition; /* KEPT_DECODED_EDITION, for `.decoded`. */
     uint64_t key_size;        /* These two are the attributes of a file in `.keys`. */
     int64_t key_time_ms;
     int64_t holder;      /* See held_inode.h. */
@@ -138,13 +141,11 @@ struct kept_file {
     int64_t first_offset;
     int64_t limit_offset;
     uint64_t end_told;
-    uint64_t rewrites;    /* A truncation was refused, so writes are too. */
-    uint64_t skips_flush; /* A close stores nothing, so it need not wait for a node. */
-    int64_t process;      /* See open_file.process. */
-    uint64_t is_in_doubt; /* Its end was not proved when it was opened. */
-    /* A buffered file has this in place of `inode`. Earlier releases then answer it with ESTALE,
-     * and store nothing behind the records that they do not know of. */
-    uint64_t buffered_inode;
+    uint64_t rewrites;       /* A truncation was refused, so writes are too. */
+    uint64_t skips_flush;    /* A close stores nothing, so it need not wait for a node. */
+    int64_t process;         /* See open_file.process. */
+    uint64_t is_in_doubt;    /* Its end was not proved when it was opened. */
+    uint64_t buffered_inode; /* A buffered file has this in place of `inode`. */
 };
 
 struct kept_write {
@@ -176,7 +177,7 @@ struct kept_number {
     int16_t producer_epoch;
 };
 
-/* A release that does not know these bits skips such entries. */
+/* Bits of kept_number.ordinal. */
 enum {
     KEPT_NUMBER_STORED = 1 << 30,
     KEPT_NUMBER_IN_DOUBT = 1 << 29,
@@ -224,16 +225,14 @@ struct kept_round {
     uint64_t has_append_time;
 };
 
-/* The range behind it, or else KEPT_RANGE, gives the file's bytes from `position` on. It grows in
- * fs/kinds/all/all_kept.c. */
+/* It grows in fs/kinds/all/all_kept.c. */
 struct kept_cursor {
     uint32_t size;
     uint8_t end_was_told;
-    uint8_t is_merged;    /* KEPT_RANGE ends at merged_to. */
+    uint8_t unused;
     uint64_t end_request; /* The read that was told so. */
-    uint64_t position;
-    uint64_t merged_to; /* The reader may have the bytes up to here. */
-    uint64_t given_to;  /* These two are a follower's: see fs/kinds/all/all_reader.c. */
+    uint64_t also_unused[2];
+    uint64_t given_to; /* These two are a follower's: see fs/kinds/all/all_reader.c. */
     uint64_t shift;
 };
 
@@ -286,8 +285,7 @@ struct kept_ack {
 };
 
 enum kept_tx_outcome {
-    KEPT_TX_NOT_RECORDED, /* By an older release. */
-    KEPT_TX_DONE,
+    KEPT_TX_DONE = 1,
     KEPT_TX_FAILED,
     KEPT_TX_IN_DOUBT,
     KEPT_TX_COMMITTING,
@@ -319,7 +317,7 @@ struct kept_value {
     uint64_t size_before; /* The size of the text before that write. */
     int32_t result;       /* The errno of that close or fsync. */
     uint8_t is_taken;     /* `request` is a close or an fsync. */
-    uint8_t is_resolved;  /* See value_resolve. For older programs `is_refused` is set too. */
+    uint8_t is_resolved;  /* See value_resolve. `is_refused` is set too. */
     uint8_t is_left;      /* A close has left the value for the release. */
 };
 

@@ -296,35 +296,3 @@ TEST(a_line_names_the_message_of_the_former_numbering)
     assert_non_null(
         strstr(f->line.bytes, "Java clients do not find E.B\",\"key_message\":\"E.B\""));
 }
-
-TEST(positions_of_an_older_release_end_at_a_changed_line)
-{
-    const struct slice changed[] = {BYTES("\0\0\0\0\5\4\0\0"), BYTES("\0\0\0\0\5\4\0\2"),
-                                    BYTES("\0\0\0\0\5\0\x78\1"), BYTES("\0\0\0\0\5\0\x0a\2\x78\1")};
-    struct fixture *f = *state;
-    f->encoder.set.has_former_lines = true;
-    assert_round_trip(
-        f, (struct record){.value = BYTES("\0\0\0\0\5\0")},
-        HEAD
-        "\"key\":null,\"payload_schema_id\":5,\"payload_message\":\"E\",\"payload\":{\"m\":{}}}\n");
-    for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
-        struct record record = {.value = changed[i]};
-        assert_int_equal(line_write(f, &record), ERROR_STALE);
-    }
-}
-
-TEST(named_times_and_broken_json_are_changed_lines)
-{
-    const struct record changed[] = {{.value = BYTES("\0\0\0\0\6\2\1")},
-                                     {.value = BYTES("\0\0\0\0\4{")}};
-    struct fixture *f = *state;
-    f->encoder.set.has_former_lines = true;
-    assert_round_trip(
-        f, (struct record){.key = BYTES("\0\0\0\0\4{}"), .value = BYTES("\0\0\0\0\6\0\1")},
-        HEAD "\"key_schema_id\":4,\"key\":{},\"payload_schema_id\":6,\"payload\":-1}\n");
-    for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
-        f->line.size = 0;
-        assert_int_equal(decoded_write(&f->encoder.cursor, &place, &changed[i], &f->line),
-                         ERROR_STALE);
-    }
-}

@@ -11,14 +11,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = memory_copy_text(data, size);
     ASSERT(text != NULL);
-        struct principal_rules *rules = NULL;
-        struct failure failure = {0};
-        char name[SUBJECT_BYTES_MAX];
-        if (principal_rules_parse(text, &rules, &failure) == ERROR_NONE)
-            (void)principal_rules_apply(rules, "CN=Zoë\\=1,O=shop", name, sizeof name);
-        else
-            ASSERT(failure.where[0] != '\0');
-        principal_rules_free(rules);
+    struct principal_rules *rules = NULL;
+    struct failure failure = {0};
+    char name[SUBJECT_BYTES_MAX];
+    if (principal_rules_parse(text, &rules, &failure) == ERROR_NONE)
+        (void)principal_rules_apply(rules, "CN=Zoë\\=1,O=shop", name, sizeof name);
+    else
+        ASSERT(failure.where[0] != '\0');
+    principal_rules_free(rules);
     memory_free(text);
     return 0;
 }

@@ -149,8 +149,7 @@ static bool handshake(struct peer *peer)
     peer->conversation.tls = tls_session_new(peer->tls, peer->conversation.descriptor);
     while ((state = tls_session_handshake(peer->conversation.tls, &reason)) == TLS_HANDSHAKE_READS)
         (void)conversation_wait(&peer->conversation, POLLIN);
-    if (state != TLS_HANDSHAKE_DONE ||
-        tls_session_user(peer->conversation.tls, user) != ERROR_NONE)
+    if (state != TLS_HANDSHAKE_DONE || tls_session_user(peer->conversation.tls, user) != ERROR_NONE)
         return false;
     (void)snprintf(peer->user, sizeof peer->user, "%.200s", user);
     return true;

@@ -51,7 +51,7 @@ start pieces python3 "$reader" in_pieces "$t/.follow/.json/all@start"
 start next by_line "$MOUNT/.groups/next/t/next"
 start take python3 "$reader" in_pieces "$MOUNT/.groups/take/t/take"
 check 'all readers have begun' wait_for 20 all_have_all
-if [ -n "${TOPICFS_OLD:-}" ]; then # That program keeps too little for the readers that start below.
+if [ -n "${TOPICFS_OLD:-}" ]; then
     restart KILL
     write_more 4
     check 'they go on after an upgrade' wait_for 20 all_have_all

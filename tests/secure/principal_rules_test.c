@@ -32,8 +32,7 @@ TEST(rules_give_kafkas_names)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct principal_rules *rules;
         char name[SUBJECT_BYTES_MAX] = "";
-        assert_int_equal(principal_rules_parse(cases[i].rules, &rules, NULL),
-                         ERROR_NONE);
+        assert_int_equal(principal_rules_parse(cases[i].rules, &rules, NULL), ERROR_NONE);
         enum error error = principal_rules_apply(rules, cases[i].subject, name, sizeof name);
         assert_int_equal(error, cases[i].name == NULL ? ERROR_NOT_FOUND : ERROR_NONE);
         assert_string_equal(name, cases[i].name == NULL ? "" : cases[i].name);
@@ -50,8 +49,7 @@ TEST(wrong_rules_are_refused)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         struct principal_rules *rules;
         struct failure failure = {0};
-        assert_int_equal(principal_rules_parse(wrong[i], &rules, &failure),
-                         ERROR_INVALID_CONFIG);
+        assert_int_equal(principal_rules_parse(wrong[i], &rules, &failure), ERROR_INVALID_CONFIG);
         assert_non_null(strstr(failure.where, "ssl.principal.mapping.rules"));
     }
 }
@@ -63,8 +61,7 @@ TEST(names_that_are_too_long_are_refused)
     assert_int_equal(principal_rules_parse("DEFAULT", &rules, NULL), ERROR_NONE);
     assert_int_equal(principal_rules_apply(rules, "CN=a", name, sizeof name), ERROR_TOO_LARGE);
     principal_rules_free(rules);
-    assert_int_equal(principal_rules_parse("RULE:.*/12345/", &rules, NULL),
-                     ERROR_NONE);
+    assert_int_equal(principal_rules_parse("RULE:.*/12345/", &rules, NULL), ERROR_NONE);
     assert_int_equal(principal_rules_apply(rules, "CN=a", name, sizeof name), ERROR_TOO_LARGE);
     principal_rules_free(rules);
 }
@@ -82,12 +79,10 @@ TEST(subjects_are_spelt_as_java_does)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct issued made = issue(cases[i].subject, NULL, 60);
         char subject[SUBJECT_BYTES_MAX];
-        assert_int_equal(
-            certificate_subject(made.certificate, subject, sizeof subject),
-            ERROR_NONE);
+        assert_int_equal(certificate_subject(made.certificate, subject, sizeof subject),
+                         ERROR_NONE);
         assert_string_equal(subject, cases[i].spelt);
-        assert_int_equal(certificate_subject(made.certificate, subject, 5),
-                         ERROR_TOO_LARGE);
+        assert_int_equal(certificate_subject(made.certificate, subject, 5), ERROR_TOO_LARGE);
         issued_done(&made);
     }
 }
@@ -106,8 +101,7 @@ TEST(old_string_types_are_decoded)
                      1);
     assert_int_equal(X509_set_subject_name(made.certificate, name), 1);
     X509_NAME_free(name);
-    assert_int_equal(certificate_subject(made.certificate, subject, sizeof subject),
-                     ERROR_NONE);
+    assert_int_equal(certificate_subject(made.certificate, subject, sizeof subject), ERROR_NONE);
     assert_string_equal(subject, "CN=a日,O=é\\=");
     issued_done(&made);
 }
@@ -117,9 +111,8 @@ TEST(a_pattern_that_takes_too_long_refuses_the_client)
 {
     struct principal_rules *rules;
     char name[SUBJECT_BYTES_MAX];
-    assert_int_equal(
-        principal_rules_parse("RULE:CN=(?:(a|aa)+\\d|.*)/x/,DEFAULT", &rules, NULL),
-        ERROR_NONE);
+    assert_int_equal(principal_rules_parse("RULE:CN=(?:(a|aa)+\\d|.*)/x/,DEFAULT", &rules, NULL),
+                     ERROR_NONE);
     assert_int_equal(principal_rules_apply(rules,
                                            "CN=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", name,
                                            sizeof name),
@@ -138,8 +131,7 @@ TEST(a_nul_does_not_end_a_name)
                      1);
     assert_int_equal(X509_set_subject_name(made.certificate, name), 1);
     X509_NAME_free(name);
-    assert_int_equal(certificate_subject(made.certificate, subject, sizeof subject),
-                     ERROR_NONE);
+    assert_int_equal(certificate_subject(made.certificate, subject, sizeof subject), ERROR_NONE);
     assert_string_equal(subject, "CN=root\\00.example");
     issued_done(&made);
 }

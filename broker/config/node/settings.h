@@ -79,7 +79,8 @@ bool settings_is_controllers(const struct settings *settings, const char *listen
  * are chosen before. */
 enum error settings_choose_listeners(struct settings *settings, struct failure *failure);
 
-/* The last part of settings_load: refuses settings that are valid one by one, but unsafe or wrong together. */
+/* The last part of settings_load: refuses settings that are valid one by one, but unsafe or wrong
+ * together. */
 enum error settings_check(struct settings *settings, struct failure *failure);
 
 /* A key whose value needs more than one broker; NULL: none is set so. */

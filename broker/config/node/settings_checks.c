@@ -55,9 +55,9 @@ static enum error check_advertised(struct settings *settings, struct failure *fa
         const struct endpoint *told = &settings->advertised[i];
         if (is_every_address(told->host) || told->host[strspn(told->host, host_letters)] != '\0')
             error = failure_because(failure, ERROR_INVALID_CONFIG,
-                                        "advertised.listeners: clients of %s cannot connect to "
-                                        "%.80s: give a name or an address of this machine",
-                                        told->name, told->host);
+                                    "advertised.listeners: clients of %s cannot connect to "
+                                    "%.80s: give a name or an address of this machine",
+                                    told->name, told->host);
     }
     return error;
 }
@@ -73,7 +73,7 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
     enum error error = ERROR_NONE;
     if (endpoint_check_map(map, &wrong) != ERROR_NONE)
         error = failure_because(failure, ERROR_INVALID_CONFIG, "listener.security.protocol.map: %s",
-                                    wrong.where);
+                                wrong.where);
     const char *wanted = config_set_get(config, "security.inter.broker.protocol");
     const struct endpoint *chosen = &settings->listeners[settings->node_listener];
     enum listener_protocol protocol = LISTENER_PLAINTEXT;
@@ -82,9 +82,9 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
         (endpoint_protocol_parse(slice_of(wanted), &protocol) && protocol == chosen->protocol))
         return error;
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "security.inter.broker.protocol is %s, but nodes would use the "
-                               "listener %s, which has another protocol",
-                               wanted, chosen->name);
+                           "security.inter.broker.protocol is %s, but nodes would use the "
+                           "listener %s, which has another protocol",
+                           wanted, chosen->name);
 }
 
 /* ---- a member of a cluster, alone ---- */
@@ -166,9 +166,9 @@ static enum error check_zookeeper(struct settings *settings, struct failure *fai
     if (key == NULL)
         return ERROR_NONE;
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "zookeeper.connect forms no cluster here, and %s needs several "
-                               "brokers: for a cluster, give every broker controller.quorum.voters",
-                               key);
+                           "zookeeper.connect forms no cluster here, and %s needs several "
+                           "brokers: for a cluster, give every broker controller.quorum.voters",
+                           key);
 }
 
 static bool has_zookeeper(const struct settings *settings)
@@ -201,7 +201,8 @@ static enum error check_alone(struct settings *settings, struct failure *failure
     const char *sign = sign_of_other_nodes(settings);
     if (sign == NULL)
         return has_zookeeper(settings) ? check_zookeeper(settings, failure) : ERROR_NONE;
-    return failure_because(failure, ERROR_INVALID_CONFIG,
+    return failure_because(
+        failure, ERROR_INVALID_CONFIG,
         "%s, but it would run alone: a cluster needs topicfs.token.file and "
         "controller.quorum.voters or topicfs.nodes; take the line out for a single node",
         sign);

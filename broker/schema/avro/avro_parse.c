@@ -424,7 +424,6 @@ static const struct avro_type *union_finish(struct parser *parser, struct avro_t
     }
     type->has_reals_and_strings = (shapes & SHAPE_REAL) && (shapes & SHAPE_STRING);
     type->has_times_and_numbers = has_times && (shapes & (SHAPE_INTEGER | SHAPE_REAL));
-    parser->schema->schema.names_times |= type->has_times_and_numbers;
     qsort(sorted, type->count, sizeof(struct avro_type *), by_branch);
     for (size_t i = 1; i < type->count; i++) {
         if (by_branch(&sorted[i - 1], &sorted[i]) == 0)

@@ -54,7 +54,6 @@ static bool stream_renew(struct all_reader *reader, const struct range *range, b
     reader->owner.reason = NULL;
     reader->stream = stream;
     reader->as_they_come = as_they_come;
-    reader->stream_begin = reader->window.end;
     reader->is_spent = reader->is_over = false;
     return true;
 }
@@ -76,14 +75,6 @@ static enum error arrive(struct all_reader *reader)
 {
     struct all_window *window = &reader->window;
     struct all_course *course = &reader->course;
-    const struct border *replayed = layout_before(&reader->layout, course->replay_to);
-    /* Retention has removed records of an older program's checkpoint. */
-    uint64_t given_to = reader->follows ? course->replay_to : reader->given_to;
-    if (window->end < given_to && given_to <= course->replay_to && replayed->is_end &&
-        border_reaches(window_last(window), replayed)) {
-        window_shed(window, given_to);
-        reader->given_to = window->end = window_last(window)->position = given_to;
-    }
     uint64_t missing = layout_arrive(&reader->layout, window_last(window),
                                      reader->is_seeking ? 0 : course->missing);
     if (reader->is_seeking)

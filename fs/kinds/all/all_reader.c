@@ -72,8 +72,6 @@ static enum error read_copy(struct all_reader *reader, struct read_op *read)
     reader->given_to = read->position + count;
     if (course->reached < reader->given_to)
         course->reached = reader->given_to;
-    if (course->replay_to <= reader->given_to)
-        course->replay_to = 0;
     if (count > 0) {
         memcpy(read->block, window->bytes + (read->position - window_begin(window)), count);
         reader->end_was_told = false;
@@ -204,8 +202,6 @@ static bool read_continues(const struct all_reader *reader, const struct read_op
     uint64_t at = read->position;
     if (at < end - size)
         return false;
-    if (reader->course.replay_to > 0 && at <= reader->course.replay_to)
-        return true;
     return at <= end && (is_near(reader, at) || reader->follows || at + read->size <= end ||
                          end >= reader->course.reached);
 }
@@ -227,7 +223,6 @@ static enum error read_seek(struct all_reader *reader, const struct read_op *rea
     if (error != ERROR_NONE)
         return error;
     reader->is_seeking = !goes_on;
-    course->replay_to = 0;
     if (goes_on)
         course->missing = 0;
     return ERROR_NONE;
@@ -289,14 +284,10 @@ static bool read_meets_end(struct all_reader *reader, struct read_op *read)
 /* NONE: the window has the answer. PENDING: something is under way. */
 static enum error read_step(struct all_reader *reader, struct read_op *read)
 {
-    /* The replay of an older program's checkpoint may move a follower's window past the read. */
-    bool is_placed = read->is_placed && read->position >= window_begin(&reader->window);
-    enum error error = is_placed ? ERROR_NONE : read_place(reader, read);
+    enum error error = read->is_placed ? ERROR_NONE : read_place(reader, read);
     if (error != ERROR_NONE)
         return error;
     read->is_placed = true;
-    if (reader->course.replay_to > 0 && !reader->follows) /* That program did not save it. */
-        reader->given_to = read->position;
     size_t available = read_available(reader, read);
     if (available == read->size || read->has_searched ||
         (available > 0 && (reader->follows || reader->is_exact)))
@@ -405,15 +396,12 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
 bool all_reader_is_ready(struct all_reader *reader)
 {
     if (!reader->follows || !inode_alive(reader->tree, reader->file->inode) ||
-        reader->window.end > reader->given_to || reader->course.replay_to > reader->given_to)
+        reader->window.end > reader->given_to)
         return true;
     if (reader->task != TASK_NONE)
         return false;
     if (move_prepare(reader) != ERROR_NONE)
         return true;
-    /* An older program's checkpoint first gives bytes that the reader has. They are no news. */
-    if (reader->window.end < reader->given_to && !reader->as_they_come)
-        return reader->has_failed || move_on(reader, 0, 0) != ERROR_NONE;
     return all_stream_is_ready(reader->stream);
 }
 
@@ -431,10 +419,9 @@ static void partitions_look(struct timer *timer)
     move_widen(reader, topic->partition_count);
 }
 
-/* Takes the range and the places over. `place_fill` is all_place_begin or all_place_resume. */
+/* Takes the range and the places over. */
 static struct all_reader *reader_new(struct tree *tree, struct open_file *file, struct range *range,
-                                     struct client_place *places,
-                                     bool (*place_fill)(struct all_reader *, const struct range *))
+                                     struct client_place *places, bool is_resumed)
 {
     struct all_reader *reader = range == NULL ? NULL : memory_allocate(sizeof *reader);
     if (reader == NULL) {
@@ -460,7 +447,7 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
     list_init(&reader->waiting);
     list_init(&reader->layout.borders);
     list_init(&reader->window.borders);
-    bool is_whole = place_fill(reader, range) &&
+    bool is_whole = (is_resumed ? all_place_resume(reader) : all_place_begin(reader, range)) &&
                     move_to_excerpt(reader, &reader->place) == ERROR_NONE &&
                     move_prepare(reader) == ERROR_NONE;
     memory_free(range);
@@ -479,12 +466,12 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
 struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range,
                                   struct client_place *places)
 {
-    return reader_new(tree, file, range, places, all_place_begin);
+    return reader_new(tree, file, range, places, false);
 }
 
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range)
 {
-    return reader_new(tree, file, range_copy(range), NULL, all_place_resume);
+    return reader_new(tree, file, range_copy(range), NULL, true);
 }
 
 size_t all_reader_held_bytes(const struct all_reader *reader)
@@ -507,6 +494,5 @@ void all_reader_close(struct all_reader *reader)
     excerpt_done(&reader->place);
     excerpt_done(&reader->again);
     memory_free(reader->goal);
-    memory_free(reader->checkpoint);
     memory_free(reader);
 }

@@ -23,8 +23,8 @@ struct all_course {
     /* Records were removed before the reader came to them. So its positions are `missing` bytes
      * below those of the layout, and the layout does not hold in this part of the file. */
     uint64_t missing, skewed_from, skewed_to;
-    uint64_t replay_to; /* An older program kept no excerpt, and gave bytes up to here. */
-    uint64_t request;   /* The kernel's number for the read that `again` is for. */
+    uint64_t is_outdated; /* Not 0: the place is of a release before 0.7.0, and is refused. */
+    uint64_t request;     /* The kernel's number for the read that `again` is for. */
 };
 
 struct all_reader {
@@ -48,7 +48,6 @@ struct all_reader {
     bool has_failed;     /* The last read of the stream has. */
     enum all_task task;
     size_t fill_size;
-    uint64_t stream_begin;
     bool is_seeking;    /* The window may hold other bytes than the file had there. */
     uint64_t proved_to; /* TASK_PROVE has counted up to here. */
 
@@ -65,9 +64,6 @@ struct all_reader {
     bool has_left_place;  /* The window does not continue `place`. */
     bool is_saved;        /* The hand-over store has the file, so its close drops the values. */
     bool are_excerpts_kept;
-    /* An older program needs these after a downgrade: see struct kept_cursor. */
-    struct range *checkpoint;
-    uint64_t checkpoint_position;
 };
 
 #define REMOVED_REASON                                                                             \
@@ -109,7 +105,7 @@ bool all_place_note(struct all_reader *reader, uint64_t from, uint64_t to, uint6
 /* Fills the layout and the place of a reader that begins at the start of the range. */
 bool all_place_begin(struct all_reader *reader, const struct range *range);
 
-/* Fills them from the hand-over store; `range` is its KEPT_RANGE. False: out of memory. */
-bool all_place_resume(struct all_reader *reader, const struct range *range);
+/* Fills them from the hand-over store. False: out of memory, or the place is unusable. */
+bool all_place_resume(struct all_reader *reader);
 
 #endif

@@ -21,16 +21,17 @@ struct edge {
 struct range {
     /* Values with a '\n' each; too many with `skip`. Counted files do not use it. */
     uint64_t text_bytes;
-    uint64_t skip;      /* Records to pass over first. */
-    int64_t newest_ms;  /* The newest record's time; -1: there is none. */
-    bool has_end;       /* It was named, and is not where the partitions end now. */
-    bool skips_offsets; /* Offsets instead: a leader of an older release did not count records. */
+    uint64_t skip;     /* Records to pass over first. */
+    int64_t newest_ms; /* The newest record's time; -1: there is none. */
+    bool has_end;      /* It was named, and is not where the partitions end now. */
+    bool
+        skips_offsets; /* Offsets instead: a leader, such as Apache Kafka, did not count records. */
     uint32_t count;
     struct edge each[];
 };
 
 _Static_assert(sizeof(struct range) == 32 && offsetof(struct range, count) == 28,
-               "the hand-over store holds this layout, also that of older programs");
+               "the hand-over store holds this layout");
 
 static inline size_t range_bytes(uint32_t count)
 {

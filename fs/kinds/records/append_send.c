@@ -239,7 +239,7 @@ void append_send(struct append_op *op)
         sent->save = tree->kept != NULL ? batch_save : NULL;
         sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
-        kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
+        kept_batch_resume(tree->kept, op->id, batch->ordinal, sent);
         if (error == ERROR_NONE)
             error = appending_send(tree, sent);
         if (error == ERROR_NONE) {

@@ -170,7 +170,7 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
         return;
     }
     op->op.caller = file->caller;
-    /* Earlier releases saved a tail's numbers under the kernel's request. */
+    /* A request that the kernel repeats finds its numbers again. */
     op->id = request != 0 ? request : kernel_number(kept_life(tree->kept), op);
     append_route(op, 0, 0);
     tail_run(op);

@@ -67,7 +67,7 @@ struct appender {
     size_t sticky_bytes;
     uint8_t *written; /* One bit for each partition that was written to. */
     size_t written_size;
-    bool has_written_any; /* The previous program did not save those bits. */
+    bool has_written_any; /* Those bits were lost at a hand-over. */
 
     /* Inside the monitor. */
     struct write_behind *behind; /* NULL: the file is not buffered. */

@@ -8,9 +8,6 @@
 #include "handle/broker.h"
 #include "registry/question.h"
 
-/* Edition 0 had other lines for some records of Protobuf, and edition 1 decoded every claim. */
-enum { DECODED_EDITION = 2 };
-
 struct check {
     struct schema_fetch fetch;
     struct node_op *op;
@@ -49,8 +46,7 @@ static void refreshed(struct schema_fetch *fetch, enum error error, const char *
     struct registry *registry = tree->broker->registry;
     struct schema_set *set = &records_of(op->found)->schemas;
     bool is_stale = schema_set_bind(set, registry_topic_mark(registry)) != ERROR_NONE ||
-                    error == ERROR_STALE || set->has_unjudged_lines ||
-                    set->id_reuses != registry_id_reuses(registry) ||
+                    error == ERROR_STALE || set->id_reuses != registry_id_reuses(registry) ||
                     (error == ERROR_NONE && schema_set_is_stale(set, is_registered, op));
     (void)reason;
     error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
@@ -85,9 +81,8 @@ void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kep
     struct text bytes;
     if (tree->kept == NULL || !format_is_decoded(inode->class->format))
         return;
-    if (saved != NULL && !records_of(inode)->schemas.has_former_lines)
-        saved->decoded_edition =
-            records_of(inode)->schemas.has_unjudged_lines ? 1 : DECODED_EDITION;
+    if (saved != NULL)
+        saved->decoded_edition = KEPT_DECODED_EDITION;
     bool is_whole = schema_set_save(&records_of(inode)->schemas, saved != NULL, &bytes);
     if (bytes.size > 0) /* Without memory the first entries are better than none. */
         (is_whole ? ledger_put : ledger_add)(
@@ -99,11 +94,10 @@ void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kep
 void decoded_inode_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
 {
     struct schema_set *set = &records_of(inode)->schemas;
+    (void)saved;
     if (!format_is_decoded(inode->class->format))
         return;
     /* An entry that gets no memory is looked up again, with the same answer nearly always. */
     (void)schema_set_load(set, kept_left(tree->kept, KEPT_SCHEMAS, inode->kernel_number));
-    set->has_unjudged_lines = saved->decoded_edition < DECODED_EDITION && !schema_set_is_empty(set);
-    set->has_former_lines = set->has_unjudged_lines && saved->decoded_edition == 0;
     decoded_inode_save(tree, inode, &(struct kept_inode){0});
 }

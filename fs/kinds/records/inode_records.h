@@ -30,8 +30,7 @@ struct inode_records {
      * so that sizes never shrink. */
     uint64_t text_base;
     bool based;            /* text_base is set. */
-    bool has_base_offset;  /* An older program did not hand it over. */
-    bool has_old_number;   /* An older program has left it the number of an earlier layout. */
+    bool has_base_offset;  /* False after a hand-over with the offset 0. */
     pid_t number_told_to;  /* This thread's stat(2) has asked no leader: see layout_number_set. */
     int64_t base_offset;   /* The log start that text_base stands for. */
     int32_t setback_epoch; /* The partition's, at that time. */

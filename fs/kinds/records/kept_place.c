@@ -36,7 +36,6 @@ static void slot_put(struct kept *kept, const struct open_file *file, int index)
     const struct text_reader *reader = &partition_file_of(file)->reader;
     const struct place_slot *slot = &partition_file_of(file)->places.slots[index];
     const struct ledger_key key = {slot_kinds[index], file->kernel_number};
-    const struct mark mark = mark_of(&slot->saved);
     size_t size = (size_t)(reader->next_position - slot->begin);
     size_t copied = text_trail_copy(&reader->trail, slot->begin, given, size);
     ASSERT(copied == size);
@@ -47,8 +46,6 @@ static void slot_put(struct kept *kept, const struct open_file *file, int index)
         ledger_add(kept_ledger(kept), key, reader->value);
     if (reader->newline_due && !has_format(file))
         ledger_add(kept_ledger(kept), key, slice_of("\n"));
-    if (!reader->newline_due && has_format(file))
-        kept_put(kept, KEPT_MARK, key.id, &mark, sizeof mark);
     kept_end(kept);
 }
 
@@ -113,22 +110,12 @@ void kept_count_save(struct tree *tree, const struct inode *inode)
 static struct slice place_read(struct tree *tree, uint64_t file_number, int index,
                                struct kept_place *ret_place)
 {
-    struct mark mark;
     struct slice value = kept_left(tree->kept, slot_kinds[index], file_number);
     struct slice bytes = kept_read(value, ret_place, sizeof *ret_place);
     if (!slice_is_null(bytes) && bytes.size <= ret_place->position &&
         ret_place->position - ret_place->read_to <= bytes.size)
         return bytes;
     *ret_place = (struct kept_place){0};
-    value = kept_left(tree->kept, KEPT_MARK, file_number);
-    if (index == 1 && value.size == sizeof mark) { /* A file's first place has this slot. */
-        memcpy(&mark, value.data, sizeof mark);
-        *ret_place = (struct kept_place){.sequence = 1,
-                                         .position = mark.position,
-                                         .text = mark.text,
-                                         .offset = mark.offset,
-                                         .read_to = mark.position};
-    }
     return SLICE_EMPTY;
 }
 
@@ -250,5 +237,4 @@ void kept_place_done(struct tree *tree, struct open_file *file)
         return;
     kept_drop(tree->kept, KEPT_PLACE, file->kernel_number);
     kept_drop(tree->kept, KEPT_OTHER_PLACE, file->kernel_number);
-    kept_drop(tree->kept, KEPT_MARK, file->kernel_number);
 }

@@ -73,7 +73,6 @@ static void fix_positions(struct tree *tree, struct inode *inode,
     marks_clear(records->marks);
     records->counted_size = 0;
     records->surplus = records->reach = 0;
-    records->has_old_number = false;
     records->based = true;
     records->text_base = extent->text_start;
     records->has_base_offset = true;
@@ -108,7 +107,7 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
         return inode;
     /* After a setback the marks and the size may be of lost records. */
     bool has_moved =
-        start_has_moved(inode, &extent) || records_of(inode)->has_old_number ||
+        start_has_moved(inode, &extent) ||
         source_setback_epoch(source_of(tree, inode)) > records_of(inode)->setback_epoch;
     if (!has_moved && !records_of(inode)->has_base_offset) {
         records_of(inode)->base_offset = extent.offsets.log_start_offset;

@@ -218,8 +218,7 @@ static void file_write(struct tree *tree, struct fuse_req *request, struct open_
 
 /* ---- the hand-over, and closing ---- */
 
-/* Older programs shared an inode among selections that begin at different places. Its size has to
- * cover the longest of them. */
+/* The inode's size has to cover the longest selection of its open files. */
 static void selection_resume(struct inode *inode, const struct kept_file *saved)
 {
     struct inode_records *records = records_of(inode);

@@ -346,7 +346,6 @@ static void partition_save(struct tree *tree, const struct inode *inode, struct 
     saved->text_base = records->text_base;
     saved->base_offset = records->base_offset;
     saved->is_based = records->based;
-    saved->keeps_number = records->has_old_number;
     kept_anchor(tree->kept, inode);
     if (inode->class->format != NULL)
         kept_count_save(tree, inode);
@@ -360,7 +359,6 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->base_offset = saved->base_offset;
     records->has_base_offset = saved->base_offset > 0;
     records->based = saved->is_based;
-    records->has_old_number = saved->keeps_number;
     records->size_is_wanted = true;
     decoded_inode_resume(tree, inode, saved);
     /* This also has a replica measured before the first request needs it. */

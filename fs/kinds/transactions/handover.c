@@ -95,7 +95,7 @@ static enum error id_resume(struct tx *tx)
 {
     struct kept_tx_id was;
     struct slice left = kept_left(tx->tree->kept, KEPT_TX_ID, tx->number);
-    tx->is_used = !slice_is_null(kept_read(left, &was, sizeof was)) || tx->has_old_past;
+    tx->is_used = !slice_is_null(kept_read(left, &was, sizeof was));
     if (!was.is_committing && tx->last.outcome == KEPT_TX_COMMITTING)
         tx->last.outcome = KEPT_TX_IN_DOUBT; /* The store had no memory for the epoch. */
     enum error error = ERROR_NONE;
@@ -127,17 +127,15 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
     struct slice line = kept_left(tree->kept, KEPT_LINE, file->kernel_number);
     struct slice names =
         kept_read(kept_left(tree->kept, KEPT_TX, file->kernel_number), &was, sizeof was);
-    bool is_old = was.outcome == KEPT_TX_NOT_RECORDED;
-    struct tx *tx = *ret_tx =
-        tx_new(tree, file->inode, file->caller, is_old ? tx_number_lowest(tree) : was.number);
+    if (slice_is_null(names))
+        return ERROR_STALE;
+    struct tx *tx = *ret_tx = tx_new(tree, file->inode, file->caller, was.number);
     if (tx == NULL)
         return ERROR_OUT_OF_MEMORY;
-    tx->has_old_past = is_old;
     tx->former_request = was.request;
-    if (!is_old)
-        tx->last = (struct tx_result){
-            .request = was.request, .accepted = was.accepted, .outcome = was.outcome};
-    if (was.is_begun || slice_is_null(names)) {
+    tx->last = (struct tx_result){
+        .request = was.request, .accepted = was.accepted, .outcome = was.outcome};
+    if (was.is_begun) {
         tx->broken = ERROR_INVALID_TXN_STATE;
         memcpy(tx->broken_reason, TX_RESTART_REASON, sizeof TX_RESTART_REASON);
     }

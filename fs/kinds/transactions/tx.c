@@ -29,17 +29,6 @@ static bool is_repeated(const struct tx *tx)
     return tx->former_request != 0 && op_asked() == tx->former_request;
 }
 
-/* An older release recorded neither the epoch nor the result of a commit. */
-static void old_commit_refuse(struct steps *steps)
-{
-    if (list_empty(&steps->list) ||
-        container_of(steps->list.previous, struct step, link)->kind != STEP_COMMIT)
-        return;
-    steps_done(steps);
-    steps->error = ERROR_REQUEST_TIMED_OUT;
-    (void)snprintf(steps->reason, sizeof steps->reason, TX_DOUBT_REASON);
-}
-
 static void write_start(struct tree *tree, struct fuse_req *request, struct tx *tx,
                         struct slice bytes, const char *verb, bool (*reply)(struct op *op))
 {
@@ -52,8 +41,6 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     write->is_repeated = request != NULL && is_repeated(tx);
     if (!write->is_repeated)
         write_op_cut(write, bytes);
-    if (tx->has_old_past && write->op.is_again)
-        old_commit_refuse(&write->steps);
     monitor_enter(tree->monitor);
     if (request == NULL) {
         tx->has_late_line = true;

@@ -54,7 +54,6 @@ struct tx {
     struct tx_result last;   /* The last write that ended, or is committing. */
     uint64_t file;           /* As the kernel names it; 0: nothing of it is handed over. */
     uint64_t former_request; /* `last.request` of the previous program. Any thread. */
-    bool has_old_past;       /* The previous program recorded no results. Any thread. */
     /* Around the line begun; the monitor may be entered while it is held. */
     pthread_mutex_t cutting;
     struct lines lines;
@@ -84,8 +83,6 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
 /* A free number. Low ones are used again, so __transaction_state does not grow. It prefers ids of
  * one partition of that topic: a commit writes there three times, and writers then share syncs. */
 uint32_t tx_number_choose(const struct tree *tree);
-/* The number that an older release would choose. */
-uint32_t tx_number_lowest(const struct tree *tree);
 bool tx_number_is_taken(const struct tree *tree, uint64_t number);
 /* Aborts what is open. The struct frees itself when its writes and that abort have ended. */
 void tx_end(struct tx *tx);

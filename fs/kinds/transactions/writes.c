@@ -519,14 +519,6 @@ bool tx_number_is_taken(const struct tree *tree, uint64_t number)
     return false;
 }
 
-uint32_t tx_number_lowest(const struct tree *tree)
-{
-    uint32_t number = 0;
-    while (tx_number_is_taken(tree, number))
-        number++;
-    return number;
-}
-
 uint32_t tx_number_choose(const struct tree *tree)
 {
     char id[TRANSACTION_ID_BYTES];
@@ -542,7 +534,10 @@ uint32_t tx_number_choose(const struct tree *tree)
             !tx_number_is_taken(tree, number))
             return number;
     }
-    return tx_number_lowest(tree);
+    uint32_t lowest = 0;
+    while (tx_number_is_taken(tree, lowest))
+        lowest++;
+    return lowest;
 }
 
 struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller, uint32_t number)

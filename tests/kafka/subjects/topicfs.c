@@ -15,8 +15,7 @@ void answer(const struct slice *fields, size_t count, struct text *out)
     char subject[SUBJECT_BYTES_MAX];
     ASSERT(certificate != NULL);
     bool has_name = name != NULL && X509_set_subject_name(certificate, name) == 1;
-    if (has_name &&
-        certificate_subject(certificate, subject, sizeof subject) == ERROR_NONE)
+    if (has_name && certificate_subject(certificate, subject, sizeof subject) == ERROR_NONE)
         text_add(out, "<%s>", subject);
     else
         text_add(out, "refused");
