@@ -83,7 +83,7 @@ build_release() (
     fi
     [ -e build/build.ninja ] || meson setup build "${setup[@]}" > "$scratch/build.log" ||
         { cat "$scratch/build.log" >&2 && refuse "meson setup failed"; }
-    NINJA_STATUS='[%f/%t] ' ninja -C build "${program#build/}" "${program#build/}-mount" | show_progress 3> "$scratch/build.log" ||
+    NINJA_STATUS='[%f/%t] ' ninja -C build "${program#build/}" | show_progress 3> "$scratch/build.log" ||
         { tail -n 30 "$scratch/build.log" >&2 && refuse "the build failed"; }
 )
 

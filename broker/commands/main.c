@@ -2,7 +2,6 @@
 /* topicfs: a Kafka-compatible node whose topics are a filesystem. */
 #include "base/crash.h"
 #include "commands/line/line.h"
-#include "commands/mount/run.h"
 #include "commands/reaper.h"
 
 /* mount.fuse3(8) runs `topicfs BROKERS DIRECTORY -o OPTIONS` for the type fuse.topicfs. */
@@ -18,17 +17,11 @@ static bool is_fuse_helper_call(int argc, char **argv)
 
 static void arguments_read(struct command_line *line, int argc, char **argv)
 {
-    static char fstab[] = "--fstab";
-    bool is_helper = true;
-    if (strcmp(argv[0], REMOTE_COMMAND) == 0) {
-        line_read_for(line, "mount", argc - 1, argv + 1);
-    } else if (is_fuse_helper_call(argc, argv)) {
-        line_read_for(line, "mount", 5, (char *[]){fstab, argv[1], argv[2], argv[3], argv[4]});
-    } else {
+    static char mount[] = "mount", fstab[] = "--fstab";
+    if (is_fuse_helper_call(argc, argv))
+        line_read(line, 6, (char *[]){mount, fstab, argv[1], argv[2], argv[3], argv[4]});
+    else
         line_read(line, argc - 1, argv + 1);
-        is_helper = false;
-    }
-    line->is_mount_helper = is_helper;
 }
 
 int main(int argc, char **argv)

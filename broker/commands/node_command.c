@@ -56,7 +56,7 @@ static enum error run(const struct options *options, const struct settings *sett
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "this machine's node has a configuration file: add -c " SERVICE_FILE
                                ", or set log.dirs for another node");
-    /* Outside a container the same settings have started earlier releases: they get a warning. */
+    /* Outside a container this is only a warning, because running nodes may have such settings. */
     if (settings->container && settings->budgets.blames_setting)
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);
     enum error error = bucket_check(settings->config, failure);

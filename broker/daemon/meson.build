@@ -92,9 +92,6 @@ if is_variable('engine_dep')
         dependencies: [static_rooms_dep, protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
 endif
 
-executable('topicfs-mount', '../commands/mount/main.c', include_directories: root_include, install: true, pie: true,
-    link_args: program_link_args)
-
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: program_link_args,
     dependencies: [static_rooms_dep, admin_dep, rdkafka])

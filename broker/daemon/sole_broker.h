@@ -7,7 +7,7 @@
  *   none        runs if it gets the znode             runs with a warning, and keeps asking
  *   another     runs if it gets the znode             is refused
  *
- * Broker 1 never waits or stops, because it ran without ZooKeeper in earlier releases. */
+ * Broker 1 never waits or stops, because a single container must run without ZooKeeper. */
 #ifndef BROKER_DAEMON_SOLE_BROKER_H
 #define BROKER_DAEMON_SOLE_BROKER_H
 

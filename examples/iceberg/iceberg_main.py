@@ -22,14 +22,11 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("table", metavar="NAMESPACE.TABLE", nargs="?", help="the table; by default topicfs.orders for that topic")
     place = parser.add_mutually_exclusive_group()
     place.add_argument("--catalog", metavar="NAME", help="a catalog in ~/.pyiceberg.yaml; by default pyiceberg's default catalog")
-    # Release 0.5.0 took --c and --a as abbreviations.
-    place.add_argument("--c", dest="catalog", help=argparse.SUPPRESS)
     place.add_argument("--warehouse", metavar="DIRECTORY", type=Path,
                        help="a local SQLite catalog with its tables; without a default catalog, ~/.local/share/topicfs/warehouse")
     parser.add_argument("--current", action="store_true", help="keep only each key's latest row, and no deleted keys")
     parser.add_argument("--accept", metavar="KIND", action="append", default=[], choices=REMEDIES,
                         help="go on after a refusal: %(choices)s")
-    parser.add_argument("--a", dest="accept", action="append", choices=REMEDIES, help=argparse.SUPPRESS)
     parser.add_argument("--propose", action="store_true", help="first register the schema that the topic proposes for its plain JSON")
     parser.add_argument("--strict", action="store_true", help="refuse rows that have an _error")
     mode = parser.add_mutually_exclusive_group()

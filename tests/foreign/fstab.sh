@@ -17,7 +17,7 @@ sources() { awk '$2 == "/mnt/kafka" && $3 == "fuse.topicfs" { print $1 }' /proc/
 system_make() {
     ! mountpoint -q /mnt/kafka || umount -l /mnt/kafka # The quickstart's node may run outside this namespace.
     mount -t tmpfs -o mode=755 own /mnt && mkdir /mnt/{bin,sbin,dev,kafka} &&
-        install "$TOPICFS" "$TOPICFS-mount" /mnt/bin && install "$source_root/examples/debian/mount.topicfs" /mnt/sbin &&
+        install "$TOPICFS" /mnt/bin && install "$source_root/examples/debian/mount.topicfs" /mnt/sbin &&
         mount -t overlay -o lowerdir=/mnt/bin:/usr/bin own /usr/bin && mount -t overlay -o lowerdir=/mnt/sbin:/usr/sbin own /usr/sbin &&
         mknod -m 666 /mnt/dev/null c 1 3 && mknod -m 666 /mnt/dev/fuse c 10 229 && ln -s /proc/self/fd /mnt/dev/fd &&
         mount --bind /mnt/dev /dev && touch /mnt/fstab && mount --bind /mnt/fstab /etc/fstab &&

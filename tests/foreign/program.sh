@@ -82,7 +82,7 @@ echo "bootstrap.servers=$BOOTSTRAP" > "$client"
 check 'the brokers may come from -F' lists_topics -F "$client" "$far"
 check 'from -X, behind the mount point' lists_topics "$far" -X "bootstrap.servers=$BOOTSTRAP"
 check 'or from -o config' lists_topics -o "config=$client" -- "$far"
-check 'a file between the operands is not taken for a backup' lists_topics "$BOOTSTRAP" --config "$client" "$far"
+check 'a file between the operands is not taken for a backup' lists_topics "$BOOTSTRAP" --command-config "$client" "$far"
 check 'options may stand on both sides' lists_topics -o ro "$BOOTSTRAP" "$far" -F "$client"
 check_error 'also for a backup' 'a backup is mounted read-only' "$TOPICFS" mount -f "$TEST_DIR" "$far" -o rw
 check_error 'a file without brokers is refused' 'no broker is named' "$TOPICFS" mount -F /dev/null "$far"

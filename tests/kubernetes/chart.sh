@@ -113,7 +113,7 @@ check_equal "the user's own setting counts" $key=requested "$(setting $key --set
 
 # With --reuse-values, Helm takes even the defaults from the installed chart.
 cp -r "$chart" reused
-mapfile -t releases_with_chart < <(awk '/^56603a3b/, 0 { print $1 }' "$source_root/tests/releases.txt")
+mapfile -t releases_with_chart < <(awk '/^abed9fd9/, 0 { print $1 }' "$source_root/tests/releases.txt")
 for release in "${releases_with_chart[@]}"; do
     git -C "$source_root" cat-file -e "$release" 2> /dev/null || { skip "this checkout lacks the history back to $release" && continue; }
     git -C "$source_root" show "$release:examples/helm/topicfs/values.yaml" > reused/values.yaml

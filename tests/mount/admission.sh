@@ -12,7 +12,7 @@ needs setpriv kcat curl ip useradd gpasswd /usr/bin/python3
 
 cd "$TEST_DIR" && chmod 755 . && ip link set lo up && mkdir etc && mount -t tmpfs own etc && mkdir etc/{upper,work}
 mount -t overlay -o "lowerdir=/etc,upperdir=$PWD/etc/upper,workdir=$PWD/etc/work" own /etc || skip_all "$TEST_NAME: needs overlayfs"
-cp "$TOPICFS" "$TOPICFS-mount" "$TOPICFS-tools" "$source_root/tests/mount/admission.py" . # The source may be closed to other users.
+cp "$TOPICFS" "$TOPICFS-tools" "$source_root/tests/mount/admission.py" . # The source may be closed to other users.
 sed -i '/^topicfs-users:/d' /etc/group /etc/gshadow
 printf '%s localhost\n' 127.0.0.1 ::1 > /etc/hosts
 for user in eve ann topicfs-pipe-sums; do useradd -lM "$user"; done

@@ -54,6 +54,7 @@ says 2 'there are list, restore, discard' set-aside
 says 2 'the nearest is --json' status --jsno
 says 2 'option --overide; the nearest is --override' --overide a=b /mnt
 says 2 'may mean --topic or --timeout' backup restore --t 5
+says 2 'may mean --view or --version' pipe --v json
 says 2 'takes no value' backup forget 1 --yes=no
 says 2 'takes no --json' backup now --json
 TOPICFS=$TOPICFS-tools says 2 "is 'kafka-topics'" kafka-topcis

@@ -78,7 +78,7 @@ name only one|a b --final c --window 1m --count
 the same name|a b --sum .payload.x.y --sum .payload.x_y
 --each takes one input|a,b c --each -- cat
 TOPIC/PARTITION@OFFSET|a,b c --skip 0@1 -- cat
---table needs lines of JSON, which --each|a b --t c=.key --e --gr g --f end -- cat
+--table needs lines of JSON, which --each|a b --tab c=.key --ea --gro g --fro end -- cat
 means success|a b --retry 0 -- cat
 means success|a b --ok 0,1 --retry 1 -- cat
 takes exit statuses|a b --retry x -- cat

@@ -14,10 +14,10 @@ mkdir -p "$home"/{bin,examples,broker/daemon}
 cp -r "$source_root"/examples/{{quickstart,install_packages,build_flags,add_to_path}.sh,iceberg} "$home/examples"
 cp "$source_root/tests/manual/transcript.py" "$home"
 sed '/^## /,$d' "$source_root/README.md" > "$home/README.md"
-cp "$TOPICFS" "$TOPICFS-mount" "$home/broker/daemon"
+cp "$TOPICFS" "$home/broker/daemon"
 cp "$(command -v duckdb)" "$home/bin"
 printf '%s\n' "project('topicfs', 'c')" "subdir('broker/daemon')" > "$home/meson.build"
-printf "import('fs').copyfile('%s')\n" topicfs topicfs-mount > "$home/broker/daemon/meson.build"
+printf "import('fs').copyfile('%s')\n" topicfs > "$home/broker/daemon/meson.build"
 # The machine lacks ccache, and the user cannot install it.
 printf '#!/bin/sh\n/usr/bin/dpkg-query "$@" | grep -vw ccache\n' | install /dev/stdin "$home/bin/dpkg-query"
 # This sudo has no rights, so the modes of /mnt and /usr/local/bin decide whether it succeeds.

@@ -422,13 +422,6 @@ def test_catalogs(pair: Pair) -> None:
     assert list(home.glob("é x/topicfs/catalogs/data/*"))
 
 
-def test_abbreviations(pair: Pair) -> None:
-    assert "catalog typo" in pair.run("--c", "typo", status=1)
-    pair.run()
-    pair.make_anew()
-    assert "accepted" in pair.run("--a", "new-topic", "--accept", "cut")
-
-
 def test_foreign_table(pair: Pair) -> None:
     pair.numbers(0)
     pair.run()

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the command, and then reads the other words by its row. The syntax is that of
- * getopt_long(3), which cannot prefer one option for an abbreviation. */
+ * getopt_long(3), but an option may stand before the verb that has it. */
 #include "commands/line/line.h"
 
 #include "base/doubts.h"
@@ -27,7 +27,7 @@ static bool is_abbreviation(const char *word, const struct option_row *option)
 enum option_id option_find(const struct command_row *row, const char *word)
 {
     enum option_id found = OPTION_NONE;
-    uint8_t least = UINT8_MAX;
+    uint32_t count = 0;
     for (const enum option_id *id = row->options; *id != OPTION_NONE; id++) {
         const struct option_row *option = &option_rows[*id];
         if (word[1] == option->letter)
@@ -36,26 +36,18 @@ enum option_id option_find(const struct command_row *row, const char *word)
             continue;
         if (strlen(option->name) == strcspn(word + 2, "="))
             return *id;
-        if (option->yields <= least) {
-            found = option->yields < least ? *id : OPTION_NONE;
-            least = option->yields;
-        }
+        found = *id;
+        count++;
     }
-    return found;
-}
-
-static enum option_id option_prefer(enum option_id found, enum option_id other)
-{
-    uint8_t yields = found == OPTION_NONE ? UINT8_MAX : option_rows[found].yields;
-    return other != OPTION_NONE && yields > 0 && yields >= option_rows[other].yields ? other
-                                                                                     : found;
+    return count == 1 ? found : OPTION_NONE;
 }
 
 enum option_id option_find_below(const struct command_row *row, const char *word)
 {
     enum option_id id = option_find(row, word);
-    for (const struct command_row *verb = row->verbs; verb != NULL && verb->name != NULL; verb++)
-        id = option_prefer(id, option_find(verb, word));
+    for (const struct command_row *verb = row->verbs;
+         id == OPTION_NONE && verb != NULL && verb->name != NULL; verb++)
+        id = option_find(verb, word);
     return id;
 }
 
@@ -292,8 +284,7 @@ static bool name_take(struct command_line *line)
     return verb != NULL;
 }
 
-static void line_begin(struct command_line *line, const struct command_row *row, int count,
-                       char **words)
+static void line_begin(struct command_line *line, int count, char **words)
 {
     size_t letters = 0;
     *line = (struct command_line){
@@ -303,8 +294,6 @@ static void line_begin(struct command_line *line, const struct command_row *row,
         letters += is_option(words[i]) ? strlen(words[i]) : 1;
     line->options = tool_allocate(&line->tool, letters, sizeof *line->options);
     line->operands = tool_allocate(&line->tool, (size_t)count, sizeof *line->operands);
-    if (row != NULL)
-        verb_enter(line, row);
     words_read(line, count, words, 0);
 }
 
@@ -316,7 +305,7 @@ static void names_read(struct command_line *line, int count, char **words)
 
 void line_read(struct command_line *line, int count, char **words)
 {
-    line_begin(line, NULL, count, words);
+    line_begin(line, count, words);
     if (count > 0 && !starts_node(line, words[0]))
         names_read(line, count, words);
     else if (count == 1 && verb_find(&program_row, words[0]) != NULL)
@@ -328,13 +317,7 @@ void line_read(struct command_line *line, int count, char **words)
 
 void line_read_unfinished(struct command_line *line, int count, char **words)
 {
-    line_begin(line, NULL, count, words);
-    names_read(line, count, words);
-}
-
-void line_read_for(struct command_line *line, const char *command, int count, char **words)
-{
-    line_begin(line, verb_find(&program_row, command), count, words);
+    line_begin(line, count, words);
     names_read(line, count, words);
 }
 

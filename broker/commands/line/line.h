@@ -29,7 +29,6 @@ struct command_line {
     enum option_id unfilled;   /* The last word is this option, and lacks its value. */
     bool has_own_mistake;      /* The problem is a long option that stands before any program. */
     bool has_ended_options;    /* By "--". */
-    bool is_mount_helper;      /* The caller is topicfs-mount or mount.fuse3(8). */
     bool is_reaped;            /* A container ends with this process, so it cannot detach. */
 };
 
@@ -37,8 +36,6 @@ struct command_line {
 void line_read(struct command_line *line, int count, char **words);
 /* The same while more words may follow, so a command goes before a directory of its name. */
 void line_read_unfinished(struct command_line *line, int count, char **words);
-/* The same for the words behind a command's name. */
-void line_read_for(struct command_line *line, const char *command, int count, char **words);
 /* Ends the process unless the table allows the line. */
 void line_check(struct command_line *line);
 /* Overwrites the words of argv that may hold a secret. The line keeps copies. */
@@ -55,7 +52,7 @@ int64_t line_number(const struct command_line *line, enum option_id id, int64_t 
 /* The array has room for all options of the line. */
 char **line_values(struct command_line *line, enum option_id id, size_t *ret_count);
 
-/* Finds "--name" or its abbreviation, with or without "=VALUE", or "-x". */
+/* Finds "--name" or its unambiguous abbreviation, with or without "=VALUE", or "-x". */
 enum option_id option_find(const struct command_row *row, const char *word);
 /* The same, but it also looks among the options of the row's verbs. */
 enum option_id option_find_below(const struct command_row *row, const char *word);

@@ -8,13 +8,13 @@
 
 /* clang-format off */
 enum option_id {
-    OPTION_NONE, OPTION_HELP, OPTION_USAGE, OPTION_VERSION, OPTION_JSON,
+    OPTION_NONE, OPTION_HELP, OPTION_VERSION, OPTION_JSON,
     OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, OPTION_TIMEOUT,
     /* A node, and recover. */
     OPTION_FOREGROUND, OPTION_CONFIG, OPTION_OVERRIDE, OPTION_NODE_MOUNT, OPTION_NO_MOUNT,
     OPTION_CONTAINER, OPTION_DIAGNOSE, OPTION_CONFIRM,
     /* mount */
-    OPTION_MOUNT, OPTION_MOUNT_BROKERS, OPTION_MOUNT_FILE, OPTION_MOUNT_CONFIG, OPTION_FSTAB,
+    OPTION_MOUNT, OPTION_MOUNT_BROKERS, OPTION_MOUNT_FILE, OPTION_FSTAB,
     /* files */
     OPTION_LONG, OPTION_LINES, OPTION_MAY_EXIST, OPTION_RECURSIVE,
     /* load */
@@ -59,11 +59,8 @@ struct option_row {
     enum offer offer;
     enum option_id same_as; /* The row is another name of that option. */
     char letter;            /* If two options of a command have one letter, the first gets it. */
-    /* An abbreviation means the option that yields least. A new row yields more than the released
-     * ones of its command, so that the abbreviations in scripts keep their meaning. */
-    uint8_t yields;
-    bool may_repeat;     /* Even in a command that refuses repeats. */
-    bool may_lack_value; /* So a value must follow an equals sign. */
+    bool may_repeat;        /* Even in a command that refuses repeats. */
+    bool may_lack_value;    /* So a value must follow an equals sign. */
 };
 
 enum { COMMAND_OPTIONS_MAX = 56, OPERANDS_ANY = INT32_MAX };

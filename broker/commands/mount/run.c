@@ -38,7 +38,7 @@ static enum error run(struct command *command, struct remote_properties *propert
 static bool names_backup(const struct command_line *line)
 {
     const char *first = line->operands[0];
-    return !line->is_mount_helper && !line_has(line, OPTION_MOUNT_BROKERS) &&
+    return !line_has(line, OPTION_FSTAB) && !line_has(line, OPTION_MOUNT_BROKERS) &&
            (strncmp(first, "s3://", strlen("s3://")) == 0 ||
             (line->operand_count == 2 && (first[0] == '/' || first[0] == '.')));
 }

@@ -3,9 +3,6 @@
 #ifndef BROKER_COMMANDS_MOUNT_RUN_H
 #define BROKER_COMMANDS_MOUNT_RUN_H
 
-/* The program topicfs-mount starts topicfs with this as argv[0]. */
-#define REMOTE_COMMAND "topicfs mount"
-
 struct command_line;
 
 /* Mounts a cluster or a backup. Returns the exit status. */

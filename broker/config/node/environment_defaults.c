@@ -125,7 +125,7 @@ static const char *data_directory(const struct environment *environment)
     if (environment->is_volume("/bitnami/kafka/data") || environment->is_volume("/bitnami/kafka") ||
         environment->is_volume("/bitnami"))
         return "/bitnami/kafka/data";
-    /* Earlier releases did not look for these volumes, so their data is in the usual place. */
+    /* A container with such a volume may have its data in the usual place, and must find it. */
     if ((environment->is_volume("/kafka/data") || environment->is_volume("/kafka")) &&
         !environment->exists("/var/lib/kafka/data/meta.properties"))
         return "/kafka/data";

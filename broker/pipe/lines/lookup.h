@@ -46,8 +46,8 @@ void lookup_tables_free(struct lookup_tables *tables);
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
                         const struct record *record);
 
-/* For --state-memory. The forms and the rows' offsets do not count, because a limit that an earlier
- * release has met must hold. */
+/* For --state-memory. The forms and the rows' offsets do not count, so that the limits of running
+ * pipes stay sufficient. */
 size_t lookup_table_bytes(const struct lookup_table *table);
 /* For the thread that stores. */
 void lookup_tombstones_drop(struct lookup_table *table);

@@ -5,7 +5,7 @@
 # Puts topicfs and Kafka's commands on the PATH, and enters an empty home. The build directory may be closed to other users.
 install_programs() {
     local name
-    mount -t tmpfs programs /srv && mkdir /srv/{bin,home} && cp "$TOPICFS" "$TOPICFS-mount" "$TOPICFS-tools" /srv/bin/ || return
+    mount -t tmpfs programs /srv && mkdir /srv/{bin,home} && cp "$TOPICFS" "$TOPICFS-tools" /srv/bin/ || return
     for name in topics console-producer console-consumer consumer-groups configs acls get-offsets transactions; do
         ln -s topicfs-tools "/srv/bin/kafka-$name" && ln -s topicfs-tools "/srv/bin/kafka-$name.sh"
     done

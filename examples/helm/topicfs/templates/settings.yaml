@@ -83,7 +83,7 @@
 
 {{- /*
 Only a node with an empty volume needs the founders, so a change of their list restarts nothing. Running pods see such
-a change, so the list does not depend on clusterDomain. Only pods of release 0.3.0's chart read the other lines here.
+a change, so the list does not depend on clusterDomain. checks.yaml reads the other lines at the next upgrade.
 */}}
 {{- $founders := list }}
 {{- range until (min .Values.nodes 3 | int) }}
