@@ -2,9 +2,6 @@
 /* Lines, words, comments and escapes of typed text. */
 #include "base/typed_text.h"
 
-/* Shorter text with a NUL in every second byte may well be a binary key. */
-enum { UNMARKED_UTF16_BYTES_MIN = 6 };
-
 static bool is_blank(uint8_t byte)
 {
     return byte == ' ' || (byte >= '\t' && byte <= '\r');
@@ -27,20 +24,9 @@ static struct slice behind(struct slice text, size_t size)
 
 /* ---- single lines ---- */
 
-bool typed_is_utf16(struct slice text)
+bool typed_has_nul(struct slice text)
 {
-    if (begins_with(text, "\xff\xfe", 2) || begins_with(text, "\xfe\xff", 2))
-        return has_byte(text, '\0');
-    if (text.size < UNMARKED_UTF16_BYTES_MIN)
-        return false;
-    size_t high = text.data[0] == '\0' ? 0 : 1; /* The place of the high byte in each pair. */
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i];
-        bool fits = i % 2 == high ? byte == '\0' : byte >= ' ' || is_blank(byte);
-        if (!fits)
-            return false;
-    }
-    return true;
+    return has_byte(text, '\0');
 }
 
 struct slice typed_without_mark(struct slice line)
@@ -73,9 +59,12 @@ bool typed_has_inner_return(struct slice line)
 
 struct typed_text typed_text_start(struct slice text, enum typed_kind kind)
 {
-    if (typed_is_utf16(text))
-        return (struct typed_text){.kind = kind, .line = 1, .problem = TYPED_UTF16_PROBLEM};
-    return (struct typed_text){.rest = text, .kind = kind};
+    if (!typed_has_nul(text))
+        return (struct typed_text){.rest = text, .kind = kind};
+    uint32_t line = 1;
+    for (const uint8_t *at = text.data; *at != '\0'; at++)
+        line += *at == '\n';
+    return (struct typed_text){.kind = kind, .line = line, .problem = TYPED_NUL_PROBLEM};
 }
 
 /* Any line may begin with a byte order mark: cat joins files that each have one. */
@@ -96,9 +85,7 @@ bool typed_text_next(struct typed_text *reader, struct slice *ret_line)
         struct slice line = line_take(reader);
         if (is_settings)
             line = typed_trim(line);
-        if (is_settings && has_byte(line, '\0')) {
-            reader->problem = "the line has a NUL byte: save the text as UTF-8";
-        } else if (is_settings && has_byte(line, '\r')) { /* It could hide a line in a comment. */
+        if (is_settings && has_byte(line, '\r')) { /* It could hide a line in a comment. */
             reader->problem = TYPED_RETURN_PROBLEM;
         } else if (is_settings && begins_with(line, "#", 1)) {
             reader->has_comment = true;

@@ -32,16 +32,15 @@ bool typed_text_next(struct typed_text *reader, struct slice *ret_line);
 
 /* ---- single lines, for callers that cut a stream into lines themselves ---- */
 
-#define TYPED_UTF16_PROBLEM                                                                        \
-    "the text is UTF-16 or UTF-32: save it as UTF-8, or convert it with iconv"
+#define TYPED_NUL_PROBLEM "the text has a NUL byte: if it is UTF-16, save it as UTF-8"
 
 #define TYPED_RETURN_PROBLEM "the line has a carriage return inside: end lines with LF or CR LF"
 
 /* True for a carriage return between other text, as in a file whose lines end with CR alone. */
 bool typed_has_inner_return(struct slice line);
 
-/* True for the start of a UTF-16 file, with or without a byte order mark. */
-bool typed_is_utf16(struct slice text);
+/* Typed text is UTF-8 and has no NUL. UTF-16 has one in each character of ASCII. */
+bool typed_has_nul(struct slice text);
 
 /* Without a UTF-8 byte order mark at the start. */
 struct slice typed_without_mark(struct slice line);

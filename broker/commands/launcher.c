@@ -66,6 +66,17 @@ static void zones_choose(const char *top)
     free(own);
 }
 
+/* The modules of iconv(3) fit only the archive's C library. Other commands start programs of the
+ * host, which must not inherit the variable. */
+static void encodings_choose(const char *top, const char *command)
+{
+    if (strcmp(command, "load") != 0)
+        return;
+    char *own = join(top, "/lib/", "gconv");
+    variable_set("GCONV_PATH", own);
+    free(own);
+}
+
 /* The node looks for curl in PATH. Its launcher is not in bin/, where it would hide the user's. */
 static void path_extend(const char *top)
 {
@@ -101,6 +112,7 @@ int main(int argc, char **argv)
         refuse(program, "is missing: keep the archive whole, and link to its programs");
     authorities_choose(top);
     zones_choose(top);
+    encodings_choose(top, argc > 1 ? argv[1] : "");
     path_extend(top);
 
     char *loader = join(top, "/lib/names/", name);

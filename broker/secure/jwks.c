@@ -177,8 +177,8 @@ enum error jwks_parse(struct slice text, struct jwks **ret_keys, struct failure 
 {
     struct arena arena;
     struct json_document set;
-    if (typed_is_utf16(text))
-        return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET TYPED_UTF16_PROBLEM);
+    if (typed_has_nul(text))
+        return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET TYPED_NUL_PROBLEM);
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
     enum error error =
         json_document_parse(typed_without_mark(text), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &set);

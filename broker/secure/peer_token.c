@@ -43,8 +43,6 @@ static bool is_space(uint8_t byte)
  * earlier releases read the same file that way. */
 static const char *editor_trace(struct slice token)
 {
-    if (typed_is_utf16(token))
-        return "is UTF-16";
     if (typed_without_mark(token).size < token.size)
         return "begins with a byte order mark";
     if (!text_is_utf8(token)) /* Random bytes may be anything. */

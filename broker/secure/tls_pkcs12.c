@@ -345,7 +345,7 @@ enum error tls_pkcs12_read(const struct tls_store_settings *settings, struct sli
     archive->password = settings->password;
     archive->failure = failure;
     PKCS12 *file = d2i_PKCS12(NULL, &bytes.data, (long)bytes.size);
-    enum error error = file == NULL ? refuse(archive, "is neither PEM nor PKCS12 nor JKS")
+    enum error error = file == NULL ? refuse(archive, "is neither PEM in UTF-8 nor PKCS12 nor JKS")
                                     : entries_read(archive, file);
     if (error == ERROR_NONE)
         error = wants_key ? keystore_fill(archive, settings->key_password, store)

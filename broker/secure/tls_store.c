@@ -202,12 +202,10 @@ static enum error read_pem(struct pem certificates, const struct pem *key, const
 
 /* ---- files ---- */
 
-/* Looks at the whole file: PowerShell's >> appends UTF-16 to UTF-8, and a reader of text would stop
- * there without a word. The marker is the same in both byte orders. */
-static bool has_utf16_pem(const char *bytes, size_t size)
+/* PowerShell's >> appends UTF-16 to UTF-8, and a reader of PEM would stop there without a word. */
+static bool has_inner_nul(const char *bytes, size_t size)
 {
-    static const char marker[] = "-\0-\0B\0E\0G\0I\0N\0 ";
-    return memmem(bytes, size, marker, sizeof marker - 1) != NULL;
+    return strlen(bytes) + 1 < size;
 }
 
 static enum error read_file(const struct tls_store_settings *settings, bool wants_key,
@@ -222,12 +220,12 @@ static enum error read_file(const struct tls_store_settings *settings, bool want
     struct pem pem = {.text = bytes, .name = path};
     if (tls_jks_has_magic(slice_from(bytes, size)))
         error = tls_jks_read(settings, slice_from(bytes, size), wants_key, store, failure);
-    else if (has_utf16_pem(bytes, size))
-        error = refuse(failure, path, TYPED_UTF16_PROBLEM);
-    else if (strstr(bytes, "-----BEGIN ") != NULL)
-        error = read_pem(pem, wants_key ? &pem : NULL, settings->key_password, store, failure);
-    else
+    else if (strstr(bytes, "-----BEGIN ") == NULL)
         error = tls_pkcs12_read(settings, slice_from(bytes, size), wants_key, store, failure);
+    else if (has_inner_nul(bytes, size))
+        error = refuse(failure, path, TYPED_NUL_PROBLEM);
+    else
+        error = read_pem(pem, wants_key ? &pem : NULL, settings->key_password, store, failure);
     secret_free(bytes, size);
     return error;
 }
@@ -280,8 +278,8 @@ static enum error pem_load(const char *path, struct pem *pem, char **ret_bytes, 
     enum error error =
         watched_file_read(path, WATCHED_FILE_BYTES_MAX, ret_bytes, ret_size, failure);
     *pem = (struct pem){.text = *ret_bytes, .name = path};
-    if (error == ERROR_NONE && has_utf16_pem(*ret_bytes, *ret_size))
-        return refuse(failure, path, TYPED_UTF16_PROBLEM);
+    if (error == ERROR_NONE && has_inner_nul(*ret_bytes, *ret_size))
+        return refuse(failure, path, TYPED_NUL_PROBLEM);
     return error;
 }
 

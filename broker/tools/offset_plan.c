@@ -100,7 +100,7 @@ struct plan plan_read(struct tool *tool, const char *path, struct slice only_gro
     struct slice text = tool_read_file(tool, path, FILE_MEBIBYTES_MAX);
     const char *at = (const char *)text.data;
     if (strlen(at) != text.size)
-        tool_fail(tool, "%s has a NUL, so it is no text", path);
+        tool_fail(tool, "%s: " TYPED_NUL_PROBLEM, path);
     for (uint32_t number = 1; *at != '\0'; number++) {
         size_t size = strcspn(at, "\n");
         struct slice line = typed_trim(typed_without_mark(slice_from(at, size)));

@@ -47,11 +47,13 @@ static struct properties file_load(struct tool *tool, const char *path)
     struct properties properties = {.tool = tool};
     uint32_t line = 0;
     struct slice text = tool_read_file(tool, path, FILE_MEBIBYTES_MAX);
+    if (typed_has_nul(text))
+        tool_fail(tool, "%s: " TYPED_NUL_PROBLEM, path);
     enum error error = config_parse_properties((const char *)text.data, text.size, property_add,
                                                &properties, &line);
     if (error != ERROR_NONE)
         tool_fail(tool, "%s line %u: %s", path, line,
-                  error == ERROR_MALFORMED ? "a NUL, or \\u without four hexadecimal digits"
+                  error == ERROR_MALFORMED ? "\\u without four hexadecimal digits"
                                            : error_text(error));
     properties.text = text;
     return properties;

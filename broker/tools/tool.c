@@ -413,7 +413,5 @@ struct slice tool_read_file(struct tool *tool, const char *path, size_t mebibyte
     (void)fclose(file);
     if (text.size > size_max)
         tool_fail(tool, "%s is larger than %zu MiB", path, mebibytes_max);
-    if (typed_is_utf16(text))
-        tool_fail(tool, "%s: " TYPED_UTF16_PROBLEM, path);
     return text;
 }

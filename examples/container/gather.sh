@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Gathers the programs of a build and all that they need: gather.sh BUILD DIRECTORY [PROGRAM...]
 #   DIRECTORY/bin          the programs of the meson build directory BUILD, curl, and each PROGRAM of this system
-#   DIRECTORY/lib          their shared libraries and the loader
+#   DIRECTORY/lib          their shared libraries and the loader; in TRIPLET/gconv, the encodings of `topicfs load`
 #   DIRECTORY/share        ca-certificates.crt and zoneinfo; in doc/, the licence and the version of each Debian package that a file came from
 # The image (root.sh) and the archive (pack.sh) both start from this. Nothing gathered is run, so BUILD may be
 # for another processor.
@@ -38,6 +38,17 @@ copy_libraries_of() {
         new+=("$directory/lib/$name")
     done
     [ ${#new[@]} -eq 0 ] || copy_libraries_of "${new[@]}"
+}
+
+# iconv(3) loads a module for each encoding. These are Unicode, ISO 8859 and the code pages of Windows, with a few of DOS
+# and the Mac. The list of names stays whole: in the archive it keeps the C library from loading a module of the host.
+copy_encodings() {
+    local from=/usr/lib/$triplet/gconv module
+    mkdir -p "$directory/lib/$triplet/gconv"
+    for module in "$from"/{UTF-16,UTF-32,ISO8859-*,CP125?,IBM874,CP932,SJIS,GBK,GB18030,BIG5,UHC,libKSC,IBM437,IBM850,MACINTOSH}.so; do
+        copy_system_file "$module" "lib/$triplet/gconv"
+    done
+    grep -hE '^(alias|module)' "$from"/gconv-modules{,.d/*.conf} > "$directory/lib/$triplet/gconv/gconv-modules"
 }
 
 # Copyright files refer to the full texts of common licences by name.
@@ -86,6 +97,7 @@ done
 # broker/http/client/libraries.c and broker/secure/gss_library.c load these by name.
 for library in libcurl.so.4 libexpat.so.1 libgssapi_krb5.so.2; do copy_system_file "/usr/lib/$triplet/$library" lib; done
 copy_libraries_of "$directory"/{bin,lib}/*
+copy_encodings
 # Debian's own list: the machine that builds may trust more.
 awk 1 /usr/share/ca-certificates/mozilla/*.crt > "$directory/share/ca-certificates.crt"
 copied+=(/usr/share/ca-certificates/mozilla)

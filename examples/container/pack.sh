@@ -19,6 +19,8 @@ cd "$scratch/topicfs"
 
 mv bin libexec
 mkdir bin lib/names
+mv lib/*-linux-gnu/gconv lib/
+rmdir lib/*-linux-gnu
 # The C library names the loader too. It finds the one that is loaded already.
 mv lib/ld-linux-*.so.* bin/.loader
 install -m 755 "$launcher" launcher

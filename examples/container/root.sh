@@ -59,4 +59,4 @@ chmod a+w "${writable[@]}" etc/confluent/docker/*
 # Commands are relative to / in Apache's and Bitnami's images, and to Kafka's directory in Strimzi's and Debezium's.
 ln -s /opt /opt/kafka/{bin,config} home/appuser/
 ln -s /opt/kafka/bin kafka/
-install -d -m 1777 tmp
+install -d -m 1777 tmp var/tmp

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "fs/formats/kv.h"
 #include "record/batch.h"
 
 #include <stdarg.h>
@@ -43,12 +44,11 @@ enum error record_input_refuse(struct record_input *input, const char *format, .
 enum error format_line_begin(const struct record_format *format, bool is_first, struct slice *line,
                              struct record_input *input)
 {
+    if (format->has_raw_bytes ? is_first && kv_reads_as_utf16(*line) : typed_has_nul(*line))
+        return record_input_refuse(input, TYPED_NUL_PROBLEM);
     /* Further down, raw bytes that look like a mark are more likely a binary key. */
-    if (is_first || !format->has_raw_bytes) {
-        if (typed_is_utf16(*line))
-            return record_input_refuse(input, TYPED_UTF16_PROBLEM);
+    if (is_first || !format->has_raw_bytes)
         *line = typed_without_mark(*line);
-    }
     if (typed_trim(*line).size > 0)
         return ERROR_NONE;
     bool has_tab = line->size > 0 && memchr(line->data, '\t', line->size) != NULL;

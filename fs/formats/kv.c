@@ -6,6 +6,8 @@
  *
  * Octal (\101) and hexadecimal (\x41) bytes are read too. COPY drops the backslash of an unknown
  * escape; here it is refused, because it comes from text that was not escaped at all. */
+#include "fs/formats/kv.h"
+
 #include "base/typed_text.h"
 #include "fs/formats/format.h"
 
@@ -16,6 +18,22 @@ enum { EXTRA_BYTES = 8 }; /* A tab, and \N twice. */
 static const char letters[CONTROL_CHARACTERS] = {
     ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\v'] = 'v', ['\f'] = 'f', ['\r'] = 'r',
 };
+
+bool kv_reads_as_utf16(struct slice line)
+{
+    enum { UNMARKED_BYTES_MIN = 6 }; /* A shorter line may well be a binary key. */
+    if (slice_starts_with(line, "\xff\xfe") || slice_starts_with(line, "\xfe\xff"))
+        return typed_has_nul(line);
+    if (line.size < UNMARKED_BYTES_MIN)
+        return false;
+    size_t high = line.data[0] == '\0' ? 0 : 1; /* The place of the high byte in each pair. */
+    for (size_t i = 0; i < line.size; i++) {
+        uint8_t byte = line.data[i];
+        if (i % 2 == high ? byte != '\0' : byte < '\t' || (byte > '\r' && byte < ' '))
+            return false;
+    }
+    return true;
+}
 
 /* ---- writing ---- */
 
@@ -49,7 +67,7 @@ static void field_write(struct slice field, char end, struct text *line)
 static void start_escape(struct text *text, size_t begin)
 {
     struct slice line = slice_from(text->bytes + begin, text->size - begin - 1);
-    if (!typed_is_utf16(line) && typed_without_mark(line).size == line.size)
+    if (!kv_reads_as_utf16(line) && typed_without_mark(line).size == line.size)
         return;
     size_t at = line.data[0] == '\t' ? begin + 1 : begin;
     if (!text_reserve(text, OCTAL_DIGITS))

@@ -88,7 +88,9 @@ size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_si
 {
     enum { BUFFER_UNIT_BYTES = 4096 };
     struct slice text = slice_from(value->text.bytes, value->text.size), found;
-    if (value_is_line(value) || typed_is_utf16(text))
+    size_t new_size = piece_size < text.size ? piece_size : text.size;
+    if (value_is_line(value) ||
+        (new_size > 0 && typed_has_nul(slice_from(text.data + text.size - new_size, new_size))))
         return kind != VALUE_SCHEMA || value_schema_is_due(value) ? text.size : 0;
     if (kind == VALUE_SCHEMA || text.size == 0)
         return 0;

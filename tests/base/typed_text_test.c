@@ -56,11 +56,10 @@ TEST(other_encodings_are_refused)
     assert_problem(BYTES("\xfe\xff\0z\0\n"), TYPED_SETTINGS, 1, "UTF-16");
     assert_problem(BYTES("y\0z\0\n\0"), TYPED_DATA, 1, "UTF-16");
     assert_problem(BYTES("\0y\0z\0\n"), TYPED_DATA, 1, "UTF-16");
-    assert_problem(BYTES("\xff\xfe\0\0z\0\0\0"), TYPED_DATA, 1, "UTF-32");
+    assert_problem(BYTES("\xff\xfe\0\0z\0\0\0"), TYPED_DATA, 1, "NUL");
+    assert_problem(BYTES("a\n\xff\xfez\0"), TYPED_DATA, 2, "UTF-16");
     assert_problem(BYTES("a\nb\0c\nd\n"), TYPED_SETTINGS, 2, "NUL");
     assert_problem(BYTES("a\n# b\rc\r"), TYPED_SETTINGS, 2, "carriage return");
-    assert_false(typed_is_utf16(BYTES("\0\1\0\2\0\3")));
-    assert_false(typed_is_utf16(BYTES("\xff\xfe\tvalue")));
 }
 
 TEST(words_and_comments)

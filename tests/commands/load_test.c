@@ -14,7 +14,7 @@ struct example {
     const char *expected;
     struct load_options options;
     const char *name;
-    enum load_encoding encoding;
+    const char *encoding;
 };
 
 /* clang-format off */
@@ -196,21 +196,43 @@ TEST(encodings_are_read_and_other_formats_are_named)
             "a\0\t\0b\0\r\0\n\0\xe9\0\t\0\x3d\xd8\x00\xde",
             "{'a':'é','b':'😀'}"),
         ROW("\xfe\xff\0a\0\n\x20\xac", "{'a':'€'}"),
-        ROW("[\0001\0]\0", "1"),
+        ROW("[\0001\0]\0", "1", .encoding = "utf-16le"),
+        ROW("{\0}\0", "!line 1: there is a NUL byte, so this is no text. For UTF-16"),
+        ROW("\0\"\0a\0\"\0\n", "!add --encoding utf-16le or utf-16be"),
+        ROW("\xff\xfe\0\0[\0\0\0\x31\0\0\0]\0\0\0", "1"),
+        ROW("\xef\xbb\xbf[\"é\"]", "'é'", .encoding = "Windows-1252"),
+        ROW("a\n\x93\xfa\x96\x7b\n", "{'a':'日本'}", .encoding = "shift_jis"),
+        ROW("a\n\x1b$BF|\x1b(B\n\x1b$BK\\", "{'a':'日'}{'a':'本'}", .encoding = "iso-2022-jp"),
+        ROW("a\nxo", "{'a':'xo'}", .encoding = "windows-1258"),
+        ROW("\xff\xfe\0\xdc\n\0"
+            "a\0\n\0\x31\0",
+            "{'a':'1'}", SKIP(1)),
+        ROW("a\n1\n", "!the encoding 'klingon': it is unknown", .encoding = "klingon"),
         ROW("\xff\xfe"
             "a\0\n\0\x3d\xd8x\0",
             "!line 2: the text is not UTF-16LE"),
         ROW("\xff\xfe"
             "a\0\n\0x",
             "!line 2: the text is not UTF-16LE"),
-        ROW("a\n\x80\xe9\x9f\n", "{'a':'€éŸ'}", .encoding = LOAD_WINDOWS_1252),
-        ROW("a\n\x81\n", "!line 2: the text is not Windows-1252", .encoding = LOAD_WINDOWS_1252),
+        ROW("a\n\x80\xe9\x9f\n", "{'a':'€éŸ'}", .encoding = "Windows-1252"),
+        ROW("a\n\x81\n", "!line 2: the text is not Windows-1252", .encoding = "Windows-1252"),
         ROW(GZIP_START "\x00\x24\xc1\x89\x04\x00\x00\x00", "{'a':'1'}"),
         ROW(GZIP_START, "!the gzip file is cut off"),
         ROW(GZIP_START "\0\0\0\0\4\0\0\0", "!the gzip file is damaged"),
         ROW("PK\3\4\x14\0", "!a workbook"),
         ROW("\n<!DOCTYPE html>\n<p>", "!this is HTML"),
         ROW(" \n", "!it is empty"),
+    };
+    CHECK_ALL(examples);
+}
+
+/* Stored loads carry a digest of the decoded rows, so no byte may ever decode differently. */
+TEST(windows_1252_keeps_its_characters)
+{
+    static const struct example examples[] = {
+        ROW("a\n\x80\x82\x83\x84\x85\x86\x87\x88\x89\x8a\x8b\x8c\x8e\x91\x92\x93\x94\x95\x96\x97"
+            "\x98\x99\x9a\x9b\x9c\x9e\x9f\xa1\xff",
+            "{'a':'€‚ƒ„…†‡ˆ‰Š‹ŒŽ‘’“”•–—˜™š›œžŸ¡ÿ'}", .encoding = "Windows-1252"),
     };
     CHECK_ALL(examples);
 }

@@ -13,6 +13,7 @@ limit_seconds=240
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a root directory of its own"
 needs chroot dnsmasq openssl pgrep ${processor:+"qemu-$processor"}
 . "$source_root/tests/package/pages.bash"
+. "$source_root/tests/container/encodings.bash"
 
 root=$TEST_DIR/root
 top='/opt/with space/topicfs'
@@ -97,6 +98,9 @@ for store in ssl/cert.pem ssl/ca-bundle.pem pki/tls/certs/ca-bundle.crt ssl/cert
     check "HTTPS trusts /etc/$store" fetches_keys
 done
 check_error 'a pipe finds its time zone' 'behind -- the program' inside "$top/bin/topicfs" pipe a b --window 1d --zone Europe/Berlin
+# The host's modules belong to another C library, so they must stay unused.
+mkdir -p "$root/var/tmp" && cp -a --parents /usr/lib/*/gconv "$root"
+check_encodings inside "$top/bin/topicfs"
 
 ln -s "$top/bin/topicfs" "$root/link"
 check 'a node starts at a name that only DNS knows, and mounts' start_from_archive

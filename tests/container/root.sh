@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The image has the programs, the user and the writable directories that scripts for Kafka's images expect.
 . "$(dirname "$0")/engine.sh"
+. "$source_root/tests/container/encodings.bash"
 
 make_image
 start_container kafka -p 9092:9092 --read-only --user 4711:4711 --cap-drop ALL "$IMAGE" topicfs -f --no-mount \
@@ -24,6 +25,7 @@ check 'curl and wget run, and the certificates and licences are there' podman ex
 check_empty 'and so is each licence that a copyright file refers to' podman exec kafka sh -c \
     'for text in $(grep -rhoE "/usr/share/common-licenses/[[:alnum:].-]*[[:alnum:]]" /usr/share/doc); do test -s "$text" || echo "$text"; done'
 check_error 'a pipe finds its time zone' 'behind -- the program' podman exec kafka topicfs pipe a b --window 1d --zone Europe/Berlin
+check_encodings podman exec -i neighbour topicfs
 check_same "the image has the text of topicfs's own licence" /usr/share/common-licenses/Apache-2.0 <(podman exec kafka cat /usr/share/doc/topicfs/LICENSE)
 podman cp kafka:/usr/bin/topicfs "$TEST_DIR/program"
 check 'the program keeps its symbols, for crash reports' grep -qw node_start <(nm "$TEST_DIR/program")

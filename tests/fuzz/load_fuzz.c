@@ -44,7 +44,7 @@ static struct load_digest digest_of(uint8_t choice, struct slice bytes, size_t r
 {
     const struct load_options options = options_of(choice);
     struct load_source source = {.input = {.name = choice & 128 ? "rows.jsonl" : "rows",
-                                           .encoding = choice & 16 ? LOAD_WINDOWS_1252 : LOAD_UTF8,
+                                           .encoding = choice & 16 ? "Windows-1252" : NULL,
                                            .read_bytes = read_bytes}};
     struct load_digest digest = {.rows = -1};
     int descriptor = memfd_create("rows", MFD_CLOEXEC);

@@ -53,7 +53,8 @@ check_error 'a mistake in the last line is found first' 'open.csv, line 100002: 
 { cat big.csv && printf '1,2,%01100000d\n' 0; } > long.csv
 check_error 'so is a row beyond the default limit' 'long.csv, line 100002: the record needs' load long.csv refused
 check_error 'a missing file is named' 'absent.csv: No such file' load absent.csv refused
-check_error 'an unknown encoding is named' "not 'ebcdic'" load big.csv refused --encoding ebcdic
+check_error 'an unknown encoding is named' "the encoding 'ebcdic'" load big.csv refused --encoding ebcdic
+check_equal 'Latin-1 is read as Windows-1252' '{"a":"€"}' "$(printf 'a\n\x80\n' | load - refused --dry-run --encoding latin1)"
 check_error 'an internal topic is refused' 'internal topic' load big.csv __consumer_offsets --key id
 check_equal 'a dry run prints the first records' 2 "$(load big.csv refused --dry-run=2 | wc -l)"
 check_not 'none of them has created the topic' test -e "$MOUNT/refused"

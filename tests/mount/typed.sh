@@ -235,13 +235,13 @@ done
 refused_start() { timeout 20 "$TOPICFS" -f -c server.properties "$MOUNT"; }
 for file in server.properties principals node.pem keys.json; do
     save_all utf16 "$file"
-    check_error "$file in UTF-16" 'the text is UTF-16' refused_start
+    check_error "$file in UTF-16" UTF-8 refused_start
     save_all crlf "$file"
 done
 saved utf16 "$(cat certificate)" >> node.pem
-check_error 'UTF-16 appended to a PEM file' 'the text is UTF-16' refused_start
+check_error 'UTF-16 appended to a PEM file' 'if it is UTF-16' refused_start
 save_all crlf node.pem
-for form in mark blank-lines utf16; do
+for form in mark blank-lines; do
     save_all "$form" token
     : > "$NODE_LOG"
     start_saved
@@ -251,7 +251,7 @@ done
 cd / || exit 1
 
 saved utf16 client.id=a > "$TEST_DIR/properties"
-check_error 'client properties in UTF-16' 'line 1: the text is UTF-16' "$TOPICFS" mount -F "$TEST_DIR/properties" "$BOOTSTRAP" "$MOUNT"
+check_error 'client properties in UTF-16' 'line 1: the text has a NUL byte' "$TOPICFS" mount -F "$TEST_DIR/properties" "$BOOTSTRAP" "$MOUNT"
 check_error 'client properties of Windows are read to their last line' 'line 5: "wrong" is not' \
     "$TOPICFS" mount -F <(saved windows client.id=a '# note' wrong) "$BOOTSTRAP" "$MOUNT"
 finish

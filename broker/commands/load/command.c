@@ -28,23 +28,20 @@ static uint8_t separator_read(struct command_line *line)
     return (uint8_t)text[0];
 }
 
-static enum load_encoding encoding_read(struct command_line *line)
+static const char *encoding_read(struct command_line *line)
 {
-    /* Text in Latin-1 has none of the control characters in which the two differ. */
-    static const char *const western[] = {"cp1252", "latin1", "latin-1", "iso-8859-1"};
+    /* Files that are called Latin-1 often have the euro sign and the quotes of Windows-1252, where
+     * Latin-1 has only control characters. */
+    static const char *const western[] = {"windows-1252", "cp1252", "latin1", "latin-1",
+                                          "iso-8859-1"};
     const char *name = line_value(line, OPTION_ENCODING, "utf-8");
-    for (enum load_encoding each = 0; each < LOAD_ENCODINGS; each++) {
-        if (strcasecmp(name, load_encoding_names[each]) == 0)
-            return each;
-    }
     for (size_t i = 0; i < sizeof western / sizeof western[0]; i++) {
         if (strcasecmp(name, western[i]) == 0)
-            return LOAD_WINDOWS_1252;
+            return "Windows-1252";
     }
-    line_fail(line,
-              "--encoding takes utf-8, utf-16le, utf-16be or windows-1252, not '%s'. Convert other "
-              "encodings with iconv",
-              name);
+    if (name[0] == '\0') /* iconv would take the locale's encoding. */
+        line_fail(line, "--encoding needs a name, such as windows-1252");
+    return strcasecmp(name, "utf-8") == 0 ? NULL : name;
 }
 
 static struct load_options options_read(struct command_line *line)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decodes by itself, because iconv(3) loads modules that a container or an archive may lack. */
+/* zlib unpacks the file, and iconv(3) decodes it. Nothing is guessed: a byte order mark or the user
+ * names the encoding. */
 #include "commands/load/input.h"
 
 #include "base/assertion.h"
@@ -16,12 +17,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A byte of the file becomes at most three. Only a long row touches more than the first pages. */
-enum { RAW_BYTES = LOAD_READ_BYTES + 4, WINDOW_BYTES = LOAD_ROW_BYTES_MAX + 3 * RAW_BYTES + 1 };
+/* In TSCII one byte becomes twelve. Only a long row touches more than the window's first pages. */
+enum { RAW_BYTES = LOAD_READ_BYTES + 16, WINDOW_BYTES = LOAD_ROW_BYTES_MAX + 12 * RAW_BYTES + 1 };
 enum { NO_CHARACTER = 0xff, HEAD_BYTES = 16 }; /* UTF-8 has no such byte. */
-
-const char *const load_encoding_names[LOAD_ENCODINGS] = {"UTF-8", "UTF-16LE", "UTF-16BE",
-                                                         "Windows-1252"};
 
 bool input_refuse(struct load_input *input, int64_t line, const char *format, ...)
 {
@@ -40,75 +38,59 @@ bool input_refuse(struct load_input *input, int64_t line, const char *format, ..
 
 /* ---- encodings ---- */
 
-static uint8_t *character_put(uint8_t *out, uint32_t code)
+static bool converter_open(struct load_input *input)
 {
-    static const uint8_t leads[] = {0, 0xc0, 0xe0, 0xf0};
-    int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-    *out++ = (uint8_t)(leads[more] | code >> 6 * more);
-    while (more-- > 0)
-        *out++ = (uint8_t)(0x80 | (code >> 6 * more & 0x3f));
-    return out;
+    char nuls[4] = {0}, decoded[sizeof nuls], *from = nuls, *to = decoded;
+    size_t left = sizeof nuls, room = sizeof decoded;
+    iconv_t converter = iconv_open("UTF-8", input->encoding);
+    if ((intptr_t)converter == -1)
+        return input_refuse(
+            input, 0,
+            "cannot read the encoding '%.60s': %s. Check the name with iconv -l, or "
+            "convert the file to UTF-8 first",
+            input->encoding, errno == EINVAL ? "it is unknown or not installed" : strerror(errno));
+    input->converter = converter;
+    (void)iconv(converter, &from, &left, &to, &room);
+    input->unit_bytes = to > decoded ? sizeof nuls / (size_t)(to - decoded) : 1;
+    return true;
 }
 
-static uint8_t *windows_1252_decode(struct load_input *input, uint8_t *out)
+/* A wrong unit becomes NO_CHARACTER, so that the check of its row names the line. */
+static uint8_t *decode(struct load_input *input, uint8_t *out)
 {
-    /* The other bytes are those of Unicode. */
-    static const uint16_t from_0x80[32] = {
-        0x20ac, 0,      0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
-        0x2039, 0x0152, 0,      0x017d, 0,      0,      0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
-        0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0,      0x017e, 0x0178};
-    for (size_t i = 0; i < input->raw_size; i++) {
-        uint8_t byte = input->raw[i];
-        uint32_t code = byte >= 0x80 && byte < 0xa0 ? from_0x80[byte - 0x80] : byte;
-        if (code == 0)
-            *out++ = NO_CHARACTER;
-        else
-            out = character_put(out, code);
+    char *from = (char *)input->raw, *to = (char *)out;
+    size_t room = (size_t)(input->window + WINDOW_BYTES - 1 - out), *left = &input->raw_size;
+    while (iconv(input->converter, &from, left, &to, &room) == (size_t)-1) {
+        if (errno == EINVAL && !input->is_whole && *left <= RAW_BYTES - LOAD_READ_BYTES)
+            break; /* The next read completes the character. */
+        ASSERT(errno != E2BIG && room > 0);
+        size_t skipped = *left < input->unit_bytes ? *left : input->unit_bytes;
+        *to++ = (char)NO_CHARACTER;
+        room--;
+        from += skipped;
+        *left -= skipped;
     }
-    input->raw_size = 0;
-    return out;
-}
-
-static uint32_t unit_at(const struct load_input *input, size_t at)
-{
-    bool is_big = input->encoding == LOAD_UTF16_BE;
-    return (uint32_t)input->raw[at + !is_big] << 8 | input->raw[at + is_big];
-}
-
-/* A lone surrogate becomes three bytes that are no UTF-8. */
-static uint8_t *utf16_decode(struct load_input *input, uint8_t *out)
-{
-    size_t at = 0;
-    for (; at + 2 <= input->raw_size; at += 2) {
-        uint32_t code = unit_at(input, at);
-        bool is_high = (code & 0xfc00) == 0xd800;
-        if (is_high && at + 4 > input->raw_size)
-            break;
-        if (is_high && (unit_at(input, at + 2) & 0xfc00) == 0xdc00) {
-            at += 2;
-            code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(input, at) & 0x3ff));
-        }
-        out = character_put(out, code);
-    }
-    input->raw_size -= at;
-    memmove(input->raw, input->raw + at, input->raw_size);
-    if (input->is_whole && input->raw_size > 0)
-        *out++ = NO_CHARACTER;
-    return out;
+    memmove(input->raw, from, *left);
+    /* Some converters hold a letter back until they know that no accent follows. */
+    if (input->is_whole)
+        (void)iconv(input->converter, NULL, NULL, &to, &room);
+    return (uint8_t *)to;
 }
 
 bool input_check_text(struct load_input *input, int64_t line, struct slice row)
 {
     if (memchr(row.data, '\0', row.size) != NULL)
-        return input_refuse(input, line, "there is a NUL byte, so this is no text");
+        return input_refuse(input, line, "there is a NUL byte, so this is no text%s",
+                            input->mark_bytes > 0 ? ""
+                                                  : ". For UTF-16 without a byte order mark, add "
+                                                    "--encoding utf-16le or utf-16be");
     if (text_is_utf8(row))
         return true;
-    if (input->encoding != LOAD_UTF8 || input->mark_bytes > 0)
-        return input_refuse(input, line, "the text is not %s",
-                            load_encoding_names[input->encoding]);
+    if (input->encoding != NULL || input->mark_bytes > 0)
+        return input_refuse(input, line, "the text is not %s", input_encoding_name(input));
     return input_refuse(input, line,
                         "the text is not UTF-8. For Latin-1, or Excel's CSV in Western languages, "
-                        "add --encoding windows-1252. Convert other encodings with iconv");
+                        "add --encoding windows-1252. Name any other encoding in the same way");
 }
 
 /* ---- reading ---- */
@@ -136,15 +118,13 @@ bool input_more(struct load_input *input)
     /* The reader begins its row again, so the text doubles to keep that work linear. */
     const uint8_t *enough =
         input->window + (held < LOAD_ROW_BYTES_MAX / 2 ? 2 * held : LOAD_ROW_BYTES_MAX);
-    bool is_plain = input->encoding == LOAD_UTF8, is_read = true;
+    bool is_plain = input->converter == NULL, is_read = true;
     while (is_read && out <= enough && !input->is_whole) {
         is_read = bytes_read(input, is_plain ? out : input->raw + input->raw_size,
                              input->read_bytes, &size);
         input->is_whole = is_read && size == 0;
         input->raw_size += is_plain ? 0 : size;
-        out = is_plain                               ? out + size
-              : input->encoding == LOAD_WINDOWS_1252 ? windows_1252_decode(input, out)
-                                                     : utf16_decode(input, out);
+        out = is_plain ? out + size : decode(input, out);
     }
     *out = '\0';
     input->at = input->window;
@@ -186,6 +166,8 @@ bool input_rewind(struct load_input *input)
     input->crc = 0;
     input->line = 1;
     input->is_whole = false;
+    if (input->converter != NULL)
+        (void)iconv(input->converter, NULL, NULL, NULL, NULL);
     if (gzrewind(input->file) != 0)
         return input_refuse(input, 0, "it cannot be read again");
     return bytes_read(input, input->raw, input->mark_bytes, &size);
@@ -209,24 +191,25 @@ bool input_check_unchanged(struct load_input *input)
 
 /* ---- opening ---- */
 
-static bool begins_with(struct slice head, const char *start, size_t size)
-{
-    return head.size >= size && memcmp(head.data, start, size) == 0;
-}
+struct signature {
+    const char *start;
+    size_t size;
+    const char *words;
+};
 
-#define BEGINS_WITH(head, start) begins_with(head, start, sizeof(start) - 1)
 #define KIND(start, words)                                                                         \
     {                                                                                              \
         start, sizeof(start) - 1, words                                                            \
     }
 
+static bool has_signature(struct slice head, const struct signature *signature)
+{
+    return slice_has_prefix(head, slice_from(signature->start, signature->size));
+}
+
 static bool kind_check(struct load_input *input, struct slice head)
 {
-    static const struct {
-        const char *start;
-        size_t size;
-        const char *words;
-    } others[] = {
+    static const struct signature others[] = {
         KIND("PK\3\4", "a workbook or a ZIP archive. Save the sheet as CSV, or unpack the file"),
         KIND("\xd0\xcf\x11\xe0", "a workbook of Excel. Save the sheet as CSV"),
         KIND("PAR1\x15", "a Parquet file. Export it as CSV or JSON"),
@@ -235,29 +218,33 @@ static bool kind_check(struct load_input *input, struct slice head)
         KIND("\x28\xb5\x2f\xfd", "compressed with zstd. Unpack it first"),
         KIND("\3757zXZ", "compressed with xz. Unpack it first"),
         KIND("BZh91AY", "compressed with bzip2. Unpack it first"),
-        KIND("\xff\xfe\0\0", "UTF-32. Convert it with iconv -f utf-32 -t utf-8"),
-        KIND("\0\0\xfe\xff", "UTF-32. Convert it with iconv -f utf-32 -t utf-8"),
     };
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (begins_with(head, others[i].start, others[i].size))
+        if (has_signature(head, &others[i]))
             return input_refuse(input, 0, "this is %s", others[i].words);
     }
     return true;
 }
 
-static void encoding_find(struct load_input *input, struct slice head)
+static bool encoding_choose(struct load_input *input, struct slice head)
 {
-    const uint8_t *bytes = head.data;
-    if (BEGINS_WITH(head, "\xef\xbb\xbf")) {
-        input->encoding = LOAD_UTF8;
-        input->mark_bytes = 3;
-    } else if (BEGINS_WITH(head, "\xff\xfe") || BEGINS_WITH(head, "\xfe\xff")) {
-        input->encoding = bytes[0] == 0xff ? LOAD_UTF16_LE : LOAD_UTF16_BE;
-        input->mark_bytes = 2;
-    } else if (head.size >= 4 && (bytes[0] == 0) != (bytes[1] == 0) &&
-               (bytes[0] == 0) == (bytes[2] == 0) && (bytes[1] == 0) == (bytes[3] == 0)) {
-        input->encoding = bytes[0] == 0 ? LOAD_UTF16_BE : LOAD_UTF16_LE;
+    /* The mark of UTF-32LE begins with that of UTF-16LE. */
+    static const struct signature marks[] = {
+        KIND("\xef\xbb\xbf", NULL),       KIND("\xff\xfe\0\0", "UTF-32LE"),
+        KIND("\0\0\xfe\xff", "UTF-32BE"), KIND("\xff\xfe", "UTF-16LE"),
+        KIND("\xfe\xff", "UTF-16BE"),
+    };
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0] && input->mark_bytes == 0; i++) {
+        if (has_signature(head, &marks[i])) {
+            input->encoding = marks[i].words;
+            input->mark_bytes = marks[i].size;
+        }
     }
+    if (input->encoding != NULL)
+        return converter_open(input);
+    /* With a NUL in the first line, the readers would blame a quote or a bracket. */
+    size_t size = strcspn((const char *)head.data, "\r\n");
+    return size == head.size || head.data[size] != '\0' || input_check_text(input, 1, head);
 }
 
 /* The file is read twice. /tmp may lie in memory. */
@@ -289,7 +276,7 @@ static bool pipe_copy(struct load_input *input)
 
 bool input_open(struct load_input *input, int descriptor)
 {
-    uint8_t head[HEAD_BYTES];
+    uint8_t head[HEAD_BYTES + 1] = {0};
     size_t size;
     ASSERT(input->read_bytes > 0 && input->read_bytes <= LOAD_READ_BYTES);
     input->descriptor = descriptor;
@@ -304,11 +291,11 @@ bool input_open(struct load_input *input, int descriptor)
     input->file = gzdopen(input->descriptor, "rb");
     if (input->file == NULL)
         return input_refuse(input, 0, "out of memory");
-    if (!bytes_read(input, head, sizeof head, &size))
+    if (!bytes_read(input, head, HEAD_BYTES, &size))
         return false;
     input->is_gzip = !gzdirect(input->file);
-    encoding_find(input, slice_from(head, size));
-    return kind_check(input, slice_from(head, size)) && input_rewind(input);
+    return kind_check(input, slice_from(head, size)) &&
+           encoding_choose(input, slice_from(head, size)) && input_rewind(input);
 }
 
 void input_close(struct load_input *input)
@@ -317,6 +304,8 @@ void input_close(struct load_input *input)
         (void)gzclose_r(input->file);
     else if (input->descriptor >= 0)
         (void)close(input->descriptor);
+    if (input->converter != NULL)
+        (void)iconv_close(input->converter);
     memory_free(input->window);
     memory_free(input->raw);
 }

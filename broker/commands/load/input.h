@@ -6,6 +6,7 @@
 
 #include "base/slice.h"
 
+#include <iconv.h>
 #include <sys/stat.h>
 #include <zlib.h>
 
@@ -13,15 +14,11 @@
 enum { LOAD_ROW_MIB = 8, LOAD_ROW_BYTES_MAX = LOAD_ROW_MIB << 20 };
 enum { LOAD_READ_BYTES = 128 << 10, LOAD_PROBLEM_BYTES = 1024, LOAD_CTRL_Z = 0x1a };
 
-enum load_encoding { LOAD_UTF8, LOAD_UTF16_LE, LOAD_UTF16_BE, LOAD_WINDOWS_1252, LOAD_ENCODINGS };
-
-extern const char *const load_encoding_names[LOAD_ENCODINGS];
-
 struct load_input {
     /* Set before input_open; the rest is zeroed. */
     const char *name;
-    enum load_encoding encoding; /* The file's first bytes may overrule it. */
-    size_t read_bytes;           /* From 1 to LOAD_READ_BYTES. */
+    const char *encoding; /* A name for iconv, or NULL for UTF-8. A byte order mark overrules it. */
+    size_t read_bytes;    /* From 1 to LOAD_READ_BYTES. */
 
     /* The reader moves `at`, and counts the lines. A NUL lies at `end`. */
     const uint8_t *at, *end;
@@ -36,7 +33,9 @@ struct load_input {
     int descriptor;
     gzFile file;
     uint8_t *window, *raw;
-    size_t raw_size; /* The bytes of an unfinished character. */
+    size_t raw_size;   /* The bytes of an unfinished character. */
+    iconv_t converter; /* NULL for UTF-8. */
+    size_t unit_bytes; /* Of the encoding's shortest character. */
 };
 
 /* A function of the readers that returns false has set the problem, unless it says otherwise. */
@@ -78,6 +77,11 @@ bool input_refuse(struct load_input *input, int64_t line, const char *format, ..
 static inline bool input_has_failed(const struct load_input *input)
 {
     return input->problem[0] != '\0';
+}
+
+static inline const char *input_encoding_name(const struct load_input *input)
+{
+    return input->encoding != NULL ? input->encoding : "UTF-8";
 }
 
 static inline size_t input_held(const struct load_input *input)

@@ -98,8 +98,8 @@ void load_source_describe(const struct load_source *source, struct text *out)
     long long empty = source->is_csv ? source->columns.reader.empty_rows : 0;
     if (input->is_gzip)
         text_add(out, "gzip, ");
-    if (input->encoding != LOAD_UTF8 || input->mark_bytes > 0)
-        text_add(out, "%s%s, ", load_encoding_names[input->encoding],
+    if (input->encoding != NULL || input->mark_bytes > 0)
+        text_add(out, "%s%s, ", input_encoding_name(input),
                  input->mark_bytes > 0 ? " with a byte order mark" : "");
     if (source->is_csv)
         columns_describe(&source->columns, out);

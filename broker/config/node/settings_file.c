@@ -52,20 +52,14 @@ enum error settings_file_load(const char *path, settings_put put, void *context,
     enum error error = watched_file_read(path, PROPERTIES_BYTES_MAX, &text, &size, failure);
     if (error != ERROR_NONE)
         return error;
-    if (typed_is_utf16(slice_from(text, size))) {
-        memory_free(text);
-        return failure_because(failure, ERROR_INVALID_CONFIG, "%s line 1: " TYPED_UTF16_PROBLEM,
-                               path);
-    }
+    bool has_nul = typed_has_nul(slice_from(text, size));
     error = config_parse_properties(text, size, load_property, &loading, &loading.line);
     memory_free(text);
     if (error != ERROR_NONE)
         print_refusal(&loading);
     if (error == ERROR_MALFORMED)
-        return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "%s line %u: \\u without four hexadecimal digits, or a file that is "
-                               "not saved as UTF-8",
-                               path, loading.line);
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s line %u: %s", path, loading.line,
+                               has_nul ? TYPED_NUL_PROBLEM : "\\u without four hexadecimal digits");
     if (error != ERROR_NONE)
         return failure_at(failure, error, "%s line %u", path, loading.line);
     if (loading.refusal.code != ERROR_NONE)

@@ -64,8 +64,8 @@ static bool was_settled_before(const struct ack_op *ack)
 
 static const char *line_problem(struct slice head, struct slice text)
 {
-    if (typed_is_utf16(head))
-        return TYPED_UTF16_PROBLEM;
+    if (typed_has_nul(head))
+        return TYPED_NUL_PROBLEM;
     bool releases = verdict_take(&text).outcome == CLIENT_RELEASE;
     (void)typed_word(&text);
     if (releases && text.size > 0) /* More than an id is left. */
