@@ -5,12 +5,12 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
+#include "base/hex.h"
 
 #include <stdio.h>
 
 enum { VERSION = 1, KIND_AT = 0, VERSION_AT = 1, CRC_AT = 4, MAGIC_AT = 8, HEX = 2 * UUID_BYTES };
 
-static const char digits[] = "0123456789abcdef";
 static const uint8_t magic[] = {'T', 'F', 'S', 'B'};
 static const char *const folders[] = {[OBJECT_FORMAT] = "format",
                                       [OBJECT_CHECKPOINT] = "checkpoints/",
@@ -20,21 +20,13 @@ static const char *const folders[] = {[OBJECT_FORMAT] = "format",
 
 void object_hex(const struct uuid *id, char ret_text[OBJECT_HEX_BYTES])
 {
-    for (size_t i = 0; i < UUID_BYTES; i++) {
-        ret_text[2 * i] = digits[id->bytes[i] >> 4];
-        ret_text[2 * i + 1] = digits[id->bytes[i] & 15];
-    }
+    (void)hex_write(slice_from(id->bytes, UUID_BYTES), ret_text);
     ret_text[HEX] = '\0';
 }
 
 bool object_hex_read(const char *text, struct uuid *ret_id)
 {
-    if (strspn(text, digits) < HEX)
-        return false;
-    for (size_t i = 0; i < UUID_BYTES; i++)
-        ret_id->bytes[i] = (uint8_t)((strchr(digits, text[2 * i]) - digits) << 4 |
-                                     (strchr(digits, text[2 * i + 1]) - digits));
-    return true;
+    return hex_read(slice_from(text, strnlen(text, HEX)), ret_id->bytes, UUID_BYTES);
 }
 
 void object_folder(enum object_kind kind, const struct uuid *generation,

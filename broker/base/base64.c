@@ -1,58 +1,69 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Strict, where OpenSSL's decoder passes over blanks and counts padding as bytes. */
+/* OpenSSL's decoder passes over blanks, misplaced padding and spare bits. So each decoded piece is
+ * encoded again, and must give its text. */
 #include "base/base64.h"
 
-static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-static const char url_letters[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+#include <openssl/evp.h>
+
+enum { PIECE_BYTES = 768, PIECE_LETTERS = PIECE_BYTES / 3 * 4 };
+
+/* Turns the two alphabets into each other. */
+static uint8_t url_swap(uint8_t letter)
+{
+    return letter == '-'   ? '+'
+           : letter == '+' ? '-'
+           : letter == '_' ? '/'
+           : letter == '/' ? '_'
+                           : letter;
+}
 
 const char *base64_encode(struct slice bytes, char *text)
 {
-    char *to = text;
-    for (size_t at = 0; at < bytes.size; at += 3) {
-        size_t left = bytes.size - at;
-        uint32_t group = (uint32_t)bytes.data[at] << 16;
-        if (left > 1)
-            group |= (uint32_t)bytes.data[at + 1] << 8;
-        if (left > 2)
-            group |= bytes.data[at + 2];
-        *to++ = letters[group >> 18];
-        *to++ = letters[group >> 12 & 63];
-        *to++ = left > 1 ? letters[group >> 6 & 63] : '=';
-        *to++ = left > 2 ? letters[group & 63] : '=';
+    text[0] = '\0';
+    for (size_t at = 0; at < bytes.size; at += PIECE_BYTES) { /* OpenSSL's sizes are ints. */
+        size_t size = bytes.size - at < PIECE_BYTES ? bytes.size - at : PIECE_BYTES;
+        (void)EVP_EncodeBlock((uint8_t *)text + at / 3 * 4, bytes.data + at, (int)size);
     }
-    *to = '\0';
     return text;
 }
 
-static bool letter_value(const char *alphabet, uint8_t letter, uint32_t *ret_value)
+const char *base64url_encode(struct slice bytes, char *text)
 {
-    const char *found = letter == '\0' ? NULL : strchr(alphabet, letter);
-    *ret_value = found == NULL ? 0 : (uint32_t)(found - alphabet);
-    return found != NULL;
+    text[strcspn(base64_encode(bytes, text), "=")] = '\0';
+    for (char *at = text; *at != '\0'; at++)
+        *at = (char)url_swap((uint8_t)*at);
+    return text;
+}
+
+static bool piece_decode(struct slice text, bool is_url, uint8_t *ret_bytes)
+{
+    uint8_t letters[PIECE_LETTERS], bytes[PIECE_BYTES], again[PIECE_LETTERS + 1];
+    size_t size = text.size * 3 / 4, padded = (text.size + 3) / 4 * 4;
+    memset(mempcpy(letters, text.data, text.size), '=', padded - text.size);
+    for (size_t i = 0; is_url && i < text.size; i++)
+        letters[i] = url_swap(letters[i]);
+    bool is_valid = EVP_DecodeBlock(bytes, letters, (int)padded) >= (int)size &&
+                    EVP_EncodeBlock(again, bytes, (int)size) == (int)padded &&
+                    memcmp(again, letters, padded) == 0;
+    if (is_valid)
+        memcpy(ret_bytes, bytes, size);
+    /* Passwords pass through here. */
+    explicit_bzero(letters, padded);
+    explicit_bzero(again, padded);
+    explicit_bzero(bytes, size);
+    return is_valid;
 }
 
 /* `text` has no padding. */
-static bool decode(const char *alphabet, struct slice text, uint8_t *ret_bytes, size_t size_max,
+static bool decode(struct slice text, bool is_url, uint8_t *ret_bytes, size_t size_max,
                    size_t *ret_size)
 {
     size_t size = text.size / 4 * 3 + text.size % 4 * 3 / 4;
-    if (text.size % 4 == 1 || size > size_max)
+    if (size > size_max)
         return false;
-    size_t written = 0;
-    for (size_t at = 0; at < text.size; at += 4) {
-        uint32_t group = 0;
-        for (size_t i = at; i < at + 4; i++) {
-            uint32_t value = 0;
-            if (i < text.size && !letter_value(alphabet, text.data[i], &value))
-                return false;
-            group = group << 6 | value;
-        }
-        for (int shift = 16; shift >= 0 && written < size; shift -= 8) {
-            ret_bytes[written++] = (uint8_t)(group >> shift);
-            group &= ~(0xffU << shift);
-        }
-        if (group != 0)
+    for (size_t at = 0; at < text.size; at += PIECE_LETTERS) {
+        size_t count = text.size - at < PIECE_LETTERS ? text.size - at : PIECE_LETTERS;
+        if (!piece_decode(slice_from(text.data + at, count), is_url, ret_bytes + at / 4 * 3))
             return false;
     }
     *ret_size = size;
@@ -66,11 +77,10 @@ bool base64_decode(struct slice text, uint8_t *ret_bytes, size_t size_max, size_
         return false;
     while (padding < 2 && padding < text.size && text.data[text.size - 1 - padding] == '=')
         padding++;
-    return decode(letters, slice_from(text.data, text.size - padding), ret_bytes, size_max,
-                  ret_size);
+    return decode(slice_from(text.data, text.size - padding), false, ret_bytes, size_max, ret_size);
 }
 
 bool base64url_decode(struct slice text, uint8_t *ret_bytes, size_t size_max, size_t *ret_size)
 {
-    return decode(url_letters, text, ret_bytes, size_max, ret_size);
+    return decode(text, true, ret_bytes, size_max, ret_size);
 }

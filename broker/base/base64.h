@@ -16,6 +16,7 @@ const char *base64_encode(struct slice bytes, char *text);
 bool base64_decode(struct slice text, uint8_t *ret_bytes, size_t size_max, size_t *ret_size);
 
 /* The same with '-' and '_' instead of '+' and '/', and without padding (RFC 4648 section 5). */
+const char *base64url_encode(struct slice bytes, char *text);
 bool base64url_decode(struct slice text, uint8_t *ret_bytes, size_t size_max, size_t *ret_size);
 
 #endif

@@ -3,6 +3,8 @@
 #include "base/escape.h"
 
 #include "base/byteorder.h"
+#include "base/hex.h"
+#include "base/utf8.h"
 
 const char json_letters[CONTROL_CHARACTERS] = {
     ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r',
@@ -64,32 +66,11 @@ enum { SURROGATE_FIRST = 0xd800, SURROGATE_LOW = 0xdc00, SURROGATE_END = 0xe000 
 /* Four hexadecimal digits; -1: they are none. */
 static int32_t unit_take(const uint8_t **at, const uint8_t *end)
 {
-    int32_t unit = 0;
     if (end - *at < 4)
         return -1;
-    for (int i = 0; i < 4; i++) {
-        uint8_t digit = *(*at)++;
-        if (digit >= '0' && digit <= '9')
-            unit = unit * 16 + digit - '0';
-        else if ((digit | 0x20) >= 'a' && (digit | 0x20) <= 'f')
-            unit = unit * 16 + (digit | 0x20) - 'a' + 10;
-        else
-            return -1;
-    }
-    return unit;
-}
-
-/* In UTF-8. */
-static size_t character_put(uint32_t character, uint8_t *to)
-{
-    size_t size = character < 0x80 ? 1 : character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
-    static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    for (size_t i = size - 1; i > 0; i--) {
-        to[i] = (uint8_t)(0x80 | (character & 0x3f));
-        character >>= 6;
-    }
-    to[0] = (uint8_t)(first[size] | character);
-    return size;
+    int high = hex_pair(*at), low = hex_pair(*at + 2);
+    *at += 4;
+    return high < 0 || low < 0 ? -1 : high << 8 | low;
 }
 
 /* Behind "\u"; a character beyond 16 bits takes two of them. */
@@ -99,16 +80,16 @@ static size_t coded_take(const uint8_t **at, const uint8_t *end, uint8_t *ret_by
     if (unit < 0 || (unit >= SURROGATE_LOW && unit < SURROGATE_END))
         return 0;
     if (unit < SURROGATE_FIRST || unit >= SURROGATE_END)
-        return character_put((uint32_t)unit, ret_bytes);
+        return utf8_write((uint32_t)unit, ret_bytes);
     if (end - *at < 2 || memcmp(*at, "\\u", 2) != 0)
         return 0;
     *at += 2;
     int32_t low = unit_take(at, end);
     if (low < SURROGATE_LOW || low >= SURROGATE_END)
         return 0;
-    return character_put(0x10000U + ((uint32_t)(unit - SURROGATE_FIRST) << 10) +
-                             (uint32_t)(low - SURROGATE_LOW),
-                         ret_bytes);
+    return utf8_write(0x10000U + ((uint32_t)(unit - SURROGATE_FIRST) << 10) +
+                          (uint32_t)(low - SURROGATE_LOW),
+                      ret_bytes);
 }
 
 size_t unescape_json(const uint8_t **at, const uint8_t *end, uint8_t *ret_bytes)

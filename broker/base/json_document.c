@@ -4,6 +4,7 @@
  * allocates from an arena, and a refusal jumps out of it. */
 #include "base/json_document.h"
 
+#include "base/json_walk.h"
 #include "base/memory.h"
 
 #include <setjmp.h>
@@ -47,15 +48,10 @@ __attribute__((constructor)) static void heap_set(void)
 static bool is_deeper(struct slice text, uint32_t depth_max)
 {
     int64_t depth = 0;
-    bool is_in_string = false;
-    for (size_t i = 0; i < text.size && depth <= depth_max; i++) {
-        uint8_t byte = text.data[i];
-        if (byte == '"')
-            is_in_string = !is_in_string;
-        else if (is_in_string)
-            i += byte == '\\';
-        else
-            depth += (byte == '[' || byte == '{') - (byte == ']' || byte == '}');
+    while (text.size > 0 && depth <= depth_max) {
+        struct slice token = json_token_take(&text);
+        uint8_t byte = token.size == 1 ? token.data[0] : 0;
+        depth += (byte == '[' || byte == '{') - (byte == ']' || byte == '}');
     }
     return depth > depth_max;
 }

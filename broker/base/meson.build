@@ -29,8 +29,10 @@ base_sources = files(
     'file_cache_parking.c',
     'future_stamps.c',
     'gated_read.c',
+    'hex.c',
     'host_names.c',
     'json_document.c',
+    'json_walk.c',
     'latency.c',
     'lost_pages.c',
     'memory.c',
@@ -38,6 +40,7 @@ base_sources = files(
     'page_cache.c',
     'partition_map.c',
     'pattern.c',
+    'percent.c',
     'polite.c',
     'preallocate.c',
     'procedure.c',
@@ -67,7 +70,9 @@ base_sources = files(
     'watched_file.c',
     'base64.c',
 )
+# Only base64.c calls it.
+libcrypto = dependency('libcrypto', version: '>=3.0')
 base_library = build_target('base', base_sources,
-    include_directories: root_include, dependencies: [isal, jansson, pcre2, threads], target_type: room_type)
+    include_directories: root_include, dependencies: [isal, jansson, libcrypto, pcre2, threads], target_type: room_type)
 base_dep = declare_dependency(link_with: base_library, include_directories: root_include,
-    dependencies: [isal, jansson, pcre2, threads])
+    dependencies: [isal, jansson, libcrypto, pcre2, threads])

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/regex.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 
@@ -47,12 +48,12 @@ static void copy(struct translation *in, size_t size)
 static void utf8_add(struct text *out, struct slice bytes)
 {
     for (size_t at = 0, size; at < bytes.size; at += size) {
-        uint8_t lead = bytes.data[at];
-        size = lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-        if (size <= bytes.size - at && text_is_utf8(slice_from(bytes.data + at, size))) {
+        uint8_t latin[UTF8_BYTES_MAX];
+        size = utf8_size(bytes.data + at, bytes.size - at);
+        if (size > 0) {
             text_add_bytes(out, bytes.data + at, size);
         } else {
-            text_add(out, "%c%c", 0xc0 | lead >> 6, 0x80 | (lead & 0x3f));
+            text_add_bytes(out, latin, utf8_write(bytes.data[at], latin));
             size = 1;
         }
     }

@@ -3,6 +3,7 @@
 #include "base/text.h"
 
 #include "base/memory.h"
+#include "base/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -88,30 +89,6 @@ const char *text_time(int64_t wall_clock_ms, char out[TIME_TEXT_BYTES])
     return out;
 }
 
-/* The size of the character beyond ASCII that begins there, or 0 if it is none. */
-static size_t character_size(const uint8_t *at, size_t left)
-{
-    static const struct {
-        uint8_t first, last, second_first, second_last, size;
-    } forms[] = {
-        {0xc2, 0xdf, 0x80, 0xbf, 2}, {0xe0, 0xe0, 0xa0, 0xbf, 3}, {0xe1, 0xec, 0x80, 0xbf, 3},
-        {0xed, 0xed, 0x80, 0x9f, 3}, {0xee, 0xef, 0x80, 0xbf, 3}, {0xf0, 0xf0, 0x90, 0xbf, 4},
-        {0xf1, 0xf3, 0x80, 0xbf, 4}, {0xf4, 0xf4, 0x80, 0x8f, 4},
-    };
-    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        size_t size = forms[i].size;
-        if (at[0] < forms[i].first || at[0] > forms[i].last)
-            continue;
-        if (size > left || at[1] < forms[i].second_first || at[1] > forms[i].second_last)
-            return 0;
-        for (size_t more = 2; more < size; more++)
-            if ((at[more] & 0xc0) != 0x80)
-                return 0;
-        return size;
-    }
-    return 0;
-}
-
 bool text_is_utf8(struct slice bytes)
 {
     static const uint64_t signs = UINT64_MAX / 255 * 128;
@@ -124,7 +101,7 @@ bool text_is_utf8(struct slice bytes)
                 continue;
             }
         }
-        size_t size = bytes.data[at] < 0x80 ? 1 : character_size(bytes.data + at, bytes.size - at);
+        size_t size = utf8_size(bytes.data + at, bytes.size - at);
         if (size == 0)
             return false;
         at += size;

@@ -2,6 +2,8 @@
 /* Lines, words, comments and escapes of typed text. */
 #include "base/typed_text.h"
 
+#include "base/hex.h"
+
 static bool is_blank(uint8_t byte)
 {
     return byte == ' ' || (byte >= '\t' && byte <= '\r');
@@ -206,15 +208,6 @@ void typed_escape_principal(struct text *text, struct slice principal, bool in_q
     typed_escape(text, principal, "'#/;,");
 }
 
-/* -1: it is no hexadecimal digit. */
-static int digit_value(uint8_t digit)
-{
-    int letter = digit | 0x20;
-    if (digit >= '0' && digit <= '9')
-        return digit - '0';
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
-
 bool typed_unescape(struct slice text, uint8_t *out, size_t size, struct slice *ret_bytes)
 {
     size_t used = 0;
@@ -222,10 +215,9 @@ bool typed_unescape(struct slice text, uint8_t *out, size_t size, struct slice *
         if (used == size)
             return false;
         bool may_be_escape = text.size >= 4 && begins_with(text, "\\x", 2);
-        int high = may_be_escape ? digit_value(text.data[2]) : -1;
-        int low = high >= 0 ? digit_value(text.data[3]) : -1;
-        out[used++] = low >= 0 ? (uint8_t)(high * 16 + low) : text.data[0];
-        text = behind(text, low >= 0 ? 4 : 1);
+        int escaped = may_be_escape ? hex_pair(text.data + 2) : -1;
+        out[used++] = escaped >= 0 ? (uint8_t)escaped : text.data[0];
+        text = behind(text, escaped >= 0 ? 4 : 1);
     }
     *ret_bytes = slice_from(out, used);
     return true;

@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/base64.h"
 #include "base/byteorder.h"
+#include "base/hex.h"
 #include "catalog/manifest_head.h"
 
 #include <errno.h>
@@ -13,8 +14,6 @@
 #include <stdlib.h>
 
 enum { NUMBER_BYTES = 24, HEAD_TEXT_BYTES = BASE64_TEXT_BYTES(MANIFEST_HEAD_BYTES) };
-
-static const char hex_digits[] = "0123456789abcdef";
 
 /* ---- reading: each function returns false if the text is malformed ---- */
 
@@ -77,20 +76,6 @@ static bool number_read(struct slice word, const struct note_field *field, void 
         *(uint32_t *)member = (uint32_t)number;
     else
         *(int64_t *)member = number;
-    return true;
-}
-
-static bool hex_read(struct slice word, uint8_t *ret_bytes, size_t size)
-{
-    if (word.size != 2 * size)
-        return false;
-    for (size_t i = 0; i < size; i++) {
-        const char *high = memchr(hex_digits, word.data[2 * i], 16);
-        const char *low = memchr(hex_digits, word.data[2 * i + 1], 16);
-        if (high == NULL || low == NULL)
-            return false;
-        ret_bytes[i] = (uint8_t)((high - hex_digits) << 4 | (low - hex_digits));
-    }
     return true;
 }
 
@@ -296,15 +281,6 @@ static long long number_of(const struct note_field *field, const void *member)
     return *(const int32_t *)member;
 }
 
-static struct slice hex_text(const uint8_t *bytes, size_t size, char *text)
-{
-    for (size_t i = 0; i < size; i++) {
-        text[2 * i] = hex_digits[bytes[i] >> 4];
-        text[2 * i + 1] = hex_digits[bytes[i] & 15];
-    }
-    return slice_from(text, 2 * size);
-}
-
 /* The result borrows `member` or `text`. */
 static struct slice value_text(const struct note_field *field, const void *member,
                                char text[HEAD_TEXT_BYTES])
@@ -320,9 +296,9 @@ static struct slice value_text(const struct note_field *field, const void *membe
         return slice_from(member, 1);
     case NOTE_FIELD_HASH:
         store_be64(bytes, *(const uint64_t *)member);
-        return hex_text(bytes, sizeof(uint64_t), text);
+        return hex_write(slice_from(bytes, sizeof(uint64_t)), text);
     case NOTE_FIELD_HEX_ID:
-        return hex_text(member, UUID_BYTES, text);
+        return hex_write(slice_from(member, UUID_BYTES), text);
     case NOTE_FIELD_ID:
         uuid_to_text(member, text);
         return slice_of(text);

@@ -6,8 +6,10 @@
  *   key = a,\            a line that ends in an odd number of backslashes goes on with the next
  *         b              one, whose leading blanks do not count
  *   k\u00e9y = \t\n\\    escapes, in keys too */
+#include "base/hex.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "base/utf8.h"
 #include "config/config.h"
 
 struct properties {
@@ -78,14 +80,10 @@ static bool read_unit(struct properties *in, uint32_t *ret_unit)
             continue;
         if (at_end(in))
             return false;
-        char c = *in->at++;
-        uint32_t digit = c >= '0' && c <= '9'   ? (uint32_t)(c - '0')
-                         : c >= 'a' && c <= 'f' ? (uint32_t)(c - 'a' + 10)
-                         : c >= 'A' && c <= 'F' ? (uint32_t)(c - 'A' + 10)
-                                                : 16;
-        if (digit == 16)
+        int digit = hex_value((uint8_t)*in->at++);
+        if (digit < 0)
             return false;
-        unit = unit << 4 | digit;
+        unit = unit << 4 | (uint32_t)digit;
     }
     *ret_unit = unit;
     return true;
@@ -109,22 +107,7 @@ static bool read_code_point(struct properties *in, char **out)
             return false;
         point = 0x10000 + ((point - 0xd800) << 10) + (low - 0xdc00);
     }
-    if (point < 0x80) {
-        *(*out)++ = (char)point;
-        return true;
-    }
-    if (point >= 0x10000) {
-        *(*out)++ = (char)(0xf0 | point >> 18);
-        *(*out)++ = (char)(0x80 | (point >> 12 & 0x3f));
-    } else if (point >= 0x800) {
-        *(*out)++ = (char)(0xe0 | point >> 12);
-    } else {
-        *(*out)++ = (char)(0xc0 | point >> 6);
-        *(*out)++ = (char)(0x80 | (point & 0x3f));
-        return true;
-    }
-    *(*out)++ = (char)(0x80 | (point >> 6 & 0x3f));
-    *(*out)++ = (char)(0x80 | (point & 0x3f));
+    *out += utf8_write(point, (uint8_t *)*out);
     return true;
 }
 

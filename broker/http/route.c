@@ -2,40 +2,20 @@
 /* Decodes targets, and finds headers and routes. */
 #include "http/route.h"
 
+#include "base/percent.h"
 #include "base/typed_text.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <strings.h>
 
 enum { HOST_BYTES = 256 };
-
-static int hex_value(char digit)
-{
-    return digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10;
-}
-
-/* A percent sign without two digits stays as it is. */
-static struct slice decode(const char *encoded, char *text, bool plus_is_blank)
-{
-    size_t size = 0;
-    for (const char *next = encoded; *next != '\0'; next++) {
-        if (*next == '%' && isxdigit((uint8_t)next[1]) && isxdigit((uint8_t)next[2])) {
-            text[size++] = (char)(hex_value(next[1]) * 16 + hex_value(next[2]));
-            next += 2;
-        } else {
-            text[size++] = plus_is_blank && *next == '+' ? ' ' : *next;
-        }
-    }
-    return slice_from(text, size);
-}
 
 static void read_path(struct http_request *request, char *path)
 {
     char *end = path;
     request->segment_count = 0;
     for (char *rest = path; rest != NULL;) {
-        struct slice segment = decode(strsep(&rest, "/"), end, false);
+        struct slice segment = percent_decode(slice_of(strsep(&rest, "/")), false, end);
         if (segment.size > 0 && request->segment_count++ < HTTP_SEGMENTS_MAX)
             request->segments[request->segment_count - 1] = segment;
         end += segment.size;
@@ -54,7 +34,8 @@ void http_request_read_target(struct http_request *request, char *target)
         char *name = strsep(&value, "=");
         if (*name != '\0')
             request->parameters[request->parameter_count++] = (struct http_parameter){
-                decode(name, name, true), value == NULL ? SLICE_EMPTY : decode(value, value, true)};
+                percent_decode(slice_of(name), true, name),
+                value == NULL ? SLICE_EMPTY : percent_decode(slice_of(value), true, value)};
     }
 }
 

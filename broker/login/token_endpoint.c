@@ -4,12 +4,12 @@
 #include "base/clock.h"
 #include "base/json_document.h"
 #include "base/memory.h"
+#include "base/percent.h"
 #include "http/client/exchange.h"
 #include "login/sasl.h"
 #include "login/token.h"
 #include "secure/tls_store.h"
 
-#include <ctype.h>
 #include <openssl/pem.h>
 #include <sys/stat.h>
 
@@ -31,12 +31,10 @@ struct token_endpoint {
 
 static void encoded_add(struct text *text, const char *value, const char *kept)
 {
-    for (; *value != '\0'; value++) {
-        if (kept == NULL || isalnum((unsigned char)*value) || strchr(kept, *value) != NULL)
-            text_add_bytes(text, value, 1);
-        else
-            text_add(text, "%%%02X", (unsigned char)*value);
-    }
+    if (kept == NULL)
+        text_add_bytes(text, value, strlen(value));
+    else
+        percent_encode(text, slice_of(value), kept);
 }
 
 static bool authorization_make(struct token_endpoint *endpoint, const char *id, const char *secret)

@@ -2,26 +2,15 @@
 /* Walks a name character by character, and replaces what would not be text. */
 #include "page/names.h"
 
+#include "base/percent.h"
+#include "base/utf8.h"
+
 /* Bytes of the character at the start of `rest`; 0: it is no UTF-8, or a control character. */
 static size_t character_size(struct slice rest)
 {
-    static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
-    uint8_t first = rest.data[0];
-    size_t size = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (size == 1)
-        return first >= 0x20 && first != 0x7f;
-    if (first < 0xc2 || first > 0xf4 || rest.size < size)
-        return 0;
-    uint32_t character = first & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((rest.data[i] & 0xc0) != 0x80)
-            return 0;
-        character = character << 6 | (rest.data[i] & 0x3fu);
-    }
-    if (character < smallest[size] || character > 0x10ffff ||
-        (character >= 0xd800 && character < 0xe000) || character < 0xa0)
-        return 0;
-    return size;
+    size_t size = utf8_size(rest.data, rest.size);
+    uint32_t code = size == 0 ? 0 : utf8_read(rest.data, size);
+    return code < ' ' || (code >= 0x7f && code < 0xa0) ? 0 : size;
 }
 
 /* `special` gives what stands for a character of one byte; NULL: itself. */
@@ -76,12 +65,5 @@ void name_add_html(struct text *text, struct slice name)
 
 void name_add_query(struct text *text, struct slice name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        uint8_t byte = name.data[i], lower = byte | 0x20;
-        if ((lower >= 'a' && lower <= 'z') || (byte >= '0' && byte <= '9') || byte == '-' ||
-            byte == '.' || byte == '_')
-            text_add_bytes(text, &byte, 1);
-        else
-            text_add(text, "%%%02X", byte);
-    }
+    percent_encode(text, name, "-._");
 }

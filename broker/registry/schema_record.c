@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/byteorder.h"
+#include "base/hex.h"
 #include "registry/settings.h"
 #include "schema/json_print.h"
 #include "schema/jvalue_print.h"
@@ -13,12 +14,7 @@
 #include <openssl/md5.h>
 #include <stdlib.h>
 
-enum {
-    DEPTH_MAX = 1000,
-    ARENA_BYTES_MAX = 256 << 20,
-    REFERENCE_HEADER_BYTES = 12,
-    GUID_TEXT_BYTES = 36
-};
+enum { DEPTH_MAX = 1000, ARENA_BYTES_MAX = 256 << 20, REFERENCE_HEADER_BYTES = 12 };
 
 static const char *const key_types[] = {
     [SCHEMA_RECORD_VERSION] = "SCHEMA",
@@ -100,23 +96,6 @@ struct uuid schema_guid(struct slice text, struct slice references, struct slice
     }
     (void)MD5_Final(guid.bytes, &context);
     return guid;
-}
-
-bool guid_read(struct slice text, struct uuid *ret_guid)
-{
-    static const char digits[] = "0123456789abcdef";
-    size_t count = 0;
-    *ret_guid = UUID_ZERO;
-    for (size_t i = 0; text.size == GUID_TEXT_BYTES && i < text.size; i++) {
-        const char *digit = memchr(digits, text.data[i], sizeof digits - 1);
-        if (i == 8 || i == 13 || i == 18 || i == 23)
-            continue;
-        if (digit == NULL)
-            return false;
-        ret_guid->bytes[count / 2] |= (uint8_t)((digit - digits) << (count % 2 == 0 ? 4 : 0));
-        count++;
-    }
-    return count > 0;
 }
 
 /* ---- printing ---- */
@@ -363,7 +342,8 @@ static bool version_read(struct reading *reading, const struct jvalue *value,
     struct text contract = {0};
     contract_read_stored(value, &contract);
     record->contract = text_keep(reading, &contract);
-    if (!guid_read(string_of(value, "guid"), &record->guid) && !digest_read(value, &record->guid))
+    if (!guid_read(string_of(value, "guid"), record->guid.bytes) &&
+        !digest_read(value, &record->guid))
         record->guid = schema_guid(record->text, record->references, record->contract);
     extra_read(value, known + record->has_unknown_format, &reading->extra);
     return true;

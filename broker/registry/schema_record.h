@@ -65,7 +65,5 @@ bool reference_unpack(struct slice *packed, struct registry_reference *ret_refer
 int32_t small_number_of(const struct jvalue *value);
 
 struct uuid schema_guid(struct slice text, struct slice references, struct slice contract);
-/* False: it is no GUID in lower case. */
-bool guid_read(struct slice text, struct uuid *ret_guid);
 
 #endif

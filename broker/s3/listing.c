@@ -3,8 +3,7 @@
 #include "s3/listing.h"
 
 #include "base/calendar.h"
-
-#include <ctype.h>
+#include "base/percent.h"
 
 struct page {
     const char *prefix;
@@ -19,19 +18,11 @@ struct page {
 /* The request asks for encoding-type=url, because XML cannot hold every foreign key. */
 static void unescape(char *text)
 {
-    char *out = text;
-    for (; *text != '\0'; text++) {
-        *out = *text;
-        if (text[0] == '%' && isxdigit((unsigned char)text[1]) &&
-            isxdigit((unsigned char)text[2])) {
-            const char digits[] = {text[1], text[2], '\0'};
-            long byte = strtol(digits, NULL, 16);
-            *out = (char)(byte == 0 ? '%' : byte);
-            text += 2;
-        }
-        out++;
-    }
-    *out = '\0';
+    size_t size = percent_decode(slice_of(text), false, text).size;
+    text[size] = '\0';
+    /* A NUL would cut a foreign key down to one of ours. */
+    for (size_t i = 0; i < size; i++)
+        text[i] = text[i] == '\0' ? '%' : text[i];
 }
 
 /* Leaves page->key empty for a key that is not wanted. */

@@ -11,13 +11,12 @@ struct scanner {
     const uint8_t *run; /* The bytes from here to `at` are not copied yet. */
     char *out;          /* Has room for the whole text. NULL: no copy is made. */
     int depth_left;
-    const char *why;
     struct json_counts counts;
 };
 
 static bool fail(struct scanner *scanner, const char *why)
 {
-    scanner->why = why;
+    scanner->counts.why = why;
     return false;
 }
 
@@ -182,14 +181,16 @@ static enum error scan(struct scanner *scanner, struct slice text, int depth_max
     bool is_value = take_value(scanner);
     if (scanner->depth_left < 0)
         return schema_refuse(problem, ERROR_TOO_LARGE, "values nest deeper than %d", depth_max);
-    if (!is_value)
-        return json_refuse_at(text, scanner->at, scanner->why, problem);
-    end_run(scanner);
-    if (scanner->at < scanner->end)
-        return json_refuse_at(text, scanner->at, "something follows the value", problem);
-    if (!text_is_utf8(text))
-        return json_refuse_at(text, first_bad_character(text), "the text is not UTF-8", problem);
-    return ERROR_NONE;
+    if (is_value) {
+        end_run(scanner);
+        is_value = scanner->at == scanner->end || fail(scanner, "something follows the value");
+    }
+    if (is_value && !text_is_utf8(text)) {
+        scanner->at = first_bad_character(text);
+        is_value = fail(scanner, "the text is not UTF-8");
+    }
+    scanner->counts.wrong_byte = scanner->at;
+    return is_value ? ERROR_NONE : json_refuse_at(text, scanner->at, scanner->counts.why, problem);
 }
 
 enum error json_scan(struct slice text, int depth_max, struct json_counts *ret_counts,

@@ -9,6 +9,9 @@ struct json_counts {
     size_t values;     /* All values, and the names of members. */
     size_t strings;    /* The strings and names among them. */
     size_t containers; /* The arrays and objects among them. */
+    /* After INVALID_RECORD: where counting stopped, and the reason without line and column. */
+    const uint8_t *wrong_byte;
+    const char *why;
 };
 
 /* Checks that the text is one value in UTF-8. INVALID_RECORD has a problem with the line and the

@@ -2,6 +2,8 @@
 /* Splits JAAS text into tokens as java.io.StreamTokenizer does for Kafka, and parses them. */
 #include "secure/jaas.h"
 
+#include "base/utf8.h"
+
 #include <string.h>
 #include <strings.h>
 
@@ -79,8 +81,9 @@ static bool word_copy(const struct token *word, char *ret_text, size_t size)
         if (size - used < (takes_two ? 3U : 2U))
             return false;
         if (takes_two)
-            ret_text[used++] = (char)(0xc0 | code >> 6);
-        ret_text[used++] = (char)(takes_two ? 0x80 | (code & 0x3f) : code);
+            used += utf8_write(code, (uint8_t *)ret_text + used);
+        else
+            ret_text[used++] = (char)code;
     }
     ret_text[used] = '\0';
     return true;

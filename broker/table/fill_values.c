@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Converts numbers, times and strings to the types of their columns. */
+#include "base/hex.h"
 #include "table/fill.h"
 
 #include "base/typed_text.h"
@@ -385,7 +386,7 @@ void fill_string(struct filling *filling, const struct shape *shape, struct slic
         add_quoted_time(filling, shape, typed_trim(text));
     } else if (kind <= COLUMN_DOUBLE && !is_base64) {
         add_quoted_number(filling, shape, typed_trim(text));
-    } else if (kind == COLUMN_UUID && avro_uuid_parse(text, uuid)) {
+    } else if (kind == COLUMN_UUID && guid_read(text, uuid)) {
         fill_uuid(filling, shape, slice_from(uuid, sizeof uuid));
     } else {
         fill_unexpected(filling, shape);

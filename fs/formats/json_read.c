@@ -2,6 +2,7 @@
 /* A line of JSON as a record: what json_write.c and `kcat -J` write. Where a record stood is passed
  * over (topic, partition, offset, tstype, broker); its key, payload, headers and ts are kept.
  * Fields with other names are refused: a misspelt one would lose what it holds. */
+#include "base/json_walk.h"
 #include "fs/formats/json.h"
 
 #include "base/base64.h"
@@ -270,33 +271,6 @@ static const struct field *field_find(const struct json_reader *reader, struct s
     return reader->input->skips_tables && slice_equals_text(name, tables.name) ? &tables : NULL;
 }
 
-/* The position of the quote that ends the string which begins at `at`, or text.size. */
-static size_t string_end(struct slice text, size_t at)
-{
-    for (at++; at < text.size; at += text.data[at] == '\\' ? 2 : 1) {
-        at += plain_run(text.data + at, text.size - at, '"');
-        if (at == text.size || text.data[at] == '"')
-            return at;
-    }
-    return text.size;
-}
-
-/* The size of the object or array at the front; 0: it has no end. The inside is not checked. */
-static size_t nested_size(struct slice text)
-{
-    size_t depth = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.data[i];
-        if (byte == '"')
-            i = string_end(text, i);
-        else if (byte == '{' || byte == '[')
-            depth++;
-        else if ((byte == '}' || byte == ']') && --depth == 0)
-            return i + 1;
-    }
-    return 0;
-}
-
 /* Any JSON value, or what a line says about its schema. The schema's encoder checks the value. */
 static enum error typed_read(struct json_reader *reader, const struct field *field,
                              struct slice *ret_string)
@@ -317,13 +291,12 @@ static enum error typed_read(struct json_reader *reader, const struct field *fie
             error != ERROR_NONE || (typed->schema_id >= 0 && typed->schema_id <= INT32_MAX);
         return is_id ? error : record_input_refuse(reader->input, "%s is no id", field->name);
     }
-    if (is_at(reader, "\""))
+    if (is_at(reader, "\"")) {
         error = string_read(reader, ret_string);
-    else if (is_at(reader, "{["))
-        reader->at += nested_size(slice_from(begin, (size_t)(reader->end - begin)));
-    else
-        while (reader->at < reader->end && !is_at(reader, ",} \t\r"))
-            reader->at++;
+    } else if (begin < reader->end && !is_at(reader, ",}")) {
+        const uint8_t *end = json_value_end(begin, reader->end);
+        reader->at = end != NULL ? end : begin;
+    }
     typed->json = slice_from(begin, (size_t)(reader->at - begin));
     if (typed->json.size == 0)
         return record_input_refuse(reader->input,
@@ -374,8 +347,8 @@ static enum error tables_skip(struct json_reader *reader)
 {
     if (takes_null(reader))
         return ERROR_NONE;
-    struct slice rest = slice_from(reader->at, (size_t)(reader->end - reader->at));
-    size_t size = is_at(reader, "{") ? nested_size(rest) : 0;
+    const uint8_t *end = is_at(reader, "{") ? json_value_end(reader->at, reader->end) : NULL;
+    size_t size = end != NULL ? (size_t)(end - reader->at) : 0;
     reader->at += size;
     return size > 0 ? ERROR_NONE : record_input_refuse(reader->input, "tables is no whole object");
 }
@@ -552,7 +525,8 @@ enum error json_read(struct slice line, struct record_input *input)
 static bool has_whole_object(struct slice start)
 {
     start = typed_trim(start);
-    return start.size > 0 && start.data[0] == '{' && nested_size(start) > 0;
+    return start.size > 0 && start.data[0] == '{' &&
+           json_value_end(start.data, start.data + start.size) != NULL;
 }
 
 /* A first byte beyond ASCII may be part of a byte order mark. */

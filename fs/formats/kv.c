@@ -8,6 +8,7 @@
  * escape; here it is refused, because it comes from text that was not escaped at all. */
 #include "fs/formats/kv.h"
 
+#include "base/hex.h"
 #include "base/typed_text.h"
 #include "fs/formats/format.h"
 
@@ -120,23 +121,13 @@ struct kv_reader {
     uint8_t *out;
 };
 
-static int digit_value(uint8_t digit, int base)
-{
-    int value = base;
-    if (digit >= '0' && digit <= '9')
-        value = digit - '0';
-    else if ((digit | 0x20) >= 'a' && (digit | 0x20) <= 'f')
-        value = (digit | 0x20) - 'a' + 10;
-    return value < base ? value : -1;
-}
-
 /* False: there is no digit. */
 static bool digits_read(struct kv_reader *reader, int base, int digits_max)
 {
     int value = 0, count = 0;
     for (; count < digits_max && reader->at < reader->end; count++, reader->at++) {
-        int digit = digit_value(*reader->at, base);
-        if (digit < 0)
+        int digit = hex_value(*reader->at);
+        if (digit < 0 || digit >= base)
             break;
         value = value * base + digit;
     }

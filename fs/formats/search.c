@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/byteorder.h"
+#include "base/json_walk.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/formats/search_compare.h"

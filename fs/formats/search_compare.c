@@ -111,12 +111,12 @@ const char *comparison_problem(const struct comparison *comparison, struct slice
 
 bool comparison_equals(const struct comparison *comparison, struct slice value, bool is_string)
 {
-    struct numeral number;
+    struct number number;
     if (is_string && slice_equals(value, comparison->text))
         return true;
     return comparison->is_number && numeral_parse(value, &number) &&
-           (!is_string || (number.is_plain && comparison->number.is_plain)) &&
-           numeral_compare(&number, &comparison->number) == 0;
+           number_compare(&number, &comparison->number) == 0 &&
+           (!is_string || (numeral_is_plain(value) && numeral_is_plain(comparison->text)));
 }
 
 static int bytes_compare(struct slice a, struct slice b)
@@ -128,11 +128,11 @@ static int bytes_compare(struct slice a, struct slice b)
 
 enum match comparison_order(const struct comparison *comparison, struct slice value, bool is_string)
 {
-    struct numeral number;
+    struct number number;
     bool is_number = !comparison->is_quoted && numeral_parse(value, &number);
     if (is_number != comparison->is_number || !(is_number || is_string))
         return MATCH_UNCLEAR;
-    int order = is_number ? numeral_compare(&number, &comparison->number)
+    int order = is_number ? number_compare(&number, &comparison->number)
                           : bytes_compare(value, comparison->text);
     unsigned outcome = order < 0 ? RELATION_LESS : order > 0 ? RELATION_GREATER : RELATION_EQUAL;
     return (comparison->relation & outcome) != 0 ? MATCH_YES : MATCH_NO;

@@ -19,7 +19,7 @@ struct comparison {
     struct slice name, value; /* They are as typed. */
     struct slice text;        /* It is the value without blanks and quotes around it. */
     bool is_quoted, is_number;
-    struct numeral number;
+    struct number number;
 };
 
 struct comparison comparison_parse(struct slice typed);

@@ -3,6 +3,7 @@
  * on the path. The literal reading comes first, so that a field of any name can be found. */
 #include "fs/formats/search_field.h"
 
+#include "base/json_walk.h"
 #include "base/typed_text.h"
 #include "fs/formats/search_text.h"
 
@@ -11,53 +12,6 @@
 static struct slice behind(struct slice text, size_t size)
 {
     return slice_from(text.data + size, text.size - size);
-}
-
-/* Takes a string, a mark or a word off the text. The token is empty at the end. */
-static struct slice token_take(struct slice *text)
-{
-    while (text->size > 0 && byte_is_blank(text->data[0]))
-        *text = behind(*text, 1);
-    if (text->size == 0)
-        return SLICE_EMPTY;
-    const uint8_t *at = text->data;
-    size_t size = 1;
-    if (at[0] == '"') {
-        while (size < text->size && at[size] != '"')
-            size += at[size] == '\\' ? 2 : 1;
-        size = size < text->size ? size + 1 : text->size;
-    } else if (!byte_is_json_mark(at[0])) {
-        while (size < text->size && !byte_is_blank(at[size]) && !byte_is_json_mark(at[size]))
-            size++;
-    }
-    *text = behind(*text, size);
-    return slice_from(at, size);
-}
-
-static bool is_mark(struct slice token, uint8_t mark)
-{
-    return token.size == 1 && token.data[0] == mark;
-}
-
-static bool mark_take(struct slice *text, uint8_t mark)
-{
-    struct slice rest = *text;
-    if (!is_mark(token_take(&rest), mark))
-        return false;
-    *text = rest;
-    return true;
-}
-
-static struct slice value_take(struct slice *text)
-{
-    const uint8_t *begin = text->data;
-    int64_t depth = 0;
-    do {
-        struct slice token = token_take(text);
-        depth += is_mark(token, '{') || is_mark(token, '[');
-        depth -= is_mark(token, '}') || is_mark(token, ']');
-    } while (depth > 0 && text->size > 0);
-    return slice_from(begin, (size_t)(text->data - begin));
 }
 
 /* Returns null if the token is no string. */
@@ -110,16 +64,16 @@ static bool value_equals(struct slice value, const struct walk *walk)
     struct slice wanted = walk->wanted;
     if (wanted.size > INDENTED_FACTOR * value.size + SPARE_BYTES)
         return false;
-    struct slice token = token_take(&value);
+    struct slice token = json_token_take(&value);
     if (token.size == 0)
         return false;
     if (value.size == 0 && slice_equals(string_of(token, walk->scratch), wanted))
         return true;
-    for (; token.size > 0; token = token_take(&value)) {
-        if (!tokens_equal(token, token_take(&wanted), walk->scratch))
+    for (; token.size > 0; token = json_token_take(&value)) {
+        if (!tokens_equal(token, json_token_take(&wanted), walk->scratch))
             return false;
     }
-    return token_take(&wanted).size == 0;
+    return json_token_take(&wanted).size == 0;
 }
 
 static bool value_passes(struct slice value, const struct walk *walk)
@@ -177,12 +131,12 @@ static bool value_walk(struct walk *walk, struct slice path);
 /* NOLINTNEXTLINE(misc-no-recursion): each level takes an index off the path. */
 static bool elements_walk(struct walk *walk, int64_t index, struct slice path)
 {
-    for (int64_t i = 0; walk->rest.size > 0 && !mark_take(&walk->rest, ']'); i++) {
+    for (int64_t i = 0; walk->rest.size > 0 && !json_mark_take(&walk->rest, ']'); i++) {
         if (index != INDEX_ANY && index != i)
-            (void)value_take(&walk->rest);
+            (void)json_value_take(&walk->rest);
         else if (value_walk(walk, path))
             return true;
-        (void)mark_take(&walk->rest, ',');
+        (void)json_mark_take(&walk->rest, ',');
     }
     return false;
 }
@@ -190,14 +144,15 @@ static bool elements_walk(struct walk *walk, int64_t index, struct slice path)
 /* NOLINTNEXTLINE(misc-no-recursion): each level takes a name off the path. */
 static bool members_walk(struct walk *walk, struct slice path)
 {
-    while (walk->rest.size > 0 && !mark_take(&walk->rest, '}')) {
-        struct slice inner = path_behind(path, string_of(token_take(&walk->rest), walk->scratch));
-        (void)mark_take(&walk->rest, ':');
+    while (walk->rest.size > 0 && !json_mark_take(&walk->rest, '}')) {
+        struct slice inner =
+            path_behind(path, string_of(json_token_take(&walk->rest), walk->scratch));
+        (void)json_mark_take(&walk->rest, ':');
         if (slice_is_null(inner))
-            (void)value_take(&walk->rest);
+            (void)json_value_take(&walk->rest);
         else if (value_walk(walk, inner))
             return true;
-        (void)mark_take(&walk->rest, ',');
+        (void)json_mark_take(&walk->rest, ',');
     }
     return false;
 }
@@ -207,24 +162,24 @@ static bool value_walk(struct walk *walk, struct slice path)
 {
     size_t arrays = 0;
     struct slice ahead = walk->rest;
-    if (path.size == 0 && value_passes(value_take(&ahead), walk))
+    if (path.size == 0 && value_passes(json_value_take(&ahead), walk))
         return true;
     if (walk->takes_indexes) {
         int64_t index = INDEX_ANY;
         struct slice inner = path_behind_index(path, &index);
-        if (!slice_is_null(inner) && mark_take(&walk->rest, '['))
+        if (!slice_is_null(inner) && json_mark_take(&walk->rest, '['))
             return elements_walk(walk, index, inner);
     }
     do {
-        if (mark_take(&walk->rest, '[')) {
+        if (json_mark_take(&walk->rest, '[')) {
             arrays++;
-        } else if (arrays > 0 && mark_take(&walk->rest, ']')) {
+        } else if (arrays > 0 && json_mark_take(&walk->rest, ']')) {
             arrays--;
-        } else if (path.size > 0 && mark_take(&walk->rest, '{')) {
+        } else if (path.size > 0 && json_mark_take(&walk->rest, '{')) {
             if (members_walk(walk, path))
                 return true;
-        } else if (!mark_take(&walk->rest, ',')) {
-            struct slice element = value_take(&walk->rest);
+        } else if (!json_mark_take(&walk->rest, ',')) {
+            struct slice element = json_value_take(&walk->rest);
             if (path.size == 0 && value_passes(element, walk))
                 return true;
         }
@@ -237,12 +192,12 @@ static struct slice connect_payload(struct slice json)
 {
     struct slice payload = SLICE_NULL;
     bool has_schema = false;
-    for (uint8_t mark = '{'; mark_take(&json, mark); mark = ',') {
-        struct slice name = token_take(&json);
+    for (uint8_t mark = '{'; json_mark_take(&json, mark); mark = ',') {
+        struct slice name = json_token_take(&json);
         bool is_schema = slice_equals_text(name, "\"schema\"");
-        if (!(is_schema || slice_equals_text(name, "\"payload\"")) || !mark_take(&json, ':'))
+        if (!(is_schema || slice_equals_text(name, "\"payload\"")) || !json_mark_take(&json, ':'))
             return SLICE_NULL;
-        struct slice value = value_take(&json);
+        struct slice value = json_value_take(&json);
         has_schema = has_schema || is_schema;
         payload = is_schema ? payload : value;
     }
@@ -320,9 +275,9 @@ bool field_may_be_in(struct slice json)
     if (json.size > 2 && memcmp(json.data, "{\"", 2) == 0 && json.data[json.size - 1] == '}')
         return true; /* A search asks this of nearly every record. */
     json = typed_trim(json);
-    if (mark_take(&json, '['))
+    if (json_mark_take(&json, '['))
         return slice_ends_with(json, "]");
-    if (!mark_take(&json, '{') || !slice_ends_with(json, "}"))
+    if (!json_mark_take(&json, '{') || !slice_ends_with(json, "}"))
         return false;
     json = typed_trim(json);
     return json.size == 1 || json.data[0] == '"';
@@ -332,13 +287,13 @@ bool field_may_be_in(struct slice json)
 static struct slice member_enter(struct slice *json, struct slice path, struct text *scratch)
 {
     do {
-        struct slice inner = path_behind(path, string_of(token_take(json), scratch));
-        if (!mark_take(json, ':'))
+        struct slice inner = path_behind(path, string_of(json_token_take(json), scratch));
+        if (!json_mark_take(json, ':'))
             break;
         if (!slice_is_null(inner))
             return inner;
-        (void)value_take(json);
-    } while (mark_take(json, ','));
+        (void)json_value_take(json);
+    } while (json_mark_take(json, ','));
     return SLICE_NULL;
 }
 
@@ -347,11 +302,11 @@ static struct slice element_enter(struct slice *json, struct slice path)
 {
     int64_t index = INDEX_ANY;
     struct slice inner = path_behind_index(path, &index);
-    if (index == INDEX_ANY || mark_take(json, ']'))
+    if (index == INDEX_ANY || json_mark_take(json, ']'))
         return SLICE_NULL;
     for (; index > 0; index--) {
-        (void)value_take(json);
-        if (!mark_take(json, ','))
+        (void)json_value_take(json);
+        if (!json_mark_take(json, ','))
             return SLICE_NULL;
     }
     return inner;
@@ -360,12 +315,12 @@ static struct slice element_enter(struct slice *json, struct slice path)
 struct slice field_find(struct slice json, struct slice path, struct text *scratch)
 {
     while (path.size > 0) {
-        if (mark_take(&json, '{'))
+        if (json_mark_take(&json, '{'))
             path = member_enter(&json, path, scratch);
         else
-            path = mark_take(&json, '[') ? element_enter(&json, path) : SLICE_NULL;
+            path = json_mark_take(&json, '[') ? element_enter(&json, path) : SLICE_NULL;
     }
-    return slice_is_null(path) || json.size == 0 ? SLICE_NULL : typed_trim(value_take(&json));
+    return slice_is_null(path) || json.size == 0 ? SLICE_NULL : typed_trim(json_value_take(&json));
 }
 
 struct slice field_text(struct slice value, struct text *scratch)

@@ -3,6 +3,8 @@
 #include "fs/formats/search_text.h"
 
 #include "base/escape.h"
+#include "base/json_walk.h"
+#include "base/utf8.h"
 
 #include <wctype.h>
 
@@ -17,27 +19,16 @@ typedef uint8_t lanes __attribute__((vector_size(LANES)));
 
 /* ---- folding ---- */
 
-static size_t utf8_size(uint32_t character)
-{
-    return 1U + (character >= 0x80) + (character >= 0x800) + (character >= 0x10000);
-}
-
 /* Folds a character beyond ASCII in place, unless that would change its size. */
 static void character_fold(uint8_t *at, size_t left, locale_t unicode)
 {
-    size_t size = 2U + (at[0] >= 0xe0) + (at[0] >= 0xf0);
-    uint32_t lead_mask = 0x7fU >> size, character = at[0] & lead_mask;
-    for (size_t i = 1; i < size; i++) {
-        if (i == left || (at[i] & 0xc0) != 0x80)
-            return;
-        character = character << 6 | (at[i] & 0x3fU);
-    }
-    character = towlower_l(towupper_l(character, unicode), unicode);
-    if (utf8_size(character) != size)
+    uint8_t folded[UTF8_BYTES_MAX];
+    size_t size = utf8_size(at, left);
+    if (size == 0)
         return;
-    for (size_t i = size - 1; i > 0; i--, character >>= 6)
-        at[i] = (uint8_t)(0x80 | (character & 0x3f));
-    at[0] = (uint8_t)((at[0] & ~lead_mask) | character);
+    uint32_t character = towlower_l(towupper_l(utf8_read(at, size), unicode), unicode);
+    if (utf8_write(character, folded) == size)
+        memcpy(at, folded, size);
 }
 
 /* Blanks vanish at both ends and beside JSON's marks. Any other run of them becomes one space. */

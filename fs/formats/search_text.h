@@ -29,14 +29,4 @@ bool phrase_is_in(const struct phrase *phrase, struct slice bytes, struct phrase
 /* Replaces `out` by the bytes without JSON's escapes, and returns it. Other backslashes stay. */
 struct slice escapes_undo(struct slice bytes, struct text *out);
 
-static inline bool byte_is_blank(uint8_t byte)
-{
-    return byte == ' ' || byte == '\n' || byte == '\r' || byte == '\t';
-}
-
-static inline bool byte_is_json_mark(uint8_t byte)
-{
-    return byte == ',' || byte == ':' || byte == '{' || byte == '}' || byte == '[' || byte == ']';
-}
-
 #endif

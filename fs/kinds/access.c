@@ -4,6 +4,7 @@
  *   .access/topic/orders                                      the caller
  *   .access/User:bob/Group:ops/Host:10.0.0.7/topic/orders     anybody: no node stores memberships
  */
+#include "base/hex.h"
 #include "base/typed_text.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
@@ -14,7 +15,6 @@
 #include "secure/authorizer.h"
 #include "secure/user_groups.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 #define HOST_TYPE "Host:"
@@ -211,9 +211,10 @@ static struct slice name_decode(const char *name, char out[FILE_NAME_BYTES_MAX +
         out[size] = *name++;
         if (out[size] != '%')
             continue;
-        if (!isxdigit((unsigned char)name[0]) || !isxdigit((unsigned char)name[1]))
+        int escaped = hex_pair(name);
+        if (escaped < 0)
             return SLICE_NULL;
-        out[size] = (char)strtol((char[]){name[0], name[1], '\0'}, NULL, 16);
+        out[size] = (char)escaped;
         name += 2;
     }
     return *name == '\0' ? slice_from(out, size) : SLICE_NULL;

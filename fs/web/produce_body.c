@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks the checked text without blanks. A tree of jansson would round the records' numbers. */
+/* Walks the checked text without blanks. The records keep the spelling of their values. */
 #include "fs/web/produce_body.h"
 
+#include "base/json_walk.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/web/syntax.h"
@@ -15,23 +16,8 @@ enum { RECORDS_MAX = 200000 };
 /* Takes a name or a value off the inside of an object or array, with the separator behind it. */
 static struct slice item_take(struct slice *rest)
 {
-    size_t size = 0, depth = 0;
-    for (bool is_in_string = false; size < rest->size; size++) {
-        uint8_t byte = rest->data[size];
-        if (byte == '"')
-            is_in_string = !is_in_string;
-        else if (is_in_string)
-            size += byte == '\\';
-        else if (byte == '{' || byte == '[')
-            depth++;
-        else if (byte == '}' || byte == ']')
-            depth--;
-        else if (depth == 0 && (byte == ',' || byte == ':'))
-            break;
-    }
-    struct slice item = slice_from(rest->data, size);
-    *rest =
-        size < rest->size ? slice_from(rest->data + size + 1, rest->size - size - 1) : SLICE_EMPTY;
+    struct slice item = json_value_take(rest);
+    (void)json_token_take(rest);
     return item;
 }
 

@@ -2,6 +2,8 @@
 /* Percent escapes (RFC 3986), and ranges in headers (RFC 9110). */
 #include "fs/web/syntax.h"
 
+#include "base/hex.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -37,10 +39,10 @@ const char *url_path_decode(struct slice raw, char ret_path[FILES_PATH_BYTES_MAX
         uint8_t byte = raw.data[at];
         bool is_escape = byte == '%';
         if (is_escape) {
-            if (raw.size - at < 3 || !isxdigit(raw.data[at + 1]) || !isxdigit(raw.data[at + 2]))
+            int escaped = raw.size - at < 3 ? -1 : hex_pair(raw.data + at + 1);
+            if (escaped < 0)
                 return "a % in a file's name is %25 in a URL";
-            const char digits[] = {(char)raw.data[at + 1], (char)raw.data[at + 2], '\0'};
-            byte = (uint8_t)strtoul(digits, NULL, 16);
+            byte = (uint8_t)escaped;
             at += 2;
         }
         if (byte < ' ' || (is_escape && byte == '/'))

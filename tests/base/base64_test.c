@@ -38,6 +38,25 @@ TEST(anything_else_is_refused)
     assert_true(base64_decode(slice_of("Zm9vYmFy"), decoded, 6, &size));
 }
 
+TEST(a_long_text_is_decoded_in_place_and_checked_everywhere)
+{
+    uint8_t bytes[2000];
+    char text[BASE64_TEXT_BYTES(sizeof bytes)];
+    size_t size;
+    for (size_t i = 0; i < sizeof bytes; i++)
+        bytes[i] = (uint8_t)(i * 7 + i / 256);
+    struct slice letters = slice_of(base64_encode(slice_from(bytes, sizeof bytes), text));
+    for (size_t at = 0; at + 2 < letters.size; at++) {
+        uint8_t decoded[sizeof bytes];
+        char letter = text[at];
+        text[at] = at % 2 == 0 ? ' ' : '=';
+        assert_false(base64_decode(letters, decoded, sizeof decoded, &size));
+        text[at] = letter;
+    }
+    assert_true(base64_decode(letters, (uint8_t *)text, sizeof bytes, &size));
+    assert_true(slice_equals(slice_from(text, size), slice_from(bytes, sizeof bytes)));
+}
+
 TEST(addresses_have_letters_of_their_own)
 {
     static const char *const wrong[] = {"Z", "Zg==", "Zm9vY", "Zh", "__+_", "Zm9v\n", "Zm 9"};

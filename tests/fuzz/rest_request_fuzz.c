@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* libFuzzer target: a request of the REST API. The first line is its target, the rest its body. */
 #include "base/assertion.h"
+#include "base/hex.h"
 #include "registry/rest/call.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -17,7 +18,7 @@ static void read_target(struct slice line)
         struct uuid guid;
         int32_t number;
         ASSERT(!rest_number_parse(segment, &number) || number >= -1);
-        (void)rest_guid_parse(segment, &guid);
+        (void)guid_read(segment, guid.bytes);
         segment = without_context(segment);
         rest_print_text(&shown, segment);
         ASSERT(text_is_utf8(slice_from(shown.bytes, shown.size)));

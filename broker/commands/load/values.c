@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/escape.h"
+#include "base/json_walk.h"
 #include "schema/json_scan.h"
 
 #include <ctype.h>
@@ -15,75 +16,38 @@ enum { QUOTED_BYTES = 20 };
 
 /* ---- one value ---- */
 
-static bool is_blank(int byte)
-{
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
 int values_peek(struct load_input *input)
 {
     int byte;
-    while (is_blank(byte = input_peek(input))) {
+    while ((byte = input_peek(input)) >= 0 && byte_is_blank((uint8_t)byte)) {
         input->at++;
         input->line += byte == '\n' || (byte == '\r' && input_peek(input) != '\n');
     }
     return byte;
 }
 
-/* Behind the opening quote. A control character ends it too, so that the error names its line. */
-static const uint8_t *string_end(const uint8_t *at, const uint8_t *end, bool *ret_is_broken)
-{
-    for (;;) {
-        at += plain_run(at, (size_t)(end - at), '"');
-        if (end - at < 2)
-            return end;
-        if (*at != '\\') {
-            *ret_is_broken = *at != '"';
-            return at + 1;
-        }
-        at += 2;
-    }
-}
-
-/* It checks nothing. `end` means that the value may go on. */
+/* `end` means that the value may go on. */
 static const uint8_t *value_end(const uint8_t *at, const uint8_t *end)
 {
-    bool is_broken = false;
-    if (*at != '"' && *at != '{' && *at != '[') {
-        for (at++; at<end && * at> ' ' && strchr(",:]}", *at) == NULL;)
-            at++;
-        return at;
-    }
-    int64_t depth = 0;
-    do {
-        uint8_t byte = *at++;
-        if (byte == '"')
-            at = string_end(at, end, &is_broken);
-        depth += (byte == '{' || byte == '[') - (byte == '}' || byte == ']');
-    } while (depth > 0 && at < end && !is_broken);
-    return at;
+    const uint8_t *found = json_value_end(at, end);
+    return found != NULL ? found : end;
 }
 
-/* json_scan names a line and a column of the value. A whole file may be one line, so the message
- * also quotes the place. */
-static bool scan_refuse(struct load_input *input, struct slice text, const char *reason)
+/* A whole file may be one line, so the message also quotes the place. */
+static bool scan_refuse(struct load_input *input, struct slice text,
+                        const struct json_counts *counts)
 {
-    static const char head[] = "no JSON, line ", middle[] = ", column ";
-    const uint8_t *at = text.data, *end = at + text.size;
-    char *rest;
+    const uint8_t *wrong = counts->wrong_byte;
+    int64_t line = input->line;
     int size = 0;
-    if (strncmp(reason, head, strlen(head)) != 0)
-        return input_refuse(input, input->line, "%s", reason);
-    long long lines = strtoll(reason + strlen(head), &rest, 10) - 1;
-    long long columns = strtoll(rest + strlen(middle), &rest, 10) - 1;
-    for (long long left = lines; left > 0 && at < end; at++)
-        left -= *at == '\n';
-    for (; at < end && (columns > 0 || (*at & 0xc0) == 0x80); at++)
-        columns -= (*at & 0xc0) != 0x80;
-    while (size < QUOTED_BYTES && at[size] >= ' ' && at[size] <= '~')
+    for (const uint8_t *at = text.data; at < wrong; at++)
+        line += *at == '\n';
+    while (size < QUOTED_BYTES && wrong[size] >= ' ' && wrong[size] <= '~')
         size++;
-    return input_refuse(input, input->line + lines, "the JSON is broken%s%.*s%s",
-                        size > 0 ? " at " : "", size, (const char *)at, rest);
+    return input_refuse(input, line, "the JSON is broken%s%.*s: %s%s", size > 0 ? " at " : "", size,
+                        (const char *)wrong,
+                        wrong == text.data + text.size ? "the text ends too early: " : "",
+                        counts->why);
 }
 
 /* The text is valid until the window moves. */
@@ -107,8 +71,10 @@ static bool value_take(struct load_input *input, struct slice *ret_text)
     if (error != ERROR_NONE && (memchr(text.data, '\0', text.size) != NULL ||
                                 (error == ERROR_INVALID_RECORD && strstr(problem.reason, "UTF-8"))))
         (void)input_check_text(input, input->line, text);
+    if (error == ERROR_INVALID_RECORD)
+        return scan_refuse(input, text, &counts);
     if (error != ERROR_NONE)
-        return scan_refuse(input, text, problem.reason);
+        return input_refuse(input, input->line, "%s", problem.reason);
     for (const uint8_t *at = text.data; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++)
         input->line++;
     input->at = end;
@@ -292,7 +258,7 @@ static bool row_seek(struct values *values)
 
 static const uint8_t *marks_pass(const uint8_t *at)
 {
-    while (is_blank(*at) || *at == ',' || *at == ':')
+    while (byte_is_blank(*at) || *at == ',' || *at == ':')
         at++;
     return at;
 }
@@ -356,7 +322,7 @@ bool values_next(struct values *values, struct load_row *row)
         while (at + size < end && at[size] != '\n' && at[size] != '\r')
             size++;
         text_add_bytes(&row->value, at, size);
-        for (at += size; at < end && is_blank(*at);)
+        for (at += size; at < end && byte_is_blank(*at);)
             at++;
     }
     /* Only a number can be cut off and still be JSON. */

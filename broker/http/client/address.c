@@ -2,7 +2,7 @@
 /* Parses URLs and escapes their queries. */
 #include "http/client/address.h"
 
-#include <ctype.h>
+#include "base/percent.h"
 
 enum { NAME_BYTES_MAX = 255 };
 
@@ -49,10 +49,5 @@ enum error http_address_parse(const char *url, struct arena *arena,
 
 void query_escape(struct text *text, const char *value)
 {
-    for (const unsigned char *at = (const unsigned char *)value; *at != '\0'; at++) {
-        if ((*at < 0x80 && isalnum(*at)) || strchr("-._~", *at) != NULL)
-            text_add_bytes(text, at, 1);
-        else
-            text_add(text, "%%%02X", *at);
-    }
+    percent_encode(text, slice_of(value), "-._~");
 }

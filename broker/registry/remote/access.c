@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/memory.h"
+#include "base/percent.h"
 #include "secure/tls_store.h"
 
 #include <ctype.h>
@@ -68,14 +69,9 @@ static const char *header_value(struct reading *reading, const char *key)
 
 static const char *percents_decode(struct reading *reading, struct slice text)
 {
-    char *plain = arena_allocate(&reading->access->arena, text.size + 1), *to = plain;
-    for (size_t i = 0; plain != NULL && i < text.size; i++) {
-        const char *at = (const char *)text.data + i;
-        bool is_escape = at[0] == '%' && i + 2 < text.size && isxdigit(text.data[i + 1]) &&
-                         isxdigit(text.data[i + 2]);
-        *to++ = (char)(is_escape ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : at[0]);
-        i += is_escape ? 2 : 0;
-    }
+    char *plain = arena_allocate(&reading->access->arena, text.size + 1);
+    if (plain != NULL)
+        (void)percent_decode(text, false, plain);
     return keep(reading, slice_from(plain, 0));
 }
 

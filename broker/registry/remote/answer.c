@@ -2,6 +2,7 @@
 /* Members that are null count as absent, and unknown ones are ignored. */
 #include "registry/remote/answer.h"
 
+#include "base/hex.h"
 #include "registry/schema_record.h"
 
 enum { DEPTH_MAX = 32, SPARE_BYTES = 16 << 20, BYTES_PER_BYTE = 8, WORD_BYTES_MAX = 32 };
@@ -88,7 +89,7 @@ enum error answer_version_read(const struct jvalue *root, struct arena *arena,
         return ERROR_MALFORMED;
     ret_version->has_unknown_format =
         jvalue_string(type).size > 0 && !schema_format_find(jvalue_string(type), &schema->format);
-    if (!guid_read(jvalue_string(member(root, "guid")), &schema->guid))
+    if (!guid_read(jvalue_string(member(root, "guid")), schema->guid.bytes))
         schema->guid = UUID_ZERO;
     struct text contract = {0};
     contract_read_stored(root, &contract);

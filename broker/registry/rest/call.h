@@ -127,7 +127,6 @@ rest_step rest_get_schema, rest_get_schema_text, rest_get_schema_subjects, rest_
 
 /* ---- print.c ---- */
 
-bool rest_guid_parse(struct slice text, struct uuid *ret_guid);
 /* An object up to the value of its last member, "schema". `version` may be NULL. */
 void rest_print_head(struct rest_call *call, const struct registry_schema *schema,
                      const struct registry_version *version);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of GET for ids and GUIDs. */
+#include "base/hex.h"
 #include "registry/rest/call.h"
 #include "schema/json_print.h"
 
@@ -32,7 +33,7 @@ static const struct registry_schema *schema_of(struct rest_call *call,
     struct slice hint = http_request_parameter(call->http, "subject");
     if (!rest_qualify(call, &hint))
         return NULL;
-    bool is_tag = is_by_guid(call) ? rest_guid_parse(call->word, &tag.guid)
+    bool is_tag = is_by_guid(call) ? guid_read(call->word, tag.guid.bytes)
                                    : rest_number_parse(call->word, &tag.id);
     const struct registry_schema *schema =
         is_tag ? registry_schema_for(registry, &tag, hint) : NULL;

@@ -1,51 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Schemas and settings as the API shows them. */
 #include "base/escape.h"
+#include "base/hex.h"
 #include "registry/rest/call.h"
 #include "registry/settings.h"
 #include "schema/json_print.h"
 
-#include <ctype.h>
-
-enum { GUID_TEXT_BYTES = 36 };
-
-static const char digits[] = "0123456789abcdef";
-
-static bool has_dash_before(size_t byte)
-{
-    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
-}
-
-bool rest_guid_parse(struct slice text, struct uuid *ret_guid)
-{
-    const uint8_t *next = text.data;
-    if (text.size != GUID_TEXT_BYTES)
-        return false;
-    for (size_t i = 0; i < UUID_BYTES; i++, next += 2) {
-        if (has_dash_before(i) && *next != '-')
-            return false;
-        next += has_dash_before(i);
-        if (!isxdigit(next[0]) || !isxdigit(next[1]))
-            return false;
-        ret_guid->bytes[i] = (uint8_t)((strchr(digits, tolower(next[0])) - digits) << 4 |
-                                       (strchr(digits, tolower(next[1])) - digits));
-    }
-    return true;
-}
-
 static void ids_print(struct text *text, int32_t id, const struct uuid *guid)
 {
-    char letters[GUID_TEXT_BYTES], *next = letters;
-    for (size_t i = 0; i < UUID_BYTES; i++) {
-        if (has_dash_before(i))
-            *next++ = '-';
-        *next++ = digits[guid->bytes[i] >> 4];
-        *next++ = digits[guid->bytes[i] & 15];
-    }
+    char letters[GUID_TEXT_SIZE];
     json_print_word(text, "\"id\":");
     text_add_number(text, id);
     json_print_word(text, ",\"guid\":");
-    json_print_string(text, slice_from(letters, sizeof letters));
+    json_print_string(text, guid_write(guid->bytes, letters));
 }
 
 static void references_print(struct text *text, const struct registry_schema *schema,

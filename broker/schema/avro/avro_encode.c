@@ -2,6 +2,7 @@
 /* JSON as an Avro datum: the reverse of avro_decode.c. It also takes numbers as strings, logical
  * types as their plain values, and {"BRANCH": value} for a union. A missing field gets its default.
  */
+#include "base/hex.h"
 #include "schema/avro/avro_type.h"
 
 #include "base/base64.h"
@@ -179,8 +180,7 @@ static enum error encode_bytes(struct encoder *encoder, const struct avro_type *
     if (is_read && encoder->is_default)
         size = characters_to_bytes(text, bytes);
     else if (is_read)
-        is_read =
-            is_uuid ? avro_uuid_parse(text, bytes) : base64_decode(text, bytes, text.size, &size);
+        is_read = is_uuid ? guid_read(text, bytes) : base64_decode(text, bytes, text.size, &size);
     enum error error;
     if (!is_read)
         error = REFUSE(encoder, path, "expected a string with %s",

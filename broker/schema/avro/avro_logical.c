@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Avro's logical types as strings, both ways: decimals, UUIDs, dates and times. */
+#include "base/assertion.h"
+#include "base/hex.h"
 #include "schema/avro/avro_type.h"
 
 #include "base/calendar.h"
@@ -8,12 +10,7 @@
 
 #include <stdio.h>
 
-enum {
-    DAY_SECONDS = 86400,
-    DAY_OF_YEAR_0 = -719528,
-    DAY_OF_YEAR_10000 = 2932897,
-    UUID_TEXT_SIZE = 36
-};
+enum { DAY_SECONDS = 86400, DAY_OF_YEAR_0 = -719528, DAY_OF_YEAR_10000 = 2932897 };
 
 static const struct {
     const char *name;
@@ -209,32 +206,9 @@ bool avro_decimal_parse(const struct avro_type *type, struct slice text,
 
 /* ---- UUIDs ---- */
 
-static bool follows_dash(size_t byte)
-{
-    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
-}
-
 void avro_uuid_print(struct slice bytes, struct text *json)
 {
-    for (size_t i = 0; i < bytes.size; i++)
-        text_add(json, "%s%02x", i == 0 ? "\"" : follows_dash(i) ? "-" : "", bytes.data[i]);
-    text_add_bytes(json, "\"", 1);
-}
-
-bool avro_uuid_parse(struct slice text, uint8_t ret_bytes[16])
-{
-    static const char hex[16] = {'0', '1', '2', '3', '4', '5', '6', '7',
-                                 '8', '9', 'a', 'b', 'c', 'd', 'e', 'f'};
-    if (text.size != UUID_TEXT_SIZE)
-        return false;
-    const uint8_t *at = text.data;
-    for (size_t i = 0; i < 32; i++, at++) {
-        if (i % 2 == 0 && follows_dash(i / 2) && *at++ != '-')
-            return false;
-        const char *digit = memchr(hex, *at >= 'A' ? *at | 0x20 : *at, sizeof hex);
-        if (digit == NULL)
-            return false;
-        ret_bytes[i / 2] = (uint8_t)((i % 2 == 0 ? 0 : ret_bytes[i / 2] << 4) | (digit - hex));
-    }
-    return true;
+    char text[GUID_TEXT_SIZE];
+    ASSERT(bytes.size == GUID_BYTES);
+    text_add(json, "\"%.*s\"", GUID_TEXT_SIZE, guid_write(bytes.data, text).data);
 }

@@ -168,7 +168,6 @@ void avro_decimal_print(const struct avro_type *type, struct slice bytes, struct
 bool avro_decimal_parse(const struct avro_type *type, struct slice text,
                         uint8_t ret_bytes[AVRO_DECIMAL_BYTES_MAX]);
 void avro_uuid_print(struct slice bytes, struct text *json);
-bool avro_uuid_parse(struct slice text, uint8_t ret_bytes[16]);
 
 /* ---- the entries of struct schema_ops ---- */
 

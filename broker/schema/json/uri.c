@@ -2,7 +2,8 @@
 /* Relative references and JSON pointers. */
 #include "schema/json/uri.h"
 
-#include <ctype.h>
+#include "base/hex.h"
+
 #include <stdlib.h>
 
 /* The size of "scheme://host"; 0 without one. */
@@ -47,11 +48,11 @@ char *uri_resolve(struct arena *arena, const char *base, const char *reference)
 
 static char take_byte(const char **at)
 {
-    const char *text = *at;
-    if (text[0] != '%' || !isxdigit((uint8_t)text[1]) || !isxdigit((uint8_t)text[2]))
+    int escaped = **at == '%' ? hex_pair(*at + 1) : -1;
+    if (escaped < 0)
         return *(*at)++;
     *at += 3;
-    return (char)strtol((char[]){text[1], text[2], '\0'}, NULL, 16);
+    return (char)escaped;
 }
 
 const struct jvalue *uri_follow_pointer(const struct jvalue *root, const char *fragment)
