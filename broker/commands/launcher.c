@@ -33,7 +33,7 @@ static void variable_set(const char *name, const char *value)
         refuse(name, strerror(errno));
 }
 
-/* Debian's OpenSSL and curl look only where Debian keeps the certificate authorities. */
+/* Debian's OpenSSL and libcurl look only where Debian keeps the certificate authorities. */
 static void authorities_choose(const char *top)
 {
     static const char *const files[] = {
@@ -77,15 +77,6 @@ static void encodings_choose(const char *top, const char *command)
     free(own);
 }
 
-/* The node looks for curl in PATH. Its launcher is not in bin/, where it would hide the user's. */
-static void path_extend(const char *top)
-{
-    const char *before = getenv("PATH");
-    char *path = join(top, "/lib:", before != NULL ? before : "/usr/bin:/bin");
-    variable_set("PATH", path);
-    free(path);
-}
-
 /* Returns the launcher's name, and writes the top directory of the archive. */
 static const char *archive_find(char ret_top[PATH_MAX])
 {
@@ -113,7 +104,6 @@ int main(int argc, char **argv)
     authorities_choose(top);
     zones_choose(top);
     encodings_choose(top, argc > 1 ? argv[1] : "");
-    path_extend(top);
 
     char *loader = join(top, "/lib/names/", name);
     char *const first[] = {argv[0],   library_flag, join(top, "/", "lib"),

@@ -29,7 +29,7 @@ LISTENER_SECRET("oauthbearer.sasl.jaas.config", OWN,
                 "provider's keys. Without them the system's authorities are used."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.jwks.endpoint.url", NULL, NULL, OWN,
               "The URL of the public keys that verify OAuth tokens. A file:///PATH is read again "
-              "when it changes, and an https:// URL is fetched with curl(1). An http:// URL must "
+              "when it changes, and an https:// URL is fetched with libcurl. An http:// URL must "
               "name this machine, unless topicfs.oauthbearer.jwks.http.enable is true."),
 LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.jwks.http.enable", "false", BOOLEANS, WATCHED,
               "Whether the OAuth provider's keys may come from another machine by http://. Anybody "

@@ -49,6 +49,7 @@ daemon_sources = files(
     'service_status.c',
     'shadowed_passwords.c',
     'sole_broker.c',
+    'key_fetch.c',
     'token_keys.c',
     'tokenless.c',
     'unused_data.c',

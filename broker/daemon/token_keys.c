@@ -3,6 +3,7 @@
 #include "daemon/token_keys.h"
 
 #include "base/report.h"
+#include "daemon/key_fetch.h"
 #include "handle/security/login.h"
 #include "secure/keytab.h"
 #include "secure/oauth.h"
@@ -94,7 +95,7 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
                                : ERROR_NONE;
         if (error == ERROR_NONE)
             error = oauth_open(settings->config, listener->name, settings->data_directory,
-                               keys_told, &ret_keys->listeners[i], failure);
+                               key_fetch, keys_told, &ret_keys->listeners[i], failure);
         if (error != ERROR_NONE)
             return error;
         ret_keys->open[ret_keys->open_count++] = (struct token_listener){

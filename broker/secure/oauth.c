@@ -7,21 +7,17 @@
 #include "base/memory.h"
 #include "base/thread.h"
 #include "base/watched_file.h"
-#include "secure/https.h"
 #include "secure/jaas.h"
 #include "secure/jws.h"
 #include "secure/saved_keys.h"
 #include "secure/tls_store.h"
 
-#include <fcntl.h>
 #include <openssl/bio.h>
 #include <openssl/pem.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <unistd.h>
 
 enum {
     FILE_LOOK_MS = 2000, /* How often the file is looked at: as certificates are. */
@@ -46,11 +42,11 @@ struct oauth {
     const char *address;
     const char *path; /* Of a file:; else NULL. */
     struct https_request request;
+    https_get *get;
     int64_t refresh_ms, backoff_ms, backoff_max_ms;
     oauth_told *told;
     struct saved_keys saved;
     struct file_state file; /* What the keys were read from. */
-    int stop_ends[2];       /* Closing the second ends a fetch. */
     pthread_t thread;
     bool thread_started;
     pthread_mutex_t mutex; /* Guards the rest. */
@@ -87,7 +83,7 @@ static enum error file_fetch(struct oauth *oauth, struct jwks **ret_keys, struct
 static enum error https_fetch(struct oauth *oauth, struct jwks **ret_keys, struct failure *failure)
 {
     struct text body;
-    enum error error = https_get(&oauth->request, &body, failure);
+    enum error error = oauth->get(&oauth->request, &body, failure);
     if (error != ERROR_NONE)
         return error;
     error = jwks_parse(slice_from(body.bytes, body.size), ret_keys, failure);
@@ -158,8 +154,6 @@ static void *keep_fresh(void *context)
 {
     struct oauth *oauth = context;
     int64_t backoff_ms = oauth->backoff_ms;
-    /* Programs that this thread starts need none of the rights that the mount needs. */
-    (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
     while (wait_until_due(oauth)) {
         struct failure failure = {0};
         if (refresh(oauth, &failure) == ERROR_NONE) {
@@ -343,13 +337,10 @@ static struct oauth *oauth_new(const char *listener, oauth_told *told)
 {
     struct oauth *oauth = memory_allocate(sizeof *oauth);
     pthread_condattr_t attributes;
-    if (oauth == NULL || pipe2(oauth->stop_ends, O_CLOEXEC) != 0) {
-        memory_free(oauth);
+    if (oauth == NULL)
         return NULL;
-    }
     oauth->listener = listener;
     oauth->told = told;
-    oauth->request.stop = oauth->stop_ends[0];
     (void)pthread_mutex_init(&oauth->mutex, NULL);
     (void)pthread_condattr_init(&attributes);
     (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -359,11 +350,13 @@ static struct oauth *oauth_new(const char *listener, oauth_told *told)
 }
 
 enum error oauth_open(const struct config_set *config, const char *listener, const char *directory,
-                      oauth_told *told, struct oauth **ret_oauth, struct failure *failure)
+                      https_get *get, oauth_told *told, struct oauth **ret_oauth,
+                      struct failure *failure)
 {
     struct oauth *oauth = oauth_new(listener, told);
     if (oauth == NULL)
         return ERROR_OUT_OF_MEMORY;
+    oauth->get = get;
     enum error error = settings_read(oauth, config, failure);
     oauth->saved = (struct saved_keys){
         .directory = directory,
@@ -401,10 +394,9 @@ void oauth_close(struct oauth *oauth)
     oauth->stopping = true;
     (void)pthread_cond_signal(&oauth->wake);
     (void)pthread_mutex_unlock(&oauth->mutex);
-    (void)close(oauth->stop_ends[1]);
+    oauth->request.is_stopped = true;
     if (oauth->thread_started)
         (void)pthread_join(oauth->thread, NULL);
-    (void)close(oauth->stop_ends[0]);
     jwks_unref(oauth->keys);
     text_done(&oauth->request.authorities);
     (void)pthread_cond_destroy(&oauth->wake);

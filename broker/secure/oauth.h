@@ -14,6 +14,7 @@
 
 #include "config/config.h"
 #include "secure/bearer.h"
+#include "secure/https.h"
 
 struct oauth;
 
@@ -25,7 +26,8 @@ typedef void oauth_told(const char *listener, const char *address, const char *w
  * arguments outlive it. INVALID_CONFIG: the failure says which key is missing, or what is wrong
  * with the file. A provider that does not answer is none. */
 enum error oauth_open(const struct config_set *config, const char *listener, const char *directory,
-                      oauth_told *told, struct oauth **ret_oauth, struct failure *failure);
+                      https_get *get, oauth_told *told, struct oauth **ret_oauth,
+                      struct failure *failure);
 
 enum oauth_expectation { OAUTH_EXPECTED, OAUTH_WAIVED, OAUTH_MISSING };
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Gathers the programs of a build and all that they need: gather.sh BUILD DIRECTORY [PROGRAM...]
-#   DIRECTORY/bin          the programs of the meson build directory BUILD, curl, and each PROGRAM of this system
+#   DIRECTORY/bin          the programs of the meson build directory BUILD, and each PROGRAM of this system
 #   DIRECTORY/lib          their shared libraries and the loader; in TRIPLET/gconv, the encodings of `topicfs load`
 #   DIRECTORY/share        ca-certificates.crt and zoneinfo; in doc/, the licence and the version of each Debian package that a file came from
 # The image (root.sh) and the archive (pack.sh) both start from this. Nothing gathered is run, so BUILD may be
@@ -88,7 +88,7 @@ esac
 
 mkdir -p "$directory"/{bin,lib,share}
 copy_own_programs
-for program in curl "$@"; do copy_system_file "/usr/bin/$program" bin; done
+for program; do copy_system_file "/usr/bin/$program" bin; done
 # The C library loads these by name: the unwinder, the module for "compat" in nsswitch.conf, and parts of itself that
 # the host's own NSS modules ask for. Those parts must be of the same version as the rest.
 for library in libgcc_s.so.1 libnss_compat.so.2 libpthread.so.0 libdl.so.2 librt.so.1 libresolv.so.2 libutil.so.1; do

@@ -29,7 +29,6 @@ for program in libexec/*; do
     ln -s ../../bin/.loader "lib/names/${program##*/}"
 done
 rm launcher
-mv bin/curl lib/
 install -m 755 "$here/../iceberg/topicfs-iceberg" bin/
 install -D -m 644 -t share/topicfs/iceberg "$here"/../iceberg/{*.py,requirements.txt}
 "$here/../release/install_pages.py" share/doc/topicfs

@@ -10,7 +10,7 @@ if [ $# -ne 2 ] || [ -n "$(ls -A "$2" 2> /dev/null)" ]; then
     exit 1
 fi
 # Since 3.17 fusermount3 runs umount(8), and with busybox's a dead mount stays.
-"$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3 umount nc.openbsd
+"$here/gather.sh" "$1" "$2/usr" bash busybox curl fusermount3 umount nc.openbsd
 cd "$2"
 
 mkdir -p usr/sbin usr/lib/ssl etc/ssl/certs etc/topicfs/mirrors dev proc run sys

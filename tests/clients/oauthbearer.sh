@@ -8,7 +8,7 @@ limit_seconds=300
 . "$suite_dir/python/prepare.sh"
 
 [ -z "${TOPICFS_PEER:-}" ] || skip_all 'a node of our own knows the provider'
-needs curl openssl
+needs openssl
 prepare_java
 prepare_python
 
@@ -92,11 +92,11 @@ one_token() {
 check_equal 'without keys nobody logs in' 'it: no verdict' "$(one_token rsa | judge gone)"
 told_why() { # A peer is told of once a second.
     one_token rsa | judge gone > said
-    grep -q 'login_refused.*no keys to check tokens with: curl: (22).*404' "$NODE_LOG"
+    grep -q 'login_refused.*no keys to check tokens with: .*status 404' "$NODE_LOG"
 }
 check 'and the report says why' wait_for 20 told_why
 check_equal 'nor is a provider believed whom nobody vouches for' 'it: no verdict' "$(one_token rsa | judge stranger)"
-check 'for that reason' wait_for 5 grep -q 'token_keys_refused.*listener=STRANGER.*curl: (60)' "$NODE_LOG"
+check 'for that reason' wait_for 5 grep -q 'token_keys_refused.*listener=STRANGER.*certificate' "$NODE_LOG"
 log_in_with_next() {
     one_token next > next && [ "$(judge file < next)" = 'it: ann' ]
 }

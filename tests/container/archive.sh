@@ -75,7 +75,9 @@ start_from_archive() {
 }
 
 fetches_keys() {
-    inside "$top/lib/curl" -fsS -o /dev/null "$keys"
+    local NODE_LOG=$TEST_DIR/fetch.log
+    : > "$NODE_LOG"
+    start_from_archive && kill "$NODE_PID" && wait "$NODE_PID" && ! grep token_keys_refused "$NODE_LOG" >&2
 }
 
 logs_in() {
@@ -90,6 +92,7 @@ make_root || { fail 'the archive unpacks'; finish; }
 [ -z "$processor" ] || use_qemu
 start_services || { fail 'a DNS server and an OAuth provider start'; finish; }
 
+ln -s "$top/bin/topicfs" "$root/link"
 check_error 'the certificates that come with it do not trust a stranger' 'self-signed certificate' fetches_keys
 for store in ssl/cert.pem ssl/ca-bundle.pem pki/tls/certs/ca-bundle.crt ssl/certs/ca-certificates.crt \
     pki/ca-trust/extracted/pem/tls-ca-bundle.pem; do
@@ -102,7 +105,6 @@ check_error 'a pipe finds its time zone' 'behind -- the program' inside "$top/bi
 mkdir -p "$root/var/tmp" && cp -a --parents /usr/lib/*/gconv "$root"
 check_encodings inside "$top/bin/topicfs"
 
-ln -s "$top/bin/topicfs" "$root/link"
 check 'a node starts at a name that only DNS knows, and mounts' start_from_archive
 [ "$checks_failed" -eq 0 ] || finish
 check_equal 'ps calls it topicfs' topicfs "$(cat "/proc/$NODE_PID/comm")"

@@ -286,7 +286,7 @@ static struct provider provider_begin(struct broker_fixture *f)
                                            "sasl.oauthbearer.jwks.endpoint.url", address),
                      ERROR_NONE);
     assert_int_equal(
-        oauth_open(provider.settings, "OUTSIDE", NULL, keys_told, &provider.oauth, NULL),
+        oauth_open(provider.settings, "OUTSIDE", NULL, NULL, keys_told, &provider.oauth, NULL),
         ERROR_NONE);
     fixture_set(f, "sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER");
     return provider;

@@ -12,7 +12,7 @@ sasl=${spare[0]} url=sasl.oauthbearer.jwks.endpoint.url=http://${spare[1]}/keys 
 settings=("listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$sasl" "topicfs.registry.listener=SASL_PLAINTEXT://${spare[2]}" "${token_settings[@]}" "$url")
 
 health() { "$TOPICFS" files -b "$BOOTSTRAP" cat .health; }
-lacks_keys() { health | grep -q '^no token keys: .*SASL_PLAINTEXT.*curl'; }
+lacks_keys() { health | grep -q '^no token keys: .*SASL_PLAINTEXT.*cannot connect'; }
 http_status() { curl -so /dev/null -w '%{http_code}\n' -H "Authorization: Bearer $(< "$1")" "http://${spare[2]}/subjects"; }
 fetches() { wc -l < provider/fetches; }
 has_fetched_since() { [ "$(fetches)" -gt "$1" ]; }

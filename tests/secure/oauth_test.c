@@ -89,7 +89,7 @@ TEST(a_file_is_read_again_when_it_changes)
     (void)snprintf(address, sizeof address, "file://%s", path);
     struct config_set *set = settings(address);
     struct oauth *oauth;
-    assert_int_equal(oauth_open(set, "OUTSIDE", NULL, told, &oauth, NULL), ERROR_NONE);
+    assert_int_equal(oauth_open(set, "OUTSIDE", NULL, NULL, told, &oauth, NULL), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,,"), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,a=ann,"), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,a=bob,"), ERROR_SASL_AUTHENTICATION_FAILED);
@@ -135,7 +135,7 @@ TEST(without_keys_the_node_does_not_start)
         struct config_set *set = settings(cases[i].address);
         struct oauth *oauth;
         struct failure failure = {0};
-        assert_int_equal(oauth_open(set, "OUTSIDE", NULL, told, &oauth, &failure),
+        assert_int_equal(oauth_open(set, "OUTSIDE", NULL, NULL, told, &oauth, &failure),
                          ERROR_INVALID_CONFIG);
         assert_non_null(strstr(failure.where, cases[i].expected));
         config_set_free(set);

@@ -11,9 +11,10 @@
 
 struct http_address {
     bool is_tls;
-    bool is_direct;   /* No proxy is used, whatever https_proxy and http_proxy say. */
-    const char *host; /* With the port, unless that is the scheme's own. */
-    const char *path; /* Empty, or begins with '/'. */
+    bool is_direct;         /* No proxy is used, whatever https_proxy and http_proxy say. */
+    const char *host;       /* With the port, unless that is the scheme's own. */
+    const char *path;       /* Empty, or begins with '/'. */
+    struct slice user_info; /* "USER:PASSWORD@" or empty. http_address_parse never sets it. */
 };
 
 /* The path points into `url`, as it is. INVALID_CONFIG, OUT_OF_MEMORY. */

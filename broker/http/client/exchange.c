@@ -256,8 +256,8 @@ static CURLcode perform(struct transfer *transfer, char ret_reason[CURL_ERROR_SI
     const struct exchange *exchange = transfer->exchange;
     struct curl_slist *lines = NULL, *pins = NULL;
     struct text url = {0};
-    text_add(&url, "%s://%s%s", exchange->address->is_tls ? "https" : "http",
-             exchange->address->host, exchange->target);
+    text_add(&url, "%s://%.*s%s%s", exchange->address->is_tls ? "https" : "http",
+             SLICE_PRINT(exchange->address->user_info), exchange->address->host, exchange->target);
     /* A server that refuses a large upload closes the connection, and its reason would be lost. */
     const struct header expect = {"Expect",
                                   exchange->upload.size > BUFFER_BYTES ? "100-continue" : ""};

@@ -121,7 +121,12 @@ def serve(directory: pathlib.Path, plain_address: str = "") -> None:
             if self.headers["Authorization"] != (f"Bearer {wanted.read_text()}" if wanted.exists() else None):
                 self.send_error(401)
                 return
-            found = self.path == "/keys"
+            if self.path.startswith("/moved?"):
+                self.send_response(302)
+                self.send_header("Location", self.path if self.path == "/moved?loop" else self.path.removeprefix("/moved?"))
+                self.end_headers()
+                return
+            found = self.path.partition("?")[0] == "/keys"
             self.send_response(200 if found else 404)
             body = (directory / "keys.json").read_bytes() if found else b"not here"
             self.send_header("Content-Length", str(len(body)))
