@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes JSON as text. jansson would refuse a path or a reason that is not UTF-8. */
+/* Writes JSON as text. A path or a reason that is not UTF-8 gets replacement characters. */
 #include "commands/json_output.h"
 
 #include "base/escape.h"

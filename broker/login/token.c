@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/calendar.h"
+#include "base/escape.h"
 #include "base/json_document.h"
 #include "base/typed_text.h"
 
@@ -181,13 +182,7 @@ static struct slice setting_find(const struct login *login, const char *wanted, 
 static void string_add(struct text *json, const char *before, struct slice string)
 {
     text_add(json, "%s\"", before);
-    for (size_t i = 0; i < string.size; i++) {
-        uint8_t byte = string.data[i];
-        if (byte < ' ' || byte == '"' || byte == '\\')
-            text_add(json, "\\u%04x", byte);
-        else
-            text_add_bytes(json, &byte, 1);
-    }
+    escape_json(json, string);
     text_add(json, "\"");
 }
 

@@ -73,7 +73,7 @@ TEST(unsecured_tokens_have_the_claims_of_both_clients)
 {
     claims_check("sasl.oauthbearer.config=principalClaimName=azp principal=a\"n scope=x,y "
                  "lifeSeconds=5",
-                 "{\"iat\":1700000000,\"exp\":1700000005.000,\"azp\":\"a\\u0022n\","
+                 "{\"iat\":1700000000,\"exp\":1700000005.000,\"azp\":\"a\\\"n\","
                  "\"scope\":[\"x\",\"y\"]}");
     claims_check("sasl.jaas.config=M required unsecuredLoginListClaim_scope=\"|x|y\" "
                  "unsecuredLoginNumberClaim_n=2 unsecuredLoginStringClaim_sub=ann;",
