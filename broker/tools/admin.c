@@ -14,7 +14,8 @@ enum {
     GRACE_MS = 100 /* A call outlasts its greeting, which knows better what it has waited for. */
 };
 
-/* It is kept until admin_close, because the response points into its frame. */
+/* It is kept until admin_close, because the response points into its frame. Only `reused` is not.
+ */
 struct admin_exchange {
     struct admin_exchange *next;
     struct admin *admin;
@@ -89,6 +90,23 @@ static void wake_wait(struct admin *admin)
         continue;
 }
 
+static void transport_open(struct admin *admin, const char *client_id, int64_t idle_ms)
+{
+    if (sem_init(&admin->woken, 0, 0) != 0 ||
+        monitor_new(1, NULL, NULL, &admin->monitor) != ERROR_NONE)
+        tool_fail(admin->tool, "out of memory or threads");
+    const struct peers_options options = {.monitor = admin->monitor,
+                                          .context = admin,
+                                          .client = {.greet = greet,
+                                                     .reported = reported,
+                                                     .throttled = throttled,
+                                                     .id = client_id,
+                                                     .lane_idle_ms = idle_ms}};
+    struct failure failure = {0};
+    if (peers_open(&options, &admin->peers, &failure) != ERROR_NONE)
+        tool_fail(admin->tool, "%s: %s", failure.where, error_text(failure.code));
+}
+
 void admin_open(struct admin *admin, struct tool *tool)
 {
     struct properties properties = properties_load(tool, "command-config", NULL);
@@ -103,19 +121,15 @@ void admin_open_with(struct admin *admin, struct properties *properties, struct 
     admin->login = login != NULL ? login : properties_login(properties);
     admin->timeout_ms = properties_take_ms(properties, "default.api.timeout.ms", 60000);
     admin->request_timeout_ms = properties_take_ms(properties, "request.timeout.ms", 30000);
-    if (sem_init(&admin->woken, 0, 0) != 0 ||
-        monitor_new(1, NULL, NULL, &admin->monitor) != ERROR_NONE)
-        tool_fail(tool, "out of memory or threads");
-    const struct peers_options options = {
-        .monitor = admin->monitor,
-        .context = admin,
-        .client = {.greet = greet,
-                   .reported = reported,
-                   .throttled = throttled,
-                   .id = properties_take(properties, "client.id", tool->name)}};
-    struct failure failure = {0};
-    if (peers_open(&options, &admin->peers, &failure) != ERROR_NONE)
-        tool_fail(tool, "%s: %s", failure.where, error_text(failure.code));
+    transport_open(admin, properties_take(properties, "client.id", tool->name), PEER_LANE_IDLE_MS);
+}
+
+void admin_open_stateful(struct admin *admin, struct tool *tool, struct login *login,
+                         const char *client_id)
+{
+    *admin = (struct admin){.tool = tool, .login = login};
+    admin->reused = tool_allocate(tool, 1, sizeof *admin->reused);
+    transport_open(admin, client_id, INT32_MAX);
 }
 
 void admin_close(struct admin *admin)
@@ -127,6 +141,8 @@ void admin_close(struct admin *admin)
     (void)sem_destroy(&admin->woken);
     for (struct admin_exchange *each = admin->exchanges; each != NULL; each = each->next)
         buffer_unref(each->call.frame);
+    if (admin->reused != NULL)
+        call_done(&admin->reused->call);
     login_free(admin->login);
 }
 
@@ -162,33 +178,40 @@ static struct admin_broker *broker_at(struct admin *admin, const char *address)
     return broker;
 }
 
-/* Ends the process unless another attempt may succeed. */
 static const char *problem_of(struct admin *admin, const struct call *call)
 {
-    const char *address = admin->last->address;
     const char *reason =
         error_is_retriable(call->error) ? "it does not answer" : error_text(call->error);
-    if (call->error == ERROR_MALFORMED)
-        tool_fail(admin->tool, "%s: its answer to %s cannot be read", address, call->api->name);
     monitor_enter(admin->monitor);
-    if (admin->refusal.code != ERROR_NONE)
-        tool_fail(admin->tool, "%s: %s", address, admin->refusal.where);
-    const char *problem = tool_format(admin->tool, "%s: %s", address,
-                                      admin->reason[0] != '\0' ? admin->reason : reason);
+    admin->error = call->error;
+    admin->is_refused = !error_is_retriable(call->error) || admin->refusal.code != ERROR_NONE;
+    if (call->error == ERROR_MALFORMED)
+        reason = tool_format(admin->tool, "its answer to %s cannot be read", call->api->name);
+    else if (admin->refusal.code != ERROR_NONE)
+        reason = admin->refusal.where;
+    else if (admin->reason[0] != '\0')
+        reason = admin->reason;
+    const char *problem = tool_format(admin->tool, "%s: %s", admin->last->address, reason);
     monitor_leave(admin->monitor);
-    if (!error_is_retriable(call->error))
-        tool_fail(admin->tool, "%s", problem);
     return problem;
 }
 
-/* NULL: it has failed. */
-static void *exchange_run(struct admin *admin, enum api_key key, int16_t version,
-                          const void *request, const char **ret_problem)
+static struct admin_exchange *exchange_new(struct admin *admin)
 {
     struct admin_exchange *exchange = tool_allocate(admin->tool, 1, sizeof *exchange);
-    struct call *call = &exchange->call;
-    *exchange = (struct admin_exchange){.next = admin->exchanges, .admin = admin};
+    exchange->next = admin->exchanges;
     admin->exchanges = exchange;
+    return exchange;
+}
+
+/* NULL: it has failed. */
+static void *exchange_run(struct admin *admin, struct admin_exchange *exchange, enum api_key key,
+                          int16_t version, const void *request, const char **ret_problem)
+{
+    struct call *call = &exchange->call;
+    bool is_kept = exchange != admin->reused;
+    exchange->admin = admin;
+    call_done(call);
     call_init(call, peers_caller(admin->peers), api_find((int16_t)key), -1, CALL_CONTROL,
               admin->deadline_ms - clock_now_ms() + GRACE_MS);
     if (version < 0)
@@ -199,14 +222,16 @@ static void *exchange_run(struct admin *admin, enum api_key key, int16_t version
     call->version = version;
     call->body = request;
     call->done = exchange_ended;
-    call->arena = admin->tool->arena; /* It is lent to the call while this thread waits. */
+    if (is_kept)
+        call->arena = admin->tool->arena; /* It is lent to the call while this thread waits. */
     monitor_enter(admin->monitor);
     admin->reason[0] = '\0';
     admin->refusal.code = ERROR_NONE;
     call_start(monitor_executor(admin->monitor), call);
     monitor_leave(admin->monitor);
     wake_wait(admin);
-    admin->tool->arena = call->arena;
+    if (is_kept)
+        admin->tool->arena = call->arena;
     if (call->error != ERROR_NONE)
         *ret_problem = problem_of(admin, call);
     return call->response;
@@ -219,7 +244,8 @@ static bool versions_learn(struct admin *admin, const char **ret_problem)
     struct admin_broker *broker = admin->last;
     const struct api_versions_request request = {0};
     broker->lane = ++admin->last_lane;
-    broker->versions = exchange_run(admin, API_API_VERSIONS, 0, &request, ret_problem);
+    broker->versions =
+        exchange_run(admin, exchange_new(admin), API_API_VERSIONS, 0, &request, ret_problem);
     if (broker->versions == NULL || broker->versions->error_code == 0)
         return broker->versions != NULL;
     *ret_problem = tool_format(admin->tool, "%s: it refuses ApiVersions: %s", broker->address,
@@ -249,11 +275,16 @@ void *admin_try(struct admin *admin, const char *address, enum api_key key, cons
     admin->deadline_ms =
         clock_now_ms() + (admin->request_timeout_ms < admin->timeout_ms ? admin->request_timeout_ms
                                                                         : admin->timeout_ms);
-    void *response = broker->versions != NULL || versions_learn(admin, ret_problem)
-                         ? exchange_run(admin, key, admin_version(admin, key), request, ret_problem)
-                         : NULL;
+    admin->error = ERROR_NONE;
+    admin->is_refused = false;
+    void *response = NULL;
+    if (broker->versions != NULL || versions_learn(admin, ret_problem))
+        response = exchange_run(admin, admin->reused != NULL ? admin->reused : exchange_new(admin),
+                                key, admin_version(admin, key), request, ret_problem);
     if (response != NULL)
         return response;
+    if (admin->is_refused && admin->reused == NULL)
+        tool_fail(admin->tool, "%s", *ret_problem);
     broker->versions = NULL;
     if (admin->bootstrap == broker)
         admin->bootstrap = NULL;

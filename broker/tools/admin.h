@@ -42,7 +42,11 @@ struct admin {
     struct admin_broker *bootstrap; /* NULL: the next of `brokers` is tried. */
     struct admin_broker *last;      /* The broker of the last attempt. */
     struct admin_exchange *exchanges;
+    struct admin_exchange *reused; /* Only after admin_open_stateful. */
     uint32_t last_lane;
+    /* Why the last attempt has failed. */
+    enum error error;
+    bool is_refused; /* Another attempt would not help. */
 
     struct monitor *monitor;
     struct peers *peers;
@@ -59,14 +63,19 @@ void admin_open(struct admin *admin, struct tool *tool);
 /* The same with loaded properties. It takes over a finished `login`; NULL: that of the properties.
  */
 void admin_open_with(struct admin *admin, struct properties *properties, struct login *login);
+/* For requests that depend on their connection, as those about an open file do. It takes over the
+ * finished login. The caller sets both timeouts, and gives admin_try an address. An idle connection
+ * stays open, no failed attempt ends the process, and each attempt frees the last response. */
+void admin_open_stateful(struct admin *admin, struct tool *tool, struct login *login,
+                         const char *client_id);
 /* The strings of all responses are freed too. */
 void admin_close(struct admin *admin);
 
 /* Sends to `address`, or with NULL to a bootstrap broker. Never returns NULL. */
 void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request);
 
-/* One attempt. NULL: it failed, and `*ret_problem` says where and why. A refused
- * certificate or login ends the process. */
+/* One attempt, which sends the request at most once. NULL: it failed, and `*ret_problem` says where
+ * and why. A refused certificate or login ends the process. */
 void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
                 const char **ret_problem);
 

@@ -11,7 +11,7 @@ static void node_connect(struct files_connection *connection, struct command_lin
     struct tool *tool = connection->tool;
     struct failure failure = {0};
     struct brokers *brokers = tool_allocate(tool, 1, sizeof *brokers);
-    struct login *login = connection->login = login_new();
+    struct login *login = login_new();
     if (login == NULL || client_file_read(line, login, &failure) != ERROR_NONE ||
         login_finish(login, &failure) != ERROR_NONE)
         tool_fail(tool, "%s", failure.code == ERROR_NONE ? "out of memory" : failure.where);
@@ -20,7 +20,7 @@ static void node_connect(struct files_connection *connection, struct command_lin
         local_node_find(client_file_protocol(login), brokers);
     else if (brokers_parse(list, client_file_protocol(login), brokers, &failure) != ERROR_NONE)
         tool_fail(tool, "%s", failure.where);
-    files_connect(connection, brokers, line_number(line, OPTION_TIMEOUT, 0) * 1000);
+    files_connect(connection, login, brokers, line_number(line, OPTION_TIMEOUT, 0) * 1000);
 }
 
 /* No file has such a path, and `mkdir -p` would make the topic "mnt" on its way there. */
@@ -80,8 +80,7 @@ int files_command_run(struct command_line *line)
         output_print(&json, &tool);
     }
     text_done(&json.text);
-    files_disconnect(&run.connection);
-    login_free(run.connection.login);
+    admin_close(&run.connection.admin);
     command_tool_close(&tool);
     return is_done ? EXIT_SUCCESS : EXIT_FAILURE;
 }
