@@ -9,16 +9,15 @@
 #include "wire/api_join_group.h"
 #include "wire/api_leave_group.h"
 #include "wire/api_offset_commit.h"
-#include "wire/api_offset_fetch.h"
 #include "wire/api_share_fetch.h"
 #include "wire/api_share_group_describe.h"
 #include "wire/api_share_group_heartbeat.h"
 #include "wire/api_streams_group_describe.h"
+#include "wire/old_offsets.h"
 
 enum {
     DESCRIBE_NOT_FOUND_VERSION = 6,
     OFFSET_FETCH_ALL_VERSION = 2,
-    OFFSET_FETCH_GROUPS_VERSION = 8,
     LEAVE_MEMBERS_VERSION = 3,
     SHARE_GROUP_VERSION = 1,
     SHARE_RENEWAL_VERSION = 2,
@@ -96,47 +95,13 @@ DESCRIBE_DEFINE(streams_group_describe)
 
 /* ---- OffsetFetch: one group a request before version 8 ---- */
 
-static bool fetched_topic_convert(const struct offset_fetch_response_topic *told,
-                                  struct arena *arena, struct offset_fetch_response_topics *topic)
-{
-    topic->name = told->name;
-    topic->partitions_count = told->partitions_count;
-    topic->partitions =
-        arena_allocate_array(arena, told->partitions_count, sizeof *topic->partitions);
-    for (uint32_t i = 0; topic->partitions != NULL && i < told->partitions_count; i++) {
-        const struct offset_fetch_response_partition *from = &told->partitions[i];
-        topic->partitions[i] = (struct offset_fetch_response_partitions){
-            .partition_index = from->partition_index,
-            .committed_offset = from->committed_offset,
-            .committed_leader_epoch = from->committed_leader_epoch,
-            .metadata = from->metadata,
-            .error_code = from->error_code};
-    }
-    return topic->partitions != NULL;
-}
-
 static void offsets_fetched(struct exchange *exchange, struct call *sent)
 {
     const struct offset_fetch_request *body = exchange->asked->body;
-    struct offset_fetch_response *response = sent->response;
-    struct offset_fetch_response_group *group = arena_allocate(&sent->arena, sizeof *group);
-    struct offset_fetch_response_topics *topics =
-        arena_allocate_array(&sent->arena, response->topics_count, sizeof *topics);
-    struct slice id = arena_copy(&sent->arena, body->groups->group_id);
-    bool is_made = group != NULL && topics != NULL && !slice_is_null(id);
-    for (uint32_t i = 0; is_made && i < response->topics_count; i++)
-        is_made = fetched_topic_convert(&response->topics[i], &sent->arena, &topics[i]);
-    if (!is_made) {
+    if (old_offsets_convert(sent->response, body->groups->group_id, &sent->arena))
+        exchange_pass(exchange, sent);
+    else
         exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    *group = (struct offset_fetch_response_group){.group_id = id,
-                                                  .topics = topics,
-                                                  .topics_count = response->topics_count,
-                                                  .error_code = response->error_code};
-    response->groups = group;
-    response->groups_count = 1;
-    exchange_pass(exchange, sent);
 }
 
 /* After UNSUPPORTED_VERSION a caller with several groups asks for each alone. */

@@ -14,6 +14,7 @@
 
 #include "base/assertion.h"
 #include "base/topic_name.h"
+#include "wire/api_offset_fetch.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -367,6 +368,7 @@ void pipe_summary_add(struct pipe_summary *summary, struct slice topic, int32_t 
 {
     struct pipe_metadata own;
     bool is_own = pipe_metadata_read(metadata, offset, &own);
+    summary->has_offsets |= offset >= 0;
     summary->has_advanced |= offset > 0;
     pipe_totals_add(&summary->totals, &own.totals);
     if (!pipe_summary_reads(summary, topic))
@@ -386,4 +388,22 @@ void pipe_summary_add(struct pipe_summary *summary, struct slice topic, int32_t 
         summary->failed_topic = topic;
         summary->failed_partition = partition;
     }
+}
+
+struct pipe_summary pipe_summary_of(const struct offset_fetch_response_group *offsets)
+{
+    struct pipe_summary summary = {0};
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++)
+            pipe_summary_begin(&summary, offsets->topics[i].partitions[k].metadata);
+    }
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
+        for (uint32_t k = 0; k < topic->partitions_count; k++) {
+            const struct offset_fetch_response_partitions *one = &topic->partitions[k];
+            pipe_summary_add(&summary, topic->name, one->partition_index, one->committed_offset,
+                             one->metadata);
+        }
+    }
+    return summary;
 }

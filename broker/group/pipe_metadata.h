@@ -116,6 +116,7 @@ struct slice pipe_metadata_write(const struct pipe_metadata *metadata, enum pipe
  * each to pipe_summary_add. It borrows their slices. */
 struct pipe_summary {
     bool is_pipe;
+    bool has_offsets;
     bool has_advanced; /* It has an offset above 0. */
     bool was_reset;    /* A tool has set one of its offsets. */
     uint32_t program, shape;
@@ -131,6 +132,10 @@ struct pipe_summary {
 void pipe_summary_begin(struct pipe_summary *summary, struct slice metadata);
 void pipe_summary_add(struct pipe_summary *summary, struct slice topic, int32_t partition,
                       int64_t offset, struct slice metadata);
+
+/* Does both for a group in the answer to OffsetFetch. */
+struct offset_fetch_response_group;
+struct pipe_summary pipe_summary_of(const struct offset_fetch_response_group *offsets);
 
 /* False for a topic that was taken off the command line, in which the group still has offsets. */
 bool pipe_summary_reads(const struct pipe_summary *summary, struct slice topic);

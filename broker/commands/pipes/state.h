@@ -20,7 +20,6 @@ struct known_pipe {
     struct group group; /* With its description. */
     const struct offset_fetch_response_group *offsets;
     struct pipe_summary summary;
-    bool has_offsets;
     const struct known_mark *mark; /* NULL: it has none. */
     /* The summary's. If that has none, these are what the offsets and the group's name tell. */
     struct slice lists[PIPE_ROLE_COUNT];
@@ -48,7 +47,7 @@ static inline bool pipe_knows_topics(const struct known_pipe *pipe)
 /* False: it has failed at its start, and has written nothing. */
 static inline bool pipe_has_run(const struct known_pipe *pipe)
 {
-    return pipe->has_offsets || pipe->summary.totals.is_partial;
+    return pipe->summary.has_offsets || pipe->summary.totals.is_partial;
 }
 
 /* A broker that does not tell the rights finds a missing one later. */

@@ -4,10 +4,10 @@
 
 #include "wire/api_list_groups.h"
 #include "wire/load_metadata.h"
+#include "wire/old_offsets.h"
 
 #include <stdlib.h>
 
-enum { OFFSET_FETCH_GROUPS_VERSION = 8 };
 /* A killed worker's transaction ends after a minute, and Kafka looks every ten seconds. */
 enum { SETTLE_MS = 90000 };
 
@@ -29,30 +29,6 @@ const struct metadata_response_topic *pipes_topic_ask(struct pipes_command *comm
 
 /* ---- offsets ---- */
 
-static const struct offset_fetch_response_group *
-old_offsets_convert(struct tool *tool, const struct offset_fetch_response *response)
-{
-    struct offset_fetch_response_group *group = tool_allocate(tool, 1, sizeof *group);
-    group->error_code = response->error_code;
-    group->topics_count = response->topics_count;
-    group->topics = tool_allocate(tool, group->topics_count, sizeof *group->topics);
-    for (uint32_t i = 0; i < group->topics_count; i++) {
-        const struct offset_fetch_response_topic *from = &response->topics[i];
-        struct offset_fetch_response_topics *to = &group->topics[i];
-        to->name = from->name;
-        to->partitions_count = from->partitions_count;
-        to->partitions = tool_allocate(tool, to->partitions_count, sizeof *to->partitions);
-        for (uint32_t k = 0; k < to->partitions_count; k++)
-            to->partitions[k] = (struct offset_fetch_response_partitions){
-                .partition_index = from->partitions[k].partition_index,
-                .committed_offset = from->partitions[k].committed_offset,
-                .committed_leader_epoch = from->partitions[k].committed_leader_epoch,
-                .metadata = from->partitions[k].metadata,
-                .error_code = from->partitions[k].error_code};
-    }
-    return group;
-}
-
 /* Returns the group's error code. */
 static int16_t offsets_fetch(struct admin *admin, struct known_pipe *pipe, bool is_stable)
 {
@@ -65,11 +41,12 @@ static int16_t offsets_fetch(struct admin *admin, struct known_pipe *pipe, bool 
         int16_t code = coordinator_locate(admin, &pipe->group);
         if (code != 0)
             return code;
-        const struct offset_fetch_response *response =
+        struct offset_fetch_response *response =
             admin_call(admin, pipe->group.coordinator, API_OFFSET_FETCH, &request);
-        pipe->offsets = admin_version(admin, API_OFFSET_FETCH) >= OFFSET_FETCH_GROUPS_VERSION
-                            ? ADMIN_ONLY(admin, response->groups)
-                            : old_offsets_convert(admin->tool, response);
+        if (admin_version(admin, API_OFFSET_FETCH) < OFFSET_FETCH_GROUPS_VERSION &&
+            !old_offsets_convert(response, pipe->group.name, &admin->tool->arena))
+            tool_fail(admin->tool, "out of memory");
+        pipe->offsets = ADMIN_ONLY(admin, response->groups);
     } while (admin_retries(admin, pipe->offsets->error_code));
     return pipe->offsets->error_code;
 }
@@ -88,25 +65,6 @@ pipes_offset_find(const struct known_pipe *pipe, struct slice topic, int32_t par
 }
 
 /* ---- one pipe ---- */
-
-static void summary_make(struct known_pipe *pipe)
-{
-    const struct offset_fetch_response_group *offsets = pipe->offsets;
-    pipe->summary = (struct pipe_summary){0};
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
-        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++)
-            pipe_summary_begin(&pipe->summary, offsets->topics[i].partitions[k].metadata);
-    }
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
-        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        for (uint32_t k = 0; k < topic->partitions_count; k++) {
-            const struct offset_fetch_response_partitions *one = &topic->partitions[k];
-            pipe_summary_add(&pipe->summary, topic->name, one->partition_index,
-                             one->committed_offset, one->metadata);
-            pipe->has_offsets |= one->committed_offset >= 0;
-        }
-    }
-}
 
 static void lists_guess(struct pipes_command *command, struct known_pipe *pipe)
 {
@@ -127,13 +85,13 @@ static void lists_guess(struct pipes_command *command, struct known_pipe *pipe)
 
 static void pipe_read(struct pipes_command *command, struct known_pipe *pipe)
 {
-    summary_make(pipe);
+    pipe->summary = pipe_summary_of(pipe->offsets);
     for (uint32_t i = 0; i < command->mark_count; i++) {
         if (slice_equals(command->marks[i].group, pipe->group.name))
             pipe->mark = &command->marks[i];
     }
     /* A worker that has found its mark but no offsets knows only its own command line. */
-    if (pipe->mark != NULL && !pipe->has_offsets) {
+    if (pipe->mark != NULL && !pipe->summary.has_offsets) {
         pipe->summary.totals.is_partial = true;
         if (pipe->summary.failure.cause == PIPE_CAUSE_NONE)
             pipe->summary.failure.cause = PIPE_CAUSE_OFFSETS;

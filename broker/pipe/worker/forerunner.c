@@ -77,24 +77,16 @@ static bool roles_write(const struct pipe_roles *roles, enum pipe_role last, str
 /* ---- one group ---- */
 
 /* NULL: the group has read none of the worker's new inputs. */
-static const char *summary_make(const struct pipe_worker *worker, const group_offsets *offsets,
-                                struct pipe_summary *summary)
+static const char *shared_input(const struct pipe_worker *worker, const group_offsets *offsets,
+                                const struct pipe_summary *summary)
 {
     const char *shared = NULL;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
-        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++)
-            pipe_summary_begin(summary, offsets->topics[i].partitions[k].metadata);
-    }
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         bool has_read = false;
-        for (uint32_t k = 0; k < topic->partitions_count; k++) {
-            const struct offset_fetch_response_partitions *one = &topic->partitions[k];
-            pipe_summary_add(summary, topic->name, one->partition_index, one->committed_offset,
-                             one->metadata);
-            /* A merged pipe may have counted records that lie behind its offset. */
-            has_read |= one->committed_offset > 0 || summary->shape != 0;
-        }
+        /* A merged pipe may have counted records that lie behind its offset. */
+        for (uint32_t k = 0; k < topic->partitions_count; k++)
+            has_read |= topic->partitions[k].committed_offset > 0 || summary->shape != 0;
         for (uint32_t k = 0; has_read && k < worker->options->input_count; k++) {
             if (worker->inputs[k].is_new && slice_equals_text(topic->name, worker->inputs[k].name))
                 shared = worker->inputs[k].name;
@@ -181,8 +173,11 @@ static enum error group_check_await(struct procedure *self, struct search *searc
     if (slice_equals_text(group, worker->options->group))
         return ERROR_NONE;
     enum error error = checkpoint_ask_await(self, worker, group, NULL, &request);
-    const char *input =
-        error == ERROR_NONE ? summary_make(worker, client_group_offsets(&request), &summary) : NULL;
+    const char *input = NULL;
+    if (error == ERROR_NONE) {
+        summary = pipe_summary_of(client_group_offsets(&request));
+        input = shared_input(worker, client_group_offsets(&request), &summary);
+    }
     const char *result = input == NULL ? NULL : shared_result(search, group, &summary);
     client_request_done(&request);
     if (result != NULL)
@@ -266,13 +261,13 @@ static enum error written_sort_await(struct procedure *self, struct pipe_worker 
                                      struct written *written)
 {
     struct pipe_summary summary = {0};
-    const struct pipe_roles *roles = &summary.roles;
     struct client_request request;
     enum error error =
         checkpoint_ask_await(self, worker, slice_of(worker->options->group), NULL, &request);
     bool has_run = error == ERROR_NONE && checkpoint_has_any(&request);
     if (has_run)
-        (void)summary_make(worker, client_group_offsets(&request), &summary);
+        summary = pipe_summary_of(client_group_offsets(&request));
+    const struct pipe_roles *roles = &summary.roles;
     for (uint32_t i = 0; i < written->count; i++) {
         const struct slice name = slice_of(written->topics[i]->name);
         written->was_prior[i] = pipe_list_has(roles->lists[PIPE_ROLE_PRIOR], name);
