@@ -16,6 +16,7 @@ mirror_sources = files(
     'control/origins.c',
     'control/progress.c',
     'control/remove.c',
+    'control/report.c',
     'control/requests.c',
     'control/rewind.c',
     'control/settings.c',

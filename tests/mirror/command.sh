@@ -42,6 +42,7 @@ check_equal 'an unknown mirror is refused' 1 "$(status_of mirror pause old)"
 cp "$MIRRORS/old.properties" .
 check_error 'a client file elsewhere is refused' "$MIRRORS" mirror start old -F ./old.properties
 check_empty 'and leaves no mirror' mirror list
+check_equal 'no mirrors as JSON' '{"needs_attention":false,"mirrors":[]}' "$(mirror status --json)"
 check_equal 'set says when it makes a mirror' 'made the new mirror old, which is paused' "$(mirror set old)"
 check 'a relative path into the directory works' mirror set old -F mirrors/old.properties --topics 'o*' --groups g \
     --no-schemas --acls --quotas --rate 1000000 --lag-max-ms 99000
@@ -57,6 +58,9 @@ check_equal 'the status as JSON' '["old","copying",1,1,0,0,"number"]' \
     "$(mirror status --json | jq -c '.mirrors[] | [.name, .state, .topics, .partitions, .switched_topics, .lag_records, (.lag_ms | type)]')"
 check_equal 'the partitions as JSON' '["orders",0,"copying",5]' \
     "$(mirror status old --partitions --json | jq -c '.partitions[] | [.topic, .partition, .state, .end]')"
+check_equal 'the JSON has the keys of release 0.7.0' \
+    'name state source schemas security topics partitions switched_topics lag_is_lower_bound lag_records lag_ms groups groups_age_seconds troubles remarks' \
+    "$(mirror status --json | jq -r '.mirrors[] | keys_unsorted | join(" ")')"
 check 'topicfs status shows the mirror' grep -q 'mirror: old is copying' <("$TOPICFS" status -b "$BOOTSTRAP")
 check 'a sound mirror passes --check' mirror status --check
 check_equal 'a full output fails' 1 "$(mirror list > /dev/full 2> err || echo $?)"
@@ -79,6 +83,8 @@ check 'but not a plain status' mirror status old
 check 'which says when it came' grep -q 'newest late record was found at 2' <(mirror status old)
 check_equal 'the JSON has the trouble and the note' '[true,true,true]' \
     "$(mirror status --json | jq -c '[.needs_attention, (.mirrors[] | .troubles != [], any(.remarks[]; .kind == "note"))]')"
+check_equal 'a switched mirror has no lag' '[1,false,null,null,null]' \
+    "$(mirror status --json | jq -c '.mirrors[] | [.switched_topics, .lag_is_lower_bound, .lag_records, .lag_ms, .groups]')"
 echo later | at old produce orders 0
 check_error 'a removal looks once more, and refuses' 'doubt records: orders/0: only the source has the offsets 5 to 6' mirror remove old
 check 'until that is accepted' grep -q '^unresolved: orders/0: 2 late records' <(mirror remove old --accept records)

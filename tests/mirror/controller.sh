@@ -4,6 +4,7 @@
 . "$(dirname "$0")/../clients/connect.sh"
 # shellcheck source=tests/mirror/orders.bash
 . "$(dirname "$0")/orders.bash"
+needs jq
 : "${TOPICS:=120}"
 
 mount=yes site_start old log.retention.hours=168
@@ -37,6 +38,12 @@ done
 through 3 switch old > "$TEST_DIR/switched"
 check 'all topics switch' grep -q "^topics: .* $TOPICS switched" "$TEST_DIR/switched"
 check 'with their records' has_same_records "${site_address[old]}" "$BOOTSTRAP" "t$TOPICS"
+for node in 1 2 3; do
+    check_equal "node $node gives the controller's figures" "old switched $TOPICS" \
+        "$(through $node status --json | jq -r '.mirrors[] | "\(.name) \(.state) \(.switched_topics)"')"
+    check_equal 'and its partitions' "switched 3" \
+        "$(through $node status old --partitions --json | jq -r --arg t "t$TOPICS" '.partitions[] | select(.topic == $t) | "\(.state) \(.end)"')"
+done
 check 'the mirror is removed' through 3 remove old
 check 'the audit has that' wait_for 20 audit_has 1 'remove mirror old'
 check 'and one line for all requests of the switch' audit_has 1 'switch mirror old'

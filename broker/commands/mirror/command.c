@@ -60,6 +60,7 @@ int mirror_command_run(struct command_line *line)
                     .settings = given,
                     .topics = slice_of(line_value(line, OPTION_ONLY_TOPICS, "")),
                     .is_without_source = line_has(line, OPTION_WITHOUT_SOURCE),
+                    .wants_reports = line_has(line, OPTION_JSON),
                     .timeout_ms = (int32_t)line_number(line, OPTION_TIMEOUT, WAIT_SECONDS) * 1000,
                     .accept = slice_of(line_value(line, OPTION_MIRROR_ACCEPT, ""))}};
     if (lists_partitions && line->operand_count == 0)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns a node's answer into JSON. Nodes of every release answer with the text of
- * mirror/control/status.c, so the command reads that. */
+/* Turns a node's answer into JSON. */
 #include "base/typed_text.h"
 #include "commands/json_output.h"
 #include "commands/mirror/order.h"
+#include "mirror/control/report.h"
 
 static bool is_among(struct slice word, const char *words)
 {
@@ -28,105 +28,90 @@ static void settings_output(struct json_output *json, struct tool *tool, struct 
     }
 }
 
-static void partitions_output(struct json_output *json, struct slice lines)
+static void partitions_output(struct json_output *json, const struct mirror_response_report *report)
 {
-    static const char *const numbers[] = {"end", "source_end", "lag_records", "lag_ms"};
     output_open(json, "partitions", '[');
-    for ((void)field_take(&lines, '\n'); lines.size > 0;) {
-        struct slice row = field_take(&lines, '\n');
+    for (uint32_t i = 0; i < report->rows_count; i++) {
+        const struct mirror_response_row *row = &report->rows[i];
         output_open(json, NULL, '{');
-        output_slice(json, "topic", typed_word(&row));
-        output_number(json, "partition", field_number(typed_word(&row)));
-        output_slice(json, "state", typed_word(&row));
-        for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-            output_number(json, numbers[i], field_number(typed_word(&row)));
-        output_slice(json, "remark", row);
+        output_slice(json, "topic", row->topic);
+        output_number(json, "partition", row->partition);
+        output_slice(json, "state", row->state);
+        output_number(json, "end", row->end);
+        output_number(json, "source_end", row->source_end);
+        output_number(json, "lag_records", row->lag_records);
+        output_number(json, "lag_ms", row->lag_ms);
+        output_slice(json, "remark", row->remark);
         output_close(json, '}');
     }
     output_close(json, ']');
 }
 
-/* The text behind "LABEL:" in the next such line. Null at the end. */
-static struct slice value_next(struct slice *lines, const char *label)
+static void remarks_output(struct json_output *json, const struct mirror_response_report *report)
 {
-    while (lines->size > 0) {
-        struct slice line = field_take(lines, '\n');
-        if (slice_equals_text(field_take(&line, ':'), label))
-            return typed_trim(line);
-    }
-    return SLICE_NULL;
-}
-
-static struct slice value_of(struct slice lines, const char *label)
-{
-    return value_next(&lines, label);
-}
-
-/* Takes the next run of digits; -1 if there is none. */
-static int64_t number_next(struct slice *text)
-{
-    while (text->size > 0 && field_number(*text) < 0)
-        *text = slice_from(text->data + 1, text->size - 1);
-    int64_t number = field_number(*text);
-    while (text->size > 0 && field_number(*text) >= 0)
-        *text = slice_from(text->data + 1, text->size - 1);
-    return number;
-}
-
-/* Reads "2 with 6 partitions, 0 switched", "at least 5 records, 0.3 s" and "4, copied 1 s ago". */
-static void figures_output(struct json_output *json, struct slice lines)
-{
-    struct slice topics = value_of(lines, "topics"), lag = value_of(lines, "lag");
-    struct slice groups = value_of(lines, "groups");
-    output_number(json, "topics", number_next(&topics));
-    output_number(json, "partitions", number_next(&topics));
-    output_number(json, "switched_topics", number_next(&topics));
-    output_flag(json, "lag_is_lower_bound", lag.size > 0 && field_number(lag) < 0);
-    output_number(json, "lag_records", number_next(&lag));
-    int64_t seconds = number_next(&lag), tenths = number_next(&lag) % 10;
-    output_number(json, "lag_ms",
-                  seconds < INT64_MAX / 1000 ? seconds * 1000 + tenths * 100 : INT64_MAX);
-    output_number(json, "groups", number_next(&groups));
-    output_number(json, "groups_age_seconds", number_next(&groups));
-}
-
-static void mirror_output(struct json_output *json, struct slice lines)
-{
-    static const char *const texts[] = {"state", "source", "schemas", "security"};
-    output_open(json, NULL, '{');
-    output_slice(json, "name", value_of(lines, "mirror"));
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        output_slice(json, texts[i], value_of(lines, texts[i]));
-    figures_output(json, lines);
+    const struct mirror_response_remark *remarks = report->remarks;
     output_open(json, "troubles", '[');
-    for (struct slice rest = lines, value; !slice_is_null(value = value_next(&rest, "trouble"));)
-        output_slice(json, NULL, value);
+    for (uint32_t i = 0; i < report->remarks_count; i++) {
+        if (slice_equals_text(remarks[i].kind, MIRROR_TROUBLE))
+            output_slice(json, NULL, remarks[i].text);
+    }
     output_close(json, ']');
     output_open(json, "remarks", '[');
-    while (lines.size > 0) {
-        struct slice line = field_take(&lines, '\n'), label = field_take(&line, ':');
-        if (label.size == 0 ||
-            is_among(label, "mirror state source schemas security topics lag groups trouble"))
+    for (uint32_t i = 0; i < report->remarks_count; i++) {
+        if (slice_equals_text(remarks[i].kind, MIRROR_TROUBLE))
             continue;
         output_open(json, NULL, '{');
-        output_slice(json, "kind", label);
-        output_slice(json, "text", typed_trim(line));
+        output_slice(json, "kind", remarks[i].kind);
+        output_slice(json, "text", remarks[i].text);
         output_close(json, '}');
     }
     output_close(json, ']');
+}
+
+/* The text shows tenths of a second, and a script may compare the lag with 0. */
+static int64_t lag_rounded(int64_t ms)
+{
+    return ms < 0 ? ms : ms / 100 * 100 + (ms % 100 >= 50 ? 100 : 0);
+}
+
+static void mirror_output(struct json_output *json, const struct mirror_response_report *report)
+{
+    output_open(json, NULL, '{');
+    output_slice(json, "name", report->name);
+    output_slice(json, "state", report->state);
+    output_slice(json, "source", report->source);
+    output_slice(json, "schemas", report->schemas);
+    output_slice(json, "security", report->security);
+    output_number(json, "topics", report->topics);
+    output_number(json, "partitions", report->partitions);
+    output_number(json, "switched_topics", report->switched_topics);
+    output_flag(json, "lag_is_lower_bound", report->is_lag_lower_bound);
+    output_number(json, "lag_records", report->lag_records);
+    output_number(json, "lag_ms", lag_rounded(report->lag_ms));
+    output_number(json, "groups", report->groups);
+    output_number(json, "groups_age_seconds", report->groups_age_seconds);
+    remarks_output(json, report);
     output_close(json, '}');
 }
 
-/* An empty line stands between two mirrors. */
-static void mirrors_output(struct json_output *json, struct slice lines)
+static void reports_output(struct json_output *json, struct mirror_command *command,
+                           const struct mirror_response *response)
 {
-    output_open(json, "mirrors", '[');
-    while (value_of(lines, "mirror").size > 0) {
-        struct slice all = lines;
-        while (field_take(&lines, '\n').size > 0)
-            continue;
-        mirror_output(json, slice_from(all.data, all.size - lines.size));
+    if (!response->has_reports)
+        tool_fail(&command->tool,
+                  "this node or the controller runs release 0.7.0 or older, and sends no figures. "
+                  "Until the upgrade is finished, leave out --json or use that release's program");
+    output_flag(json, "needs_attention", response->has_trouble);
+    if (slice_equals_text(command->request.verb, "partitions")) {
+        if (response->reports_count != 1)
+            tool_fail(&command->tool, "the node gave %u reports for one mirror",
+                      response->reports_count);
+        partitions_output(json, response->reports);
+        return;
     }
+    output_open(json, "mirrors", '[');
+    for (uint32_t i = 0; i < response->reports_count; i++)
+        mirror_output(json, &response->reports[i]);
     output_close(json, ']');
 }
 
@@ -134,15 +119,11 @@ void mirror_answer_output(struct mirror_command *command, const struct mirror_re
 {
     struct json_output json = {0};
     struct slice verb = command->request.verb;
-    if (is_among(verb, "status partitions"))
-        output_flag(&json, "needs_attention", response->has_trouble);
     if (slice_equals_text(verb, "list"))
         output_lines(&json, "mirrors", response->text);
     else if (slice_equals_text(verb, "settings"))
         settings_output(&json, &command->tool, response->text);
-    else if (slice_equals_text(verb, "partitions"))
-        partitions_output(&json, response->text);
     else
-        mirrors_output(&json, response->text);
+        reports_output(&json, command, response);
     output_print(&json, &command->tool);
 }

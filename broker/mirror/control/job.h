@@ -242,7 +242,7 @@ void mirror_contact_store(struct mirror_job *job);
 void mirror_losses_store(struct mirror_job *job, const struct catalog_topic *topic);
 struct mirror_loss mirror_loss_of(const struct catalog *catalog, const struct uuid *topic_id,
                                   int32_t partition);
-void mirror_losses_show(const struct mirror_job *job, struct text *text);
+void mirror_losses_show(const struct mirror_job *job, struct mirror_draft *draft);
 
 /* ---- status.c ---- */
 
@@ -253,9 +253,10 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
 /* Whether the lag of some partition is not known exactly. */
 bool mirror_status_lacks_reports(const struct mirror_job *job);
 void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines);
-/* Both return whether the mirror needs attention. */
-bool mirror_status_show(struct mirror_job *job, struct text *text);
-bool mirror_status_show_partitions(struct mirror_job *job, struct text *text);
+/* The report lives in the arena. False: out of memory. */
+bool mirror_status_report(struct mirror_job *job, bool has_rows, struct arena *arena,
+                          struct mirror_response_report *ret_report);
+void mirror_status_show(struct mirror_job *job, struct text *text);
 
 /* ---- summaries.c ---- */
 

@@ -3,13 +3,30 @@
 #ifndef BROKER_MIRROR_CONTROL_LINES_H
 #define BROKER_MIRROR_CONTROL_LINES_H
 
+#include "base/array.h"
 #include "base/text.h"
+#include "wire/api_mirror.h"
 
 enum { MIRROR_LINE_BYTES = 1024, MIRROR_LINES_FEW = 20, MIRROR_LINES_MANY = 1000 };
 
+/* A report while it is made. Its texts are in the arena. */
+struct mirror_draft {
+    struct arena *arena;
+    ARRAY(struct mirror_response_remark) remarks;
+    bool failed; /* Memory was refused. */
+};
+
+/* Makes one line, without a newline. */
+struct slice mirror_draft_text(struct mirror_draft *draft, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* `kind` lives as long as the arena. */
+void mirror_draft_remark(struct mirror_draft *draft, struct slice kind, struct slice text);
+
+/* The lines go either to a text, or to the remarks of a draft. */
 struct mirror_lines {
     struct text *text;
-    const char *prefix; /* Each line begins with it. */
+    struct mirror_draft *draft;
+    const char *prefix; /* The start of each line, or the kind of each remark. */
     uint32_t most;
     uint32_t count; /* It includes the lines that were left out. */
 };
@@ -18,6 +35,12 @@ static inline struct mirror_lines mirror_lines_to(struct text *text, const char 
                                                   uint32_t most)
 {
     return (struct mirror_lines){.text = text, .prefix = prefix, .most = most};
+}
+
+static inline struct mirror_lines mirror_remarks_to(struct mirror_draft *draft, const char *kind,
+                                                    uint32_t most)
+{
+    return (struct mirror_lines){.draft = draft, .prefix = kind, .most = most};
 }
 
 void mirror_line(struct mirror_lines *lines, const char *format, ...)

@@ -172,14 +172,16 @@ static void repeating_show(const struct catalog *catalog, const struct catalog_t
                 SLICE_PRINT(note.names));
 }
 
-void mirror_losses_show(const struct mirror_job *job, struct text *text)
+void mirror_losses_show(const struct mirror_job *job, struct mirror_draft *draft)
 {
-    char time[TIME_TEXT_BYTES];
+    char time[TIME_TEXT_BYTES], age[80] = "";
     struct mirrored_topic note;
-    struct losses all = {.missing = mirror_lines_to(text, "missing:   ", MIRROR_LINES_MANY),
-                         .unsure = mirror_lines_to(text, "missing:   ", MIRROR_LINES_FEW),
-                         .aborted = mirror_lines_to(text, "torn:      ", MIRROR_LINES_MANY),
-                         .repeated = mirror_lines_to(text, "repeated:  ", MIRROR_LINES_MANY),
+    struct mirror_lines missing = mirror_remarks_to(draft, "missing", UINT32_MAX);
+    struct mirror_lines torn = mirror_remarks_to(draft, "torn", UINT32_MAX);
+    struct losses all = {.missing = mirror_remarks_to(draft, "missing", MIRROR_LINES_MANY),
+                         .unsure = mirror_remarks_to(draft, "missing", MIRROR_LINES_FEW),
+                         .aborted = mirror_remarks_to(draft, "torn", MIRROR_LINES_MANY),
+                         .repeated = mirror_remarks_to(draft, "repeated", MIRROR_LINES_MANY),
                          .records_ms = INT64_MAX,
                          .groups_ms = INT64_MAX};
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
@@ -190,19 +192,19 @@ void mirror_losses_show(const struct mirror_job *job, struct text *text)
     if (all.records_ms == INT64_MAX)
         return;
     if (all.unsure.count > all.unsure.most)
-        text_add(text, "missing:   the same for %u more partitions; status --partitions has each\n",
-                 all.unsure.count - all.unsure.most);
-    text_add(text,
-             "torn:      a transaction that ended on the source after %s may be torn: committed in "
-             "one partition, and aborted or absent in another\n",
-             time_text(all.records_ms, time));
-    text_add(text, "missing:   group offsets committed after %s may be missing",
-             time_text(all.groups_ms, time));
+        mirror_line(&missing, "the same for %u more partitions; status --partitions has each",
+                    all.unsure.count - all.unsure.most);
+    mirror_line(&torn,
+                "a transaction that ended on the source after %s may be torn: committed in one "
+                "partition, and aborted or absent in another",
+                time_text(all.records_ms, time));
     if (all.groups_ms > 0)
-        text_add(text, "; the copied ones were %" PRId64 " s old at the switch",
-                 (all.switched_ms - all.groups_ms + 999) / 1000);
-    text_add(text, "\nmissing:   the source's last changes of topics, settings, rules and quotas "
-                   "may be missing: make them again, first the revoked rights\n");
+        (void)snprintf(age, sizeof age, "; the copied ones were %" PRId64 " s old at the switch",
+                       (all.switched_ms - all.groups_ms + 999) / 1000);
+    mirror_line(&missing, "group offsets committed after %s may be missing%s",
+                time_text(all.groups_ms, time), age);
+    mirror_line(&missing, "the source's last changes of topics, settings, rules and quotas may be "
+                          "missing: make them again, first the revoked rights");
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
         if (note.is_switched && note.is_forced)
             repeating_show(job->broker->catalog, own, &all.repeated);

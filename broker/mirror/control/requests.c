@@ -6,6 +6,7 @@
 #include "handle/cluster/mirror_request.h"
 #include "handle/security/audit_request.h"
 #include "mirror/control/order.h"
+#include "mirror/control/report.h"
 
 enum {
     SETTINGS_MAX = 32,
@@ -82,30 +83,66 @@ static bool is_fresh(const struct waiter *waiter)
     return true;
 }
 
+/* Moves on to the next mirror that the request asks about. */
+static bool asked_next(const struct waiter *waiter, struct mirror_definition *each)
+{
+    while (mirror_definition_next(waiter->request->broker->catalog, each->name, each))
+        if (waiter->name[0] == '\0' || strcmp(waiter->name, each->name) == 0)
+            return true;
+    return false;
+}
+
+/* False: out of memory. */
+static bool reports_make(const struct waiter *waiter, struct mirror_response *response)
+{
+    struct request *request = waiter->request;
+    uint32_t count = 0;
+    for (struct mirror_definition each = {0}; asked_next(waiter, &each);)
+        count++;
+    response->reports = arena_allocate_array(&request->arena, count, sizeof *response->reports);
+    if (response->reports == NULL)
+        return false;
+    for (struct mirror_definition each = {0}; asked_next(waiter, &each);) {
+        struct mirror_job *job = mirror_job_find(waiter->control, each.name);
+        struct mirror_response_report *report = &response->reports[response->reports_count++];
+        if (job == NULL ||
+            !mirror_status_report(job, has_verb(request, "partitions"), &request->arena, report))
+            return false;
+        response->has_trouble |= report->needs_attention;
+    }
+    return true;
+}
+
+static void reports_to_text(const struct request *request, struct text *text)
+{
+    struct mirror_response *response = request->response;
+    if (response->reports_count == 0)
+        text_add(text, "there are no mirrors\n");
+    for (uint32_t i = 0; i < response->reports_count; i++) {
+        text_add(text, "%s", i > 0 ? "\n" : "");
+        if (has_verb(request, "partitions"))
+            mirror_report_show_rows(&response->reports[i], text);
+        else
+            mirror_report_show(&response->reports[i], text);
+    }
+    response->reports_count = 0;
+}
+
 static void look_answer(struct waiter *waiter)
 {
     struct request *request = waiter->request;
     struct mirror_response *response = request->response;
-    struct mirror_definition each = {0};
     struct text text = {0};
-    uint32_t count = 0;
-    while (mirror_definition_next(request->broker->catalog, each.name, &each)) {
-        struct mirror_job *job = mirror_job_find(waiter->control, each.name);
-        if (waiter->name[0] != '\0' && strcmp(waiter->name, each.name) != 0)
-            continue;
-        text_add(&text, "%s", count++ > 0 ? "\n" : "");
-        if (job == NULL)
-            text.failed = true;
-        else if (has_verb(request, "status") ? mirror_status_show(job, &text)
-                                             : mirror_status_show_partitions(job, &text))
-            response->has_trouble = true;
-    }
-    if (count == 0 && waiter->name[0] != '\0')
+    if (!reports_make(waiter, response)) {
+        request_end(request, false);
+    } else if (response->reports_count == 0 && waiter->name[0] != '\0') {
         refuse_unknown(request, waiter->name);
-    else if (count == 0)
-        mirror_request_answer(request, ERROR_NONE, slice_of("there are no mirrors\n"));
-    else
+    } else {
+        response->has_reports = ((const struct mirror_request *)request->body)->wants_reports;
+        if (!response->has_reports)
+            reports_to_text(request, &text);
         answer_with(request, ERROR_NONE, &text);
+    }
 }
 
 static void order_answer(struct waiter *waiter)
@@ -197,6 +234,8 @@ static void controller_answered(struct forward *forward, enum error error, const
     list_remove(&waiter->link);
     if (error != ERROR_NONE) {
         refuse(waiter->request, ERROR_NOT_CONTROLLER, "the controller does not answer\n");
+    } else if (!mirror_reports_copy(theirs, &waiter->request->arena, response)) {
+        request_end(waiter->request, false);
     } else {
         response->is_pending = theirs->is_pending;
         response->has_trouble = theirs->has_trouble;

@@ -333,7 +333,7 @@ bool mirror_start_await(struct mirror_job *job)
     if (!first_reports_await(job))
         return false;
     text_done(&order->text);
-    (void)mirror_status_show(job, &order->text);
+    mirror_status_show(job, &order->text);
     mirror_adoption_show(job, &order->text);
     return true;
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Measures a mirror, and writes its status and its table of partitions. */
+/* Measures a mirror, and makes the report of its status and its partitions. */
 #include "mirror/control/misses.h"
+#include "mirror/control/report.h"
 #include "registry/registry.h"
 
 #include <inttypes.h>
 
-enum { UNREPORTED_MS = 15000 };
+enum { UNREPORTED_MS = 15000, REPORT_BYTES_MAX = 64 << 20 };
 
 /* One partition as the catalog and its leader's last report show it. */
 struct row {
@@ -241,10 +242,10 @@ static void left_topics_show(const struct mirror_job *job, struct mirror_lines *
 }
 
 /* True: late writes may be unknown. */
-static bool remarks_show(const struct mirror_job *job, struct text *text)
+static bool notes_show(const struct mirror_job *job, struct mirror_draft *draft)
 {
     const struct mirror_findings *findings = &job->discovery.found;
-    struct mirror_lines lines = mirror_lines_to(text, "note:      ", MIRROR_LINES_MANY);
+    struct mirror_lines lines = mirror_remarks_to(draft, "note", MIRROR_LINES_MANY);
     bool is_unchecked = mirror_late_is_unchecked(job, &lines);
     char time[TIME_TEXT_BYTES];
     if (job->late_records > 0 && job->late_ms > 0)
@@ -266,77 +267,97 @@ static bool remarks_show(const struct mirror_job *job, struct text *text)
 }
 
 /* The operator should learn of them before the applications are stopped for the switch. */
-static void doubts_foretell(const struct mirror_job *job, struct text *text)
+static void doubts_foretell(const struct mirror_job *job, struct mirror_draft *draft)
 {
     struct doubts doubts = {0};
     mirror_doubts_find(job, "", &doubts);
-    doubts_show(&doubts, NULL, text);
+    for (uint32_t i = 0; i < doubts.kind_count; i++) {
+        const struct doubt_kind *kind = &doubts.kinds[i];
+        struct slice label = mirror_draft_text(draft, "doubt %s", kind->name);
+        for (size_t at = 0, size; at < kind->lines.size; at += size + 1) {
+            size = strcspn(kind->lines.bytes + at, "\n");
+            mirror_draft_remark(draft, label, slice_from(kind->lines.bytes + at, size));
+        }
+        if (kind->count > DOUBT_LINES_MAX)
+            mirror_draft_remark(
+                draft, label,
+                mirror_draft_text(draft, "and %" PRIu64 " more", kind->count - DOUBT_LINES_MAX));
+        draft->failed |= kind->lines.failed;
+    }
     doubts_done(&doubts);
 }
 
-static void passes_show(const struct mirror_job *job, struct text *text)
+/* Empty: it is not known. */
+static struct slice schemas_text(const struct mirror_job *job, struct mirror_draft *draft)
 {
-    const struct mirror_definition *definition = &job->definition;
-    const struct mirror_job_pass *passes = job->passes;
     struct mirrored_topic note;
-    if (passes[MIRROR_PASS_GROUPS].has_run && job->groups_ms > 0)
-        text_add(text, "groups:    %u, copied %" PRId64 " s ago\n",
-                 passes[MIRROR_PASS_GROUPS].count,
-                 (mirror_wall_ms(job->control) - job->groups_ms) / 1000);
-    if (passes[MIRROR_PASS_SECURITY].has_run &&
-        (definition->copies_acls || definition->copies_quotas))
-        text_add(text, "security:  %u access rules and quotas\n",
-                 passes[MIRROR_PASS_SECURITY].count);
     if (mirror_own_topic(job, REGISTRY_TOPIC, &note) != NULL)
-        text_add(text, "schemas:   in the topic " REGISTRY_TOPIC "\n");
-    else if (!definition->copies_schemas)
-        text_add(text, "schemas:   not copied: the ids in the records are the source's\n");
-    else if (job->discovery.found.topics == NULL)
-        return;
-    else if (job->discovery.found.has_registry)
-        text_add(text, "schemas:   %u, from schema.registry.url\n",
-                 passes[MIRROR_PASS_SCHEMAS].count);
-    else if (mirror_found(&job->discovery.found, slice_of(REGISTRY_TOPIC)) == NULL)
-        text_add(text, "schemas:   none: the login sees no topic " REGISTRY_TOPIC
-                       ", and the client file has no schema.registry.url; ids in the records would "
-                       "be read with this cluster's schemas\n");
+        return slice_of("in the topic " REGISTRY_TOPIC);
+    if (!job->definition.copies_schemas)
+        return slice_of("not copied: the ids in the records are the source's");
+    if (job->discovery.found.topics == NULL)
+        return SLICE_EMPTY;
+    if (job->discovery.found.has_registry)
+        return mirror_draft_text(draft, "%u, from schema.registry.url",
+                                 job->passes[MIRROR_PASS_SCHEMAS].count);
+    if (mirror_found(&job->discovery.found, slice_of(REGISTRY_TOPIC)) != NULL)
+        return SLICE_EMPTY;
+    return slice_of("none: the login sees no topic " REGISTRY_TOPIC
+                    ", and the client file has no schema.registry.url; ids in the records would "
+                    "be read with this cluster's schemas");
 }
 
-bool mirror_status_show(struct mirror_job *job, struct text *text)
+/* These figures are unknown after the switch. */
+static void progress_report(const struct mirror_job *job, const struct mirror_summary *summary,
+                            struct mirror_draft *draft, struct mirror_response_report *report)
+{
+    const struct mirror_job_pass *passes = job->passes;
+    report->is_lag_lower_bound = mirror_status_lacks_reports(job);
+    report->lag_records = summary->lag_records;
+    report->lag_ms = summary->lag_ms;
+    if (passes[MIRROR_PASS_GROUPS].has_run && job->groups_ms > 0) {
+        report->groups = passes[MIRROR_PASS_GROUPS].count;
+        report->groups_age_seconds = (mirror_wall_ms(job->control) - job->groups_ms) / 1000;
+    }
+    if (passes[MIRROR_PASS_SECURITY].has_run &&
+        (job->definition.copies_acls || job->definition.copies_quotas))
+        report->security = mirror_draft_text(draft, "%u access rules and quotas",
+                                             passes[MIRROR_PASS_SECURITY].count);
+    report->schemas = schemas_text(job, draft);
+}
+
+static void status_report(struct mirror_job *job, struct mirror_draft *draft,
+                          struct mirror_response_report *report)
 {
     const struct mirror_definition *definition = &job->definition;
     struct mirror_summary summary;
     struct text found = {0};
     struct mirror_lines troubles = mirror_lines_to(&found, "", MIRROR_LINES_MANY);
-    struct mirror_lines head = mirror_lines_to(text, "", UINT32_MAX);
-    struct mirror_lines shown = mirror_lines_to(text, "trouble:   ", UINT32_MAX);
+    struct mirror_lines shown = mirror_remarks_to(draft, MIRROR_TROUBLE, UINT32_MAX);
     mirror_status_measure(job, &summary, &troubles, &troubles);
     (void)mirror_lines_end(&troubles);
-    mirror_line(&head, "mirror:    %s", summary.name);
-    mirror_line(&head, "state:     %s", summary.state);
-    mirror_line(&head, "source:    %s%s%s%s%s", definition->client,
-                job->address[0] != '\0' ? ", " : "", job->address,
-                definition->cluster_id[0] != '\0' ? ", cluster " : "", definition->cluster_id);
-    mirror_line(&head, "topics:    %u with %u partition%s, %u switched", summary.topics,
-                summary.partitions, mirror_plural(summary.partitions), summary.switched_topics);
-    if (!definition->is_switched) {
-        text_add(text, "lag:       %s%" PRId64 " record%s, %.1f s\n",
-                 mirror_status_lacks_reports(job) ? "at least " : "", summary.lag_records,
-                 mirror_plural(summary.lag_records), (double)summary.lag_ms / 1000);
-        passes_show(job, text);
-    }
+    report->name = mirror_draft_text(draft, "%s", summary.name);
+    report->state = mirror_draft_text(draft, "%s", summary.state);
+    report->source = mirror_draft_text(
+        draft, "%s%s%s%s%s", definition->client, job->address[0] != '\0' ? ", " : "", job->address,
+        definition->cluster_id[0] != '\0' ? ", cluster " : "", definition->cluster_id);
+    report->topics = (int32_t)summary.topics;
+    report->partitions = (int32_t)summary.partitions;
+    report->switched_topics = (int32_t)summary.switched_topics;
     if (summary.is_behind)
         mirror_line(&shown, "the copy is behind by more than lag.max.ms=%" PRId64,
                     definition->lag_max_ms);
     mirror_lines_add(&shown, &found);
     text_done(&found);
-    if (!definition->is_switched)
-        doubts_foretell(job, text);
-    mirror_losses_show(job, text);
+    if (!definition->is_switched) {
+        progress_report(job, &summary, draft, report);
+        doubts_foretell(job, draft);
+    }
+    mirror_losses_show(job, draft);
     /* A source that was shut down is no fault of this cluster, so `.health` does not name it. But
      * the check before a source is retired must not pass without evidence. */
-    bool is_unchecked = remarks_show(job, text);
-    return shown.count > 0 || (is_unchecked && mirror_has_planned_switch(job));
+    bool is_unchecked = notes_show(job, draft);
+    report->needs_attention = shown.count > 0 || (is_unchecked && mirror_has_planned_switch(job));
 }
 
 bool mirror_status_lacks_reports(const struct mirror_job *job)
@@ -364,55 +385,78 @@ static const char *state_of(const struct mirror_job *job, const struct mirrored_
     return job->definition.is_paused ? "paused" : "copying";
 }
 
-static void number_show(struct text *text, int64_t number)
-{
-    if (number < 0)
-        text_add(text, " %12s", "-");
-    else
-        text_add(text, " %12" PRId64, number);
-}
-
-static void row_show(const struct mirror_job *job, const struct catalog_topic *topic,
-                     const struct mirrored_topic *note, int32_t index, struct text *text)
+static struct mirror_response_row row_report(const struct mirror_job *job,
+                                             const struct catalog_topic *topic,
+                                             const struct mirrored_topic *note, int32_t index,
+                                             struct mirror_draft *draft)
 {
     struct row row = row_of(job, topic, note, index);
-    struct mirror_lines rest = mirror_lines_to(text, " ", 1);
     struct mirror_loss loss = mirror_loss_of(job->broker->catalog, &topic->id, index);
     char time[TIME_TEXT_BYTES];
     int64_t end = row.is_closed ? row.place->end_offset : row.copy.offset;
     int64_t source_end = row.is_closed     ? row.place->source_end_offset
                          : note->is_forced ? loss.source_end_offset
                                            : -1;
-    text_add(text, " %9d %-9s", index, state_of(job, note, &row));
-    number_show(text, end);
-    number_show(text, source_end);
-    number_show(text, note->is_switched || end < 0 || source_end < 0 ? -1 : row.lag_records);
-    number_show(text, note->is_switched ? -1 : row.lag_ms);
+    struct mirror_response_row shown = {
+        .topic = mirror_draft_text(draft, "%s", topic->name),
+        .partition = index,
+        .state = slice_of(state_of(job, note, &row)),
+        .end = end,
+        .source_end = source_end,
+        .lag_records = note->is_switched || end < 0 || source_end < 0 ? -1 : row.lag_records,
+        .lag_ms = note->is_switched ? -1 : row.lag_ms};
     if (!row.is_closed && note->is_forced)
-        mirror_line(&rest, "records written after %s may be missing%s%s",
-                    loss.records_ms > 0 ? text_time(loss.records_ms, time) : "an unknown time",
-                    row.copy.remark[0] != '\0' ? "; aborted: " : "", row.copy.remark);
-    else if (row.trouble != NULL || row.copy.remark[0] != '\0')
-        mirror_line(&rest, "%s", row.trouble != NULL ? row.trouble : row.copy.remark);
+        shown.remark = mirror_draft_text(
+            draft, "records written after %s may be missing%s%s",
+            loss.records_ms > 0 ? text_time(loss.records_ms, time) : "an unknown time",
+            row.copy.remark[0] != '\0' ? "; aborted: " : "", row.copy.remark);
     else
-        text_add(text, "\n");
+        shown.remark =
+            mirror_draft_text(draft, "%s", row.trouble != NULL ? row.trouble : row.copy.remark);
+    return shown;
 }
 
-bool mirror_status_show_partitions(struct mirror_job *job, struct text *text)
+/* The report has the number of partitions already. */
+static void rows_report(const struct mirror_job *job, struct mirror_draft *draft,
+                        struct mirror_response_report *report)
 {
     struct mirrored_topic note;
-    struct text status = {0};
-    int width = (int)strlen("TOPIC");
+    report->rows =
+        arena_allocate_array(draft->arena, (size_t)report->partitions, sizeof *report->rows);
+    if (report->rows == NULL) {
+        draft->failed = true;
+        return;
+    }
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
-        width = (int)strlen(own->name) > width ? (int)strlen(own->name) : width;
-    text_add(text, "%-*s %9s %-9s %12s %12s %12s %12s %s\n", width, "TOPIC", "PARTITION", "STATE",
-             "END", "SOURCE_END", "LAG", "LAG_MS", "REMARK");
-    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
-        for (int32_t i = 0; i < rows_of(own, &note); i++) {
-            text_add(text, "%-*s", width, own->name);
-            row_show(job, own, &note, i, text);
-        }
-    bool has_trouble = mirror_status_show(job, &status);
-    text_done(&status);
-    return has_trouble;
+        for (int32_t i = 0; i < rows_of(own, &note); i++)
+            report->rows[report->rows_count++] = row_report(job, own, &note, i, draft);
+}
+
+/* ---- both ---- */
+
+bool mirror_status_report(struct mirror_job *job, bool has_rows, struct arena *arena,
+                          struct mirror_response_report *ret_report)
+{
+    struct mirror_draft draft = {.arena = arena};
+    mirror_response_report_init(ret_report);
+    status_report(job, &draft, ret_report);
+    if (has_rows)
+        rows_report(job, &draft, ret_report);
+    ret_report->remarks_count = (uint32_t)draft.remarks.count;
+    ret_report->remarks = mirror_items_copy(arena, draft.remarks.items, ret_report->remarks_count,
+                                            sizeof *ret_report->remarks);
+    array_free(&draft.remarks);
+    return !draft.failed && ret_report->remarks != NULL;
+}
+
+void mirror_status_show(struct mirror_job *job, struct text *text)
+{
+    struct mirror_response_report report;
+    struct arena arena;
+    arena_init(&arena, REPORT_BYTES_MAX);
+    if (mirror_status_report(job, false, &arena, &report))
+        mirror_report_show(&report, text);
+    else
+        text->failed = true;
+    arena_done(&arena);
 }

@@ -449,6 +449,6 @@ bool mirror_switch_await(struct mirror_job *job)
     mirror_quiet_done(&attempt.quiet);
     text_done(&attempt.obstacles);
     if (outcome == OUTCOME_DONE)
-        (void)mirror_status_show(job, &job->order->text);
+        mirror_status_show(job, &job->order->text);
     return outcome == OUTCOME_DONE;
 }
