@@ -45,6 +45,7 @@ partition_sources = files(
     'renewal.c',
     'repair/reopening.c',
     'repair/repair.c',
+    'repair/step.c',
     'replica.c',
     'retention.c',
     'rewinds.c',

@@ -363,9 +363,10 @@ void renewal_begin_anew(struct partition *partition)
     partition->failure = LOG_WORKS;
     partition->queue.error = ERROR_NONE;
     partition->repair.unreadable_offset = -1;
-    partition->repair.keeps_copy |= partition->repair.is_distrusted;
-    partition->repair.was_outdated = partition->repair.is_outdated && partition->damage.offset < 0;
-    partition->repair.is_distrusted = partition->repair.is_outdated = false;
+    partition->repair.keeps_copy |= repair_is_distrusted(partition);
+    partition->repair.was_outdated =
+        (partition->repair.copy_reasons & COPY_OUTDATED) != 0 && partition->damage.offset < 0;
+    partition->repair.copy_reasons = 0;
     renewal_readers_detach(partition);
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
@@ -409,7 +410,8 @@ bool renewal_consider(struct partition *partition)
         return true;
     }
     /* The last replica in sync has none to copy, and the others may be waiting to copy it. */
-    repair->is_distrusted = repair->is_distrusted && !leads;
+    if (leads)
+        repair->copy_reasons &= ~(unsigned)COPY_DISTRUSTED;
     condition_step(partition, ON_CHECK_VOID);
     /* Also a replica that stays: its next records must not go into a file that is gone. */
     if (!partition_is_damaged(partition) || remember(partition))

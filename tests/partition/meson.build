@@ -1,6 +1,6 @@
 partition_fixture = static_library('partition_fixture', 'pair_fixture.c', 'partition_fixture.c',
     dependencies: [partition_dep, simulation_dep])
-foreach name : ['disk_budget_test', 'gain_test', 'sync_choice_test', 'sync_test']
+foreach name : ['disk_budget_test', 'gain_test', 'repair_step_test', 'sync_choice_test', 'sync_test']
     test(name, executable(name, name + '.c', dependencies: [partition_dep, log_fixture_dep]), suite: 'unit',
         timeout: 120)
 endforeach

@@ -62,7 +62,7 @@ static bool disk_refuses(const struct partition *partition)
 
 static enum replica_event finding_of(const struct partition *partition)
 {
-    if (partition->repair.is_distrusted || partition->repair.is_outdated)
+    if (partition->repair.copy_reasons != 0)
         return ON_DISTRUST;
     if (partition_is_damaged(partition))
         return ON_DAMAGE;

@@ -41,7 +41,7 @@ static enum error refusal_of(const struct partition *partition, bool fills_hole)
     if (partition->role != PARTITION_LEADER || partition->awaits_pieces)
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     return partition_is_damaged(partition) || partition->inspecting ||
-                   partition->repair.is_distrusted || partition->failure != LOG_WORKS
+                   repair_is_distrusted(partition) || partition->failure != LOG_WORKS
                ? ERROR_STORAGE
                : ERROR_NONE;
 }

@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses and paces the attempts to repair a replica.
- *
- *   damaged --------------------------------> fill the holes --. (if no patch fits)
- *   an opening, read or write has failed ---> retry -----------+ (if that keeps failing)
- *   a sync has failed, or the log is lost or distrusted -------+--> check the leader, and copy it
- */
+/* Paces the attempts to repair a replica, and runs the step that step.c chooses. */
 #include "partition/repair/repair.h"
 
 #include "base/assertion.h"
@@ -12,6 +7,7 @@
 #include "base/report.h"
 #include "partition/repair/attempt.h"
 #include "partition/repair/reopening.h"
+#include "partition/repair/step.h"
 #include "partition/replica.h"
 
 enum {
@@ -20,7 +16,6 @@ enum {
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 5000,
     FAILURE_PAUSE_MS = 1000,
-    RETRIES_BEFORE_COPY = 3,
     CALM_MS = 60000, /* A failure after so long counts as the first. */
 };
 
@@ -53,16 +48,21 @@ bool repair_is_incomplete(const struct partition *partition)
 
 void repair_distrust(struct partition *partition)
 {
-    partition->repair.is_distrusted = true;
+    partition->repair.copy_reasons |= COPY_DISTRUSTED;
     condition_review(partition);
     isr_retry_later(partition);
 }
 
 void repair_outdated(struct partition *partition)
 {
-    partition->repair.is_outdated = true;
+    partition->repair.copy_reasons |= COPY_OUTDATED;
     condition_review(partition);
     isr_retry_later(partition);
+}
+
+bool repair_is_distrusted(const struct partition *partition)
+{
+    return (partition->repair.copy_reasons & COPY_DISTRUSTED) != 0;
 }
 
 bool repair_was_outdated(const struct partition *partition)
@@ -112,7 +112,7 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
     if (assignment->leader != partition->leader ||
         assignment->doubted_epoch != partition->doubted_epoch) {
         repair->verdict = VERDICT_OPEN;
-        repair->is_outdated = false;
+        repair->copy_reasons &= ~(unsigned)COPY_OUTDATED;
         condition_step(partition, ON_CHECK_VOID);
     }
     /* A new leader, an accepted loss or a replica that has returned may end the wait for records.
@@ -230,54 +230,36 @@ static void fill_or_copy_run(struct procedure *self)
         copy_run(self);
 }
 
-/* The kernel may have dropped pages that it still shows, so these files are never used again. */
-static bool is_final(const struct partition *partition)
-{
-    return partition_log_is_stopped(partition) ||
-           (partition->log != NULL && log_has_failed(partition->log));
-}
+static procedure_function *const step_runs[REPAIR_STEPS] = {
+    [REPAIR_OPEN_AGAIN] = open_again_run,
+    [REPAIR_USE_AGAIN] = use_again_run,
+    [REPAIR_FILL] = fill_run,
+    [REPAIR_FILL_OR_COPY] = fill_or_copy_run,
+    [REPAIR_COPY] = copy_run,
+    [REPAIR_ASK_FOR_END] = lost_end_run,
+};
 
-static procedure_function *failure_attempt(const struct partition *partition, bool follows)
+static struct repair_facts facts_of(const struct partition *partition)
 {
     const struct partition_repair *repair = &partition->repair;
-    if (partition->failure == LOG_WORKS && repair->unreadable_offset < 0)
-        return NULL;
-    if (follows &&
-        (is_final(partition) || repair->retries % (RETRIES_BEFORE_COPY + 1) == RETRIES_BEFORE_COPY))
-        return copy_run;
-    if (is_final(partition))
-        return NULL;
-    return partition->role == PARTITION_OFFLINE ? open_again_run : use_again_run;
-}
-
-static procedure_function *damage_attempt(const struct partition *partition, bool follows)
-{
-    const struct partition_repair *repair = &partition->repair;
-    bool is_offline = partition->role == PARTITION_OFFLINE;
-    if (is_final(partition) || (is_offline && follows))
-        return follows ? copy_run : NULL;
-    /* An opening finds all lost segments, and closes deleted files so that their space is freed. */
-    bool may_last = !repair->is_replicated || partition->condition == REPLICA_INCOMPLETE;
-    if (!is_offline && repair->stage != DAMAGE_MEASURED &&
-        (repair->wants_measure || (may_last && partition->failure == LOG_WORKS)))
-        return open_again_run;
-    if (!has_sources(partition))
-        return failure_attempt(partition, false);
-    if (partition->leader < 0)
-        return NULL;
-    if (is_offline) /* Only after a clean stop does the checkpoint say where the log ended. */
-        return partition->was_clean ? open_again_run : lost_end_run;
-    return follows && partition->condition == REPLICA_UNFIT ? fill_or_copy_run : fill_run;
-}
-
-/* NULL: nothing can be done in this role. */
-static procedure_function *attempt_choose(const struct partition *partition)
-{
-    bool follows = partition->leader >= 0 && partition->leader != partition->table->options.node_id;
-    if ((partition->repair.is_distrusted || partition->repair.is_outdated) && follows)
-        return copy_run;
-    return partition_is_damaged(partition) ? damage_attempt(partition, follows)
-                                           : failure_attempt(partition, follows);
+    return (struct repair_facts){
+        .condition = partition->condition,
+        .failure = partition->failure,
+        .retries = repair->retries,
+        .has_leader = partition->leader >= 0,
+        .follows = partition->leader >= 0 && partition->leader != partition->table->options.node_id,
+        .is_replicated = repair->is_replicated,
+        .has_sources = has_sources(partition),
+        .wants_copy = repair->copy_reasons != 0,
+        .is_offline = partition->role == PARTITION_OFFLINE,
+        /* The kernel may have dropped pages that it still shows. */
+        .is_final = partition_log_is_stopped(partition) ||
+                    (partition->log != NULL && log_has_failed(partition->log)),
+        .is_unreadable = repair->unreadable_offset >= 0,
+        .is_damaged = partition_is_damaged(partition),
+        .is_measured = repair->stage == DAMAGE_MEASURED,
+        .wants_measure = repair->wants_measure,
+        .was_clean = partition->was_clean};
 }
 
 void repair_attempt(struct partition *partition)
@@ -291,10 +273,10 @@ void repair_attempt(struct partition *partition)
         return;
     if (now_ms - repair->attempt_ms > CALM_MS)
         repair->pause_ms = repair->retries = 0;
-    procedure_function *run = attempt_choose(partition);
-    bool is_retry =
-        !partition_is_damaged(partition) && !repair->is_distrusted && !repair->is_outdated;
-    if (run == NULL)
+    const struct repair_facts facts = facts_of(partition);
+    enum repair_step step = repair_step_of(&facts);
+    bool is_retry = !facts.is_damaged && !facts.wants_copy;
+    if (step == REPAIR_NOTHING)
         return;
     /* While the whole disk fails, a new copy would be no better than this one. */
     if (table->step_back.disk_fails || table->disk_stalled || (is_retry && !repair->has_paused)) {
@@ -316,5 +298,5 @@ void repair_attempt(struct partition *partition)
     table->works_under_way++;
     attempt->partition = partition_ref(partition);
     attempt->leader_epoch = partition->leader_epoch;
-    procedure_start(&attempt->procedure, table->options.executor, run, attempt_ended);
+    procedure_start(&attempt->procedure, table->options.executor, step_runs[step], attempt_ended);
 }

@@ -28,6 +28,12 @@ enum damage_place {
 /* What a leader has learnt by asking all other replicas. */
 enum repair_verdict { VERDICT_OPEN, VERDICT_EXHAUSTED, VERDICT_NEEDS_ELECTION };
 
+/* Why a log without damage is to be copied whole. Both may hold, and each ends by itself. */
+enum copy_reason {
+    COPY_DISTRUSTED = 1, /* repair_distrust */
+    COPY_OUTDATED = 2,   /* repair_outdated */
+};
+
 struct partition_repair {
     struct partition_reopening *reopening; /* NULL: the log is not being reopened. */
     struct timer pause;                    /* No attempt begins while it runs. */
@@ -36,6 +42,7 @@ struct partition_repair {
     int64_t unreadable_offset; /* The disk refuses to read there; -1: nowhere. */
     uint32_t retries;          /* Counts the recent retries of a failed opening, read or write. */
     uint32_t findings;         /* Counts the changes of the known damage. */
+    unsigned copy_reasons;     /* Bits of enum copy_reason. */
     enum damage_stage stage;
     enum damage_place place;
     enum repair_verdict verdict;
@@ -50,9 +57,7 @@ struct partition_repair {
     bool wants_measure; /* The log has more damage than the finding. */
     bool backup_lacks;  /* The backup has answered for all known holes. */
     bool is_wait_told;  /* `repair_waits` was reported. */
-    bool is_distrusted; /* repair_distrust */
-    bool is_outdated;   /* repair_outdated */
-    bool was_outdated;  /* The last log was dropped only for that reason. */
+    bool was_outdated;  /* The last log was dropped with COPY_OUTDATED, and without damage. */
 };
 
 struct table_repairs {
@@ -71,6 +76,7 @@ struct table_repairs {
 
 /* ---- repair.c ---- */
 
+bool repair_is_distrusted(const struct partition *partition);
 /* Begins the next attempt for a damaged or failed log, if it is due. isr_consider follows. */
 void repair_attempt(struct partition *partition);
 /* Calls renewal_begin_anew from a timer: the caller may still need the log. */
