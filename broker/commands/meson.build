@@ -50,7 +50,6 @@ commands_sources = files(
     'pipe/options.c',
     'pipe/options_merged.c',
     'pipe/options_zone.c',
-    'pipe/pipe.c',
     'pipe/progress.c',
     'pipes/command.c',
     'pipes/marks.c',
