@@ -352,8 +352,9 @@ void node_shut_down(struct node *node)
 static void clean_mark_keep(struct node *node)
 {
     struct log_directory *directory = node->data.directory;
-    if (!node->restarts || node->core.options.catalog != NULL ||
-        !log_directory_was_clean(directory))
+    bool restarts_early = node->restarts && node->core.options.catalog == NULL;
+    bool met_old_node = node->core.refusal.code == ERROR_UNSUPPORTED_VERSION && !node->core.opened;
+    if (!(restarts_early || met_old_node) || !log_directory_was_clean(directory))
         return;
     unclean_report(log_directory_mark_clean(directory));
 }

@@ -7,8 +7,9 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/stop_all.bash"
 release=d7456f18 . "$source_root/tests/released.sh"
 
-# The metadata log is left out, because a node learns the releases of the others only after it has joined them in Raft.
-contents() { (cd "$TEST_DIR/1/data" && find . -path ./raft -prune -o -type f -exec cksum {} + | sort -k 3); }
+# A node learns the releases of the others only after it has joined them in Raft, so raft/ may grow. 0.6.0 never reads
+# topicfs.ignored.
+contents() { (cd "$TEST_DIR/1/data" && find . -path ./raft -prune -o -type f ! -name topicfs.ignored -exec cksum {} + | sort -k 3); }
 has_records() { [ "$(timeout 10 cat "$(mount_of "$1")/orders/0")" = "$(seq "$2")" ]; }
 has_brokers() { kcat -L -b "$(address_of 1)" | grep -q "^ $1 brokers"; }
 is_reported() { grep -q 'event=node_too_old .*node=3' "$TEST_DIR"/[12]/node.log; }
