@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The upgrade from release d7456f18 neither closes nor opens a cluster. A node that loses the key in it stays closed.
+# The upgrade from release d7456f18 neither closes nor opens a cluster.
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
@@ -12,12 +12,12 @@ cluster_open 3
 TOPICFS=$TOPICFS_OLD cluster_start "$with_logins" "$rules_on"
 populate 1
 cluster_stop
-cluster_settings=("$with_logins") # cluster.sh sets topicfs.insecure, so these logins need no decision.
-for number in 1 2; do member_launch $number "$cluster_list" "$rules_on"; done
-member_start 3
-for number in 1 2; do member_await $number; done
+cluster_start "$with_logins" "$rules_on"
 check_equal 'the upgraded cluster stays closed' 'closed closed closed' "$(doors 1 2 3)"
-check 'node 3 names a node that has the key' wait_for 20 health_has 3 '^settings differ: node 3 lacks .* node [12] has'
+cluster_settings=("$with_logins") # cluster.sh sets topicfs.insecure, so these logins need no decision.
+restart 3
+check_equal 'also a node that then loses the key' closed "$(doors 3)"
+check 'it names a node that has the key' wait_for 20 health_has 3 '^settings differ: node 3 lacks .* node [12] has'
 erase_all
 
 TOPICFS=$TOPICFS_OLD cluster_start "$with_logins" "$rules_on"
