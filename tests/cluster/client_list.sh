@@ -14,6 +14,10 @@ listed() { jq -se "map(select($1)) | length == 1" "${2:-$root/.cluster/clients}"
 as() {
     "${@:3}" -b "$cluster_net.2:9093" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X "sasl.username=$1" -X "sasl.password=$2"
 }
+restart() {
+    local host=$cluster_net.$1
+    member_stop "$1" && member_start "$1" "advertised.listeners=PLAINTEXT://$host:9092,SASL_PLAINTEXT://$host:9093,SASL_SSL://$host:9094"
+}
 http_status() { get "$@" -o /dev/null -w '%{http_code}' 2> /dev/null; }
 
 make_credentials
@@ -28,6 +32,8 @@ for user in admin ann bob; do wait_for 60 append_line "$root/.users/$user/passwo
 printf '%s * User:ann\n' 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE' 'TOPIC LITERAL orders ALLOW DESCRIBE' > "$root/.acls"
 make_placed orders 1 2 3
 for topic in hidden keyed; do make_placed $topic 1; done
+for node in 1 2 3; do restart $node; done # They forget the clients so far.
+wait_for 60 first_replicas_lead orders
 echo one | kcat -b "$BOOTSTRAP" -P -t hidden -X client.id=shop
 
 for partition in 0 1 2; do printf '%10000s\n' x | kcat -b "$BOOTSTRAP" -P -t orders -p $partition -X client.id=shop; done
