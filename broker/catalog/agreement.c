@@ -229,11 +229,14 @@ bool agreement_differs(const struct agreement *agreement, const char *key,
 }
 
 /* The controller also registers founders that have never run. */
+bool agreement_node_has_run(const struct catalog_node *node)
+{
+    return !node->fenced || node->listener_count > 0 || node->stored_epoch > 0;
+}
+
 bool agreement_awaits(const struct agreement_member *member)
 {
-    const struct catalog_node *node = member->node;
-    return member->is_broker && member->values == NULL &&
-           (!node->fenced || node->listener_count > 0 || node->stored_epoch > 0);
+    return member->is_broker && member->values == NULL && agreement_node_has_run(member->node);
 }
 
 static bool awaits_any(const struct agreement *agreement)
@@ -332,7 +335,7 @@ static const char *retention_choose(const struct derivation *hold, const char *k
         /* Between compact and delete the agreed policy holds, so that topics go on as they were. */
         return longest[0] == '\0' && !is_any_empty ? agreed : longest;
     }
-    /* Brokers of an older release may have the default, and a newcomer must not overrule them. */
+    /* Brokers without a note may have the default, and a newcomer must not overrule them. */
     if (hold->has_joined && row->choices == NULL && awaits_any(agreement))
         return config_value_keeping(row, longest, row->default_text, buffer);
     return longest;

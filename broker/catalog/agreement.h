@@ -5,8 +5,8 @@
  *                                                                          |
  *                                 the values that a node holds meanwhile <-'
  *
- * Both are notes of the cluster in the form of a properties file, so older releases keep them
- * without reading them. Pure. */
+ * Both are notes of the cluster in the form of a properties file. After an upgrade that stopped all
+ * nodes, a broker may have no note until it starts. Pure. */
 #ifndef BROKER_CATALOG_AGREEMENT_H
 #define BROKER_CATALOG_AGREEMENT_H
 
@@ -40,7 +40,7 @@ void agreement_note_write(const struct config_set *values, struct text *out);
 struct agreement_member {
     const struct catalog_node *node;
     bool is_broker;
-    struct config_set *values; /* NULL: unknown. The node is starting, or of an older release. */
+    struct config_set *values; /* NULL: unknown. The node has stored no note yet. */
 };
 
 /* All notes, parsed. It is valid until the next apply. */
@@ -64,6 +64,8 @@ bool agreement_value(const struct agreement_member *member, const char *key,
 
 bool agreement_differs(const struct agreement *agreement, const char *key,
                        const struct config_row *row);
+
+bool agreement_node_has_run(const struct catalog_node *node);
 
 /* Whether the node is a broker that has run, and whose values are unknown. */
 bool agreement_awaits(const struct agreement_member *member);

@@ -63,10 +63,8 @@ struct node_access {
     enum enforcement_stance next; /* The node starts again to take this stance. */
     struct catalog_watcher watcher;
     struct timer timer;
-    bool closes;         /* That start turns the rules on. */
-    bool opens;          /* That start drops a guard, and the node has waited for its turn. */
-    bool awaits_nodes;   /* The next change of a node starts the timer. */
-    uint32_t open_looks; /* So many looks in a row found that it is this node's turn to open. */
+    bool closes;       /* That start turns the rules on. */
+    bool awaits_nodes; /* The next change of a node starts the timer. */
     struct control_call change;
 };
 

@@ -1,19 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Makes a node follow its cluster if it lacks authorizer.class.name, or a key of node_gates.c. The
- * mount and the ports learn both at the start, so the node starts again when they must change. */
+ * mount and the ports learn both at the start, so the node starts again to add a guard.
+ * It keeps a guard that the cluster has dropped until its next start. */
 #include "daemon/node.h"
 
 #include "base/report.h"
-#include "catalog/agreement.h"
 #include "catalog/roles.h"
 #include "daemon/remote_logins.h"
 #include "daemon/tokenless.h"
 #include "handle/security/access.h"
-
-enum {
-    OPEN_LOOK_MS = 1000,
-    OPEN_LOOKS = 3, /* The node that started again before this one catches up meanwhile. */
-};
 
 /* ---- the settings ---- */
 
@@ -167,47 +162,15 @@ bool node_access_confirm(struct node *node)
     return node->state == NODE_STARTING;
 }
 
-/* The nodes start again one by one, so that the cluster keeps its majority and its leaders. */
-static bool turn_has_come(const struct broker *broker)
-{
-    struct agreement agreement;
-    bool has_come = agreement_load(broker->catalog, &agreement) == ERROR_NONE;
-    for (uint32_t i = 0; has_come && i < agreement.count; i++) {
-        const struct catalog_node *node = agreement.members[i].node;
-        bool is_due = agreement_holds_outdated(&agreement, node->id);
-        has_come = !node->fenced && !node->shutting_down && !(is_due && node->id < broker->node_id);
-    }
-    agreement_done(&agreement);
-    return has_come;
-}
-
-static bool may_open(struct node *node)
-{
-    const struct broker *broker = &node->core.broker;
-    bool gates_are_right = true;
-    /* Without memory the node stays closed until the next look. */
-    bool is_due = node_gates_compare(node, &gates_are_right) == ERROR_NONE && !gates_are_right &&
-                  turn_has_come(broker);
-    node->access.open_looks = is_due ? node->access.open_looks + 1 : 0;
-    return node->access.open_looks >= OPEN_LOOKS;
-}
-
 static void look(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, access.timer);
-    const struct broker *broker = &node->core.broker;
     bool is_open = is_open_follower(node);
-    bool holds = config_set_count(node->gates->held) > 0;
-    node->access.closes = is_open && enforcement_is_due(broker, false);
-    node->access.opens = !node->access.closes && holds && may_open(node);
-    node->access.awaits_nodes = false;
-    if (node->access.closes || node->access.opens) {
+    node->access.closes = is_open && enforcement_is_due(&node->core.broker, false);
+    node->access.awaits_nodes = is_open && !node->access.closes;
+    if (node->access.closes) {
         node->access.change.run = change_run;
         control_post(&node->control, &node->access.change);
-    } else if (holds) {
-        executor_timer_start(broker->executor, timer, OPEN_LOOK_MS);
-    } else {
-        node->access.awaits_nodes = is_open;
     }
 }
 

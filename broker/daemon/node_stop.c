@@ -102,13 +102,12 @@ static void files_close(struct node *node)
 }
 
 /* Other nodes become the leaders of this node's partitions. It stops even if none can. A node that
- * was removed leads nothing, and nobody would answer it. Only one restart is planned in a sound
- * cluster, and may take this time: the one that drops a guard. */
+ * was removed leads nothing, and nobody would answer it. A restart within the process is
+ * urgent, so it does not wait. */
 static void leaderships_hand_over(struct node *node)
 {
     struct control_event handed_over = {.control = &node->control};
-    if (!node->has_run || atomic_load(&node->is_removed) ||
-        (node->restarts && !node->access.opens) ||
+    if (!node->has_run || atomic_load(&node->is_removed) || node->restarts ||
         !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
         return;
     monitor_enter(node->control.monitor);

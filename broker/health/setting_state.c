@@ -133,8 +133,7 @@ static void remedy_add(const struct survey *survey)
                  survey->key);
 }
 
-/* A node that has joined brokers of an older release holds values although none is known to differ.
- */
+/* A node that has joined brokers without notes holds values although none is known to differ. */
 static void joining_add(const struct survey *survey)
 {
     const struct broker *broker = survey->broker;
@@ -151,7 +150,7 @@ static void joining_add(const struct survey *survey)
         text_add(health_notice_add(survey->lines, HEALTH_SETTINGS_DIFFER, broker),
                  "%s is unknown on node %d, so node %d uses %s instead of its own value",
                  survey->key, survey->agreement.members[i].node->id, broker->node_id, value);
-        text_add(health_remedy(survey->lines, ": "), "upgrade all nodes");
+        text_add(health_remedy(survey->lines, ": "), "start that node, or remove it");
         return;
     }
 }
@@ -194,7 +193,7 @@ static void outdated_add(const struct survey *survey)
         text_add(finding, "node %d still uses an earlier value of ", member->node->id);
         value_add(finding, config_set_get(member->values, AGREEMENT_HOLDS));
         text_add(health_remedy(survey->lines, ": "),
-                 "it drops that by itself when all nodes run; to do so now, restart it");
+                 "all nodes have dropped that key, so restart this one");
         return;
     }
 }

@@ -25,7 +25,6 @@ gates() {
         esac
     done | paste -sd ' '
 }
-handovers() { cat [123]/node.log | grep -c 'event=node_fenced node=[23] .* has stopped'; }
 passwords() { echo "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"$1\";"; }
 
 cluster_open 3
@@ -55,18 +54,12 @@ member_start 3 "$trust"
 check_equal 'a node keeps the guard without a majority' closed "$(gates 3)"
 
 member_start 2 "$trust"
-handovers_before=$(handovers)
 member_start 1 "$trust"
-exec {log}>> "$(mount_of 2)/log/0"
-written=0
-write_until_agreed() {
-    echo $((++written)) >&"$log" || fail "record $written is written during the change"
-    [ "$(cat "$(mount_of 1)/.health")" = ok ]
-}
-check 'the change ends when the last node has lost the key' wait_for 60 write_until_agreed
-exec {log}>&-
-check_equal 'both nodes that started again have handed their partitions over' $((handovers_before + 2)) "$(handovers)"
-check_equal 'all nodes are open' 'open open open' "$(gates 1 2 3)"
-check_equal 'an open file took every record meanwhile' "$(seq $written)" "$(cat "$(mount_of 2)/log/0")"
+check 'health names a node that keeps a guard which all files lack' wait_for 60 \
+    health_has 1 '^settings differ: node 2 still uses an earlier value of ssl.client.auth'
+check_equal 'such nodes stay closed' 'open closed closed' "$(gates 1 2 3)"
+for number in 2 3; do roll $number "$trust"; done
+check_equal 'their restart opens them' 'open open open' "$(gates 1 2 3)"
+check 'and ends the change' wait_for 60 health_has 1 '^ok$'
 for number in 1 2 3; do member_kill $number; done
 finish

@@ -60,7 +60,7 @@ bool enforcement_is_default(const struct catalog *catalog)
 bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id)
 {
     const struct catalog_node *node = catalog_node_find(catalog, node_id);
-    return node != NULL && (!node->fenced || node->listener_count > 0 || node->stored_epoch > 0);
+    return node != NULL && agreement_node_has_run(node);
 }
 
 static void user_note(void *is_found, struct slice name, const struct config_set *credentials)
@@ -101,15 +101,15 @@ static bool holds(const struct broker *broker, struct enforcement_note own, bool
     struct enforcement_note note = enforcement_note_of(catalog, node_id);
     int32_t reported = enforcement_reported(broker, node_id);
     bool enforces = enforcement_is_kept(note.stance), is_broker = roles_is_broker(catalog, node_id);
-    bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
-    /* A silent broker of an older release may have the key. */
+    bool lacks_note = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
+    /* After an upgrade that stopped all nodes, a silent broker without a note may have the key. */
     if (own.stance == ENFORCEMENT_OFF)
-        return enforces || (is_older && reported != NAMING_OFF);
+        return enforces || (lacks_note && reported != NAMING_OFF);
     if (!is_broker)
         return false;
     /* The file of a separate controller seldom has the key, but its mount reaches every topic. */
     if (is_new || !roles_is_broker(catalog, broker->node_id))
-        return enforces || (is_older && reported == NAMING_ON);
+        return enforces || (lacks_note && reported == NAMING_ON);
     return note.stance == ENFORCEMENT_ON && note.is_first;
 }
 
