@@ -326,12 +326,13 @@ static void founder_left(struct exchange *exchange, struct call *sent)
     founding_end(exchange, ERROR_NONE);
 }
 
-static bool smallest_topic_find(void *context, const struct catalog_topic *topic)
+static const struct catalog_topic *smallest_topic_find(const struct catalog *catalog)
 {
-    const struct catalog_topic **smallest = context;
-    if (*smallest == NULL || topic->partition_count < (*smallest)->partition_count)
-        *smallest = topic;
-    return true;
+    const struct catalog_topic *smallest = NULL;
+    catalog_for_topics(topic, catalog)
+        if (smallest == NULL || topic->partition_count < smallest->partition_count)
+            smallest = topic;
+    return smallest;
 }
 
 static void founder_joined(struct exchange *exchange, struct call *sent)
@@ -341,7 +342,7 @@ static void founder_joined(struct exchange *exchange, struct call *sent)
     enum error error = error_from_kafka(response->error_code);
     const struct catalog_topic *topic = NULL;
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && founder->topic.size == 0)
-        catalog_topic_each(exchange->broker->catalog, smallest_topic_find, (void *)&topic);
+        topic = smallest_topic_find(exchange->broker->catalog);
     if (topic != NULL) {
         founder->topic = arena_copy(&exchange->arena, slice_of(topic->name));
         if (slice_is_null(founder->topic))

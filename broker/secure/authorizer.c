@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/array.h"
+#include "base/search.h"
 #include "base/table.h"
 #include "secure/address_range.h"
 #include "secure/certificate_user.h"
@@ -383,16 +384,9 @@ static void judge_prefixes(const struct authorizer *authorizer,
                            enum acl_resource resource, struct slice name, struct verdict *verdict)
 {
     const struct section *section = &authorizer->sections[resource];
-    uint32_t low = section->prefixed;
-    uint32_t high = section->end;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (slice_compare(authorizer->groups[middle].name, name) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    uint32_t last = low > section->prefixed ? low - 1 : NONE;
+    uint32_t after = lower_bound(i, section->prefixed, section->end,
+                                 slice_compare(authorizer->groups[i].name, name) <= 0);
+    uint32_t last = after > section->prefixed ? after - 1 : NONE;
     for (uint32_t at = prefix_from(authorizer, last, name); at != NONE;
          at = authorizer->groups[at].shorter)
         judge(authorizer, at, subject, operation, verdict);

@@ -209,11 +209,6 @@ static void broker_groups_add(struct pipes_command *command, int32_t id, struct 
     }
 }
 
-static int name_compare(const void *one, const void *other)
-{
-    return slice_compare(*(const struct slice *)one, *(const struct slice *)other);
-}
-
 static void loaded_add(struct pipes_command *command,
                        const struct offset_fetch_response_group *offsets)
 {
@@ -235,7 +230,7 @@ void pipes_survey(struct pipes_command *command)
         names.each[names.count++] = command->marks[i].group;
     for (uint32_t i = 0; i < command->metadata->brokers_count; i++)
         broker_groups_add(command, command->metadata->brokers[i].node_id, &names);
-    qsort(names.each, names.count, sizeof *names.each, name_compare);
+    qsort(names.each, names.count, sizeof *names.each, slice_order);
     command->pipes = tool_allocate(&command->tool, names.count, sizeof *command->pipes);
     for (uint32_t i = 0; i < names.count; i++) {
         struct known_pipe *pipe = &command->pipes[command->pipe_count];

@@ -2,6 +2,7 @@
 /* Finds the quota that counts for a client, and what the client has taken of it. */
 #include "handle/security/quotas.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "handle/clients/roster.h"
 #include "wire/api_fetch.h"
@@ -124,15 +125,12 @@ struct limit {
 /* FNV-1a. */
 static uint64_t mix(uint64_t hash, const void *bytes, size_t size)
 {
-    const uint8_t *byte = bytes;
-    for (size_t i = 0; i < size; i++)
-        hash = (hash ^ byte[i]) * 0x100000001b3;
-    return (hash ^ size) * 0x100000001b3;
+    return (fnv_add(hash, slice_from(bytes, size)) ^ size) * FNV_PRIME;
 }
 
 static uint64_t limit_id(enum quota_key key, double rate, struct slice user, struct slice client_id)
 {
-    uint64_t hash = mix(0xcbf29ce484222325, &key, sizeof key);
+    uint64_t hash = mix(FNV_START, &key, sizeof key);
     hash = mix(hash, &rate, sizeof rate);
     hash = mix(hash, user.data, user.size);
     return mix(hash, client_id.data, client_id.size);
