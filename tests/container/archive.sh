@@ -102,7 +102,7 @@ for store in ssl/cert.pem ssl/ca-bundle.pem pki/tls/certs/ca-bundle.crt ssl/cert
 done
 check_error 'a pipe finds its time zone' 'behind -- the program' inside "$top/bin/topicfs" pipe a b --window 1d --zone Europe/Berlin
 # The host's modules belong to another C library, so they must stay unused.
-mkdir -p "$root/var/tmp" && cp -a --parents /usr/lib/*/gconv "$root"
+mkdir -p "$root/var/tmp" && cp -r --parents /usr/lib/*/gconv "$root"
 check_encodings inside "$top/bin/topicfs"
 
 check 'a node starts at a name that only DNS knows, and mounts' start_from_archive
