@@ -45,7 +45,6 @@ threads = dependency('threads')
 openssl = dependency('openssl', version: '>=3.0')
 pcre2 = dependency('libpcre2-8')
 seccomp = dependency('libseccomp')
-jansson = dependency('jansson', include_type: 'system')
 rdkafka = dependency('rdkafka', include_type: 'system')
 # Tests, simulator and benchmarks are built where cmocka is installed, fuzz targets where the compiler is clang.
 cmocka = dependency('cmocka', required: false)

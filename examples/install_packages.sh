@@ -15,7 +15,7 @@ raft_minimum=0.22.1
 go_minimum=1.23
 
 build_packages=(gcc g++ libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
-    libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
+    libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libpcre2-dev libseccomp-dev
     libcurl4-openssl-dev libexpat1-dev libevent-dev libprotobuf-dev libprotoc-dev librdkafka-dev uthash-dev libisal-dev jq kcat procps tzdata)
 image_packages=(binutils busybox ca-certificates curl netcat-openbsd tzdata)
 package_packages=(build-essential debhelper go-md2man)

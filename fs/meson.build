@@ -286,7 +286,7 @@ fs_sources = files(
     'web/upload.c',
 )
 fs_library = build_target('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, jansson, seccomp, threads],
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, seccomp, threads],
     target_type: room_type)
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
-    dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, jansson, seccomp, threads])
+    dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, seccomp, threads])

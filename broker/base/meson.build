@@ -31,7 +31,6 @@ base_sources = files(
     'gated_read.c',
     'hex.c',
     'host_names.c',
-    'json_document.c',
     'json_walk.c',
     'latency.c',
     'lost_pages.c',
@@ -73,6 +72,6 @@ base_sources = files(
 # Only base64.c calls it.
 libcrypto = dependency('libcrypto', version: '>=3.0')
 base_library = build_target('base', base_sources,
-    include_directories: root_include, dependencies: [isal, jansson, libcrypto, pcre2, threads], target_type: room_type)
+    include_directories: root_include, dependencies: [isal, libcrypto, pcre2, threads], target_type: room_type)
 base_dep = declare_dependency(link_with: base_library, include_directories: root_include,
-    dependencies: [isal, jansson, libcrypto, pcre2, threads])
+    dependencies: [isal, libcrypto, pcre2, threads])

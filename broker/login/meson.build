@@ -1,4 +1,4 @@
-login_needs = [secure_dep, wire_dep, http_client_dep, jansson, pcre2]
+login_needs = [secure_dep, wire_dep, http_client_dep, json_dep, pcre2]
 login_library = build_target('login', files(
     'command.c',
     'conversation.c',

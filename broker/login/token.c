@@ -5,9 +5,10 @@
 #include "base/base64.h"
 #include "base/calendar.h"
 #include "base/escape.h"
-#include "base/json_document.h"
 #include "base/typed_text.h"
+#include "schema/json_document.h"
 
+#include <stdlib.h>
 #include <strings.h>
 
 /* A point in time below this is in seconds: as milliseconds it would be in 1973. */
@@ -22,18 +23,20 @@ static enum error refuse(struct failure *failure, const char *why)
 /* ---- reading ---- */
 
 /* 0: it is no positive number. Azure writes numbers as strings. */
-static double number_of(const json_t *value)
+static double number_of(const struct jvalue *value)
 {
-    char *end = NULL;
-    double number =
-        json_is_string(value) ? strtod(json_string_value(value), &end) : json_number_value(value);
-    return (end == NULL || *end == '\0') && number > 0 && number < NUMBER_MAX ? number : 0;
+    const char *text = (const char *)jvalue_number_or_string(value).data;
+    char *end;
+    if (text == NULL)
+        return 0;
+    double number = strtod(text, &end);
+    return *end == '\0' && number > 0 && number < NUMBER_MAX ? number : 0;
 }
 
-static int64_t time_of(const json_t *value)
+static int64_t time_of(const struct jvalue *value)
 {
     struct calendar_time time;
-    if (json_is_string(value) && calendar_parse(slice_of(json_string_value(value)), &time))
+    if (jvalue_is(value, JVALUE_STRING) && calendar_parse(slice_of(jvalue_text(value)), &time))
         return time.seconds * 1000;
     double number = number_of(value);
     return (int64_t)(number < SECONDS_MAX ? number * 1000 : number);
@@ -52,32 +55,32 @@ static bool name_is(const char *name, const char *wanted)
     return *wanted == '\0';
 }
 
-static const json_t *member_find(json_t *object, const char *const *names)
+static const struct jvalue *member_find(const struct jvalue *object, const char *const *names)
 {
     for (; *names != NULL; names++) {
-        for (void *at = json_object_iter(object); at != NULL;
-             at = json_object_iter_next(object, at)) {
-            if (name_is(json_object_iter_key(at), *names))
-                return json_object_iter_value(at);
+        for (size_t i = 0; i < jvalue_member_count(object); i++) {
+            struct jvalue_member member = jvalue_member(object, i);
+            const char *name = jvalue_text(member.key);
+            if (strlen(name) == member.name.size && name_is(name, *names))
+                return member.value;
         }
     }
     return NULL;
 }
 
-static struct slice document_read(json_t *root, int64_t now_ms, int64_t *ret_ends_ms)
+static struct slice document_read(const struct jvalue *root, int64_t now_ms, int64_t *ret_ends_ms)
 {
     static const char *const tokens[] = {"accesstoken", "token", "idtoken", NULL};
     static const char *const spans[] = {"expiresin", NULL};
     static const char *const ends[] = {"expiry",         "expiryms",     "expirytime",
                                        "expiration",     "expirationms", "expiresat",
                                        "expirationtime", "expireson",    NULL};
-    bool is_pair = json_is_array(root);
-    const json_t *token = is_pair ? json_array_get(root, 0) : member_find(root, tokens);
+    bool is_pair = jvalue_is(root, JVALUE_ARRAY);
+    const struct jvalue *token = is_pair ? jvalue_at(root, 0) : member_find(root, tokens);
     double seconds = number_of(member_find(root, spans));
-    *ret_ends_ms = seconds > 0
-                       ? now_ms + (int64_t)(seconds * 1000)
-                       : time_of(is_pair ? json_array_get(root, 1) : member_find(root, ends));
-    return slice_from(json_string_value(token), json_string_length(token));
+    *ret_ends_ms = seconds > 0 ? now_ms + (int64_t)(seconds * 1000)
+                               : time_of(is_pair ? jvalue_at(root, 1) : member_find(root, ends));
+    return jvalue_string(token);
 }
 
 /* The claim "exp". 0: the token is no JWT, or has none. */
@@ -96,10 +99,9 @@ static enum error jwt_end_read(struct slice token, struct arena *arena, int64_t 
     if (!base64url_decode(slice_from(first + 1, (size_t)(last - first - 1)), bytes, token.size,
                           &size))
         return ERROR_NONE;
-    enum error error =
-        json_document_parse(slice_from(bytes, size), JOSE_FLAGS, JOSE_DEPTH_MAX, arena, &claims);
+    enum error error = json_document_parse(slice_from(bytes, size), arena, &claims);
     if (error == ERROR_NONE)
-        *ret_ends_ms = time_of(json_object_get(claims.root, "exp"));
+        *ret_ends_ms = time_of(jvalue_get(claims.root, "exp"));
     return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
 }
 
@@ -135,7 +137,7 @@ enum error token_parse(struct slice text, int64_t now_ms, struct token *ret_toke
     text = typed_trim(typed_without_mark(text));
     bool is_json = text.size > 0 && (text.data[0] == '{' || text.data[0] == '[');
     if (is_json)
-        error = json_document_parse(text, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &document);
+        error = json_document_parse(text, &arena, &document);
     if (error == ERROR_MALFORMED)
         error = refuse(failure, "its JSON is malformed");
     if (error == ERROR_NONE && is_json)

@@ -2,12 +2,12 @@
 /* Asks an identity provider for a token: the client's own, or with Strimzi's options a user's. */
 #include "base/base64.h"
 #include "base/clock.h"
-#include "base/json_document.h"
 #include "base/memory.h"
 #include "base/percent.h"
 #include "http/client/exchange.h"
 #include "login/sasl.h"
 #include "login/token.h"
+#include "schema/json_document.h"
 #include "secure/tls_store.h"
 
 #include <openssl/pem.h>
@@ -199,9 +199,8 @@ static enum error status_refuse(const struct exchange *exchange, struct failure 
     struct arena arena;
     struct json_document document;
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    if (json_document_parse(exchange_body(exchange), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena,
-                            &document) != ERROR_NONE ||
-        !json_text(json_object_get(document.root, "error"), code, sizeof code))
+    if (json_document_parse(exchange_body(exchange), &arena, &document) != ERROR_NONE ||
+        !json_text(jvalue_get(document.root, "error"), code, sizeof code))
         code[0] = '\0';
     arena_done(&arena);
     bool may_pass = exchange->status >= 500 || exchange->status == 408 || exchange->status == 429;

@@ -4,10 +4,10 @@
 #include "s3/credentials.h"
 
 #include "base/calendar.h"
-#include "base/json_document.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "s3/refusal.h"
+#include "schema/json_document.h"
 
 enum { ANSWER_BYTES_MAX = 64 << 10, TOKEN_BYTES = 20001, STALL_MS = 5000 };
 
@@ -90,11 +90,12 @@ static enum error json_take(struct fetching *fetching)
     struct arena arena;
     struct json_document document;
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    enum error error =
-        json_document_parse(answer_of(fetching), 0, JOSE_DEPTH_MAX, &arena, &document);
+    enum error error = json_document_parse(answer_of(fetching), &arena, &document);
     for (size_t i = 0; error == ERROR_NONE && i < sizeof names / sizeof *names; i++) {
-        const char *value = json_string_value(json_object_get(document.root, names[i]));
-        if (value != NULL && !field_take(fetching, names[i], value))
+        const struct jvalue *member = jvalue_get(document.root, names[i]);
+        const char *value = jvalue_text(member);
+        if (value != NULL &&
+            (strlen(value) != jvalue_string(member).size || !field_take(fetching, names[i], value)))
             error = ERROR_MALFORMED;
     }
     arena_done(&arena);

@@ -1,3 +1,7 @@
+# Modules that only read JSON link this part, which needs no Protobuf.
+json_library = build_target('json', files('json_scan.c', 'jvalue.c', 'path.c'), dependencies: base_dep, target_type: room_type)
+json_dep = declare_dependency(link_with: json_library, dependencies: base_dep)
+
 schema_sources = files(
     'avro/avro_decode.c',
     'avro/avro_encode.c',
@@ -16,11 +20,8 @@ schema_sources = files(
     'json/uri.c',
     'json/validate.c',
     'json_print.c',
-    'json_scan.c',
-    'jvalue.c',
     'jvalue_print.c',
     'number.c',
-    'path.c',
     'protobuf/builtins.c',
     'protobuf/numbering.c',
     'protobuf/protobuf_decode.c',
@@ -49,7 +50,7 @@ endforeach
 protobuf_shim = custom_target('protobuf_shim', input: 'protobuf/shim.cc', output: 'shim.o', depfile: 'shim.d',
     command: [compiler.cmd_array(), shim_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])
 
-schema_needs = [base_dep, record_dep, compiler.find_library('m'), protobuf, compiler.find_library('stdc++')]
+schema_needs = [base_dep, json_dep, record_dep, compiler.find_library('m'), protobuf, compiler.find_library('stdc++')]
 schema_library = build_target('schema', schema_sources, protobuf_shim, dependencies: schema_needs, target_type: room_type)
 schema_dep = declare_dependency(link_with: schema_library, dependencies: schema_needs)
 

@@ -2,6 +2,8 @@
 /* Paths of values as text. */
 #include "schema/path.h"
 
+#include "base/assertion.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -28,6 +30,22 @@ const char *schema_path_text(const struct schema_path *path, char out[SCHEMA_PAT
             break;
     }
     return memmove(out, out + start, SCHEMA_PATH_BYTES - start);
+}
+
+enum error schema_refuse(struct schema_problem *problem, enum error error, const char *format, ...)
+{
+    va_list arguments;
+    ASSERT(problem != NULL);
+    va_start(arguments, format);
+    (void)vsnprintf(problem->reason, sizeof problem->reason, format, arguments);
+    va_end(arguments);
+    /* A reason quotes names and is cut at a byte, but it has to stay one line of UTF-8. */
+    bool is_utf8 = text_is_utf8(slice_of(problem->reason));
+    for (char *at = problem->reason; *at != '\0'; at++) {
+        if ((uint8_t)*at < ' ' || (!is_utf8 && (uint8_t)*at > '~'))
+            *at = '?';
+    }
+    return error;
 }
 
 enum error schema_refuse_at(struct schema_problem *problem, enum error error,

@@ -32,22 +32,6 @@ bool schema_format_find(struct slice name, enum schema_format *ret_format)
     return false;
 }
 
-enum error schema_refuse(struct schema_problem *problem, enum error error, const char *format, ...)
-{
-    va_list arguments;
-    ASSERT(problem != NULL);
-    va_start(arguments, format);
-    (void)vsnprintf(problem->reason, sizeof problem->reason, format, arguments);
-    va_end(arguments);
-    /* A reason quotes names and is cut at a byte, but it has to stay one line of UTF-8. */
-    bool is_utf8 = text_is_utf8(slice_of(problem->reason));
-    for (char *at = problem->reason; *at != '\0'; at++) {
-        if ((uint8_t)*at < ' ' || (!is_utf8 && (uint8_t)*at > '~'))
-            *at = '?';
-    }
-    return error;
-}
-
 static enum error check_sizes(struct slice text, const struct schema_source *references,
                               uint32_t reference_count, struct schema_problem *problem)
 {

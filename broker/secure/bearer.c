@@ -2,8 +2,8 @@
 /* Reads OAUTHBEARER's message and a token's claims. */
 #include "secure/bearer.h"
 
-#include "base/json_document.h"
 #include "config/config.h"
+#include "schema/json_document.h"
 #include "secure/scram.h"
 
 #include <ctype.h>
@@ -85,11 +85,11 @@ static enum error refuse(struct failure *failure, const char *why)
     return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED, "%s", why);
 }
 
-static bool is_listed(const char *list, const json_t *value)
+static bool is_listed(const char *list, const struct jvalue *value)
 {
     struct slice element;
     while (config_list_next(&list, &element)) {
-        if (json_equals(value, element))
+        if (slice_equals(jvalue_string(value), element))
             return true;
     }
     return false;
@@ -97,14 +97,14 @@ static bool is_listed(const char *list, const json_t *value)
 
 /* One audience, or an array of them. A token for others is refused also where no audience is
  * expected: it was not issued for this cluster. */
-static bool audience_fits(const struct bearer_rules *rules, const json_t *claims)
+static bool audience_fits(const struct bearer_rules *rules, const struct jvalue *claims)
 {
-    const json_t *audience = json_object_get(claims, "aud");
+    const struct jvalue *audience = jvalue_get(claims, "aud");
     const char *expected = rules->audiences == NULL ? "" : rules->audiences;
     if (audience == NULL)
         return *expected == '\0';
-    for (size_t i = 0; i < json_array_size(audience); i++) {
-        if (is_listed(expected, json_array_get(audience, i)))
+    for (size_t i = 0; i < jvalue_length(audience); i++) {
+        if (is_listed(expected, jvalue_at(audience, i)))
             return true;
     }
     return is_listed(expected, audience);
@@ -112,17 +112,19 @@ static bool audience_fits(const struct bearer_rules *rules, const json_t *claims
 
 /* The whole seconds of a time. False: it is no number, or beyond 64 bits. As a double, INT64_MAX
  * is 2^63. */
-static bool time_read(const json_t *claims, const char *name, int64_t *ret_seconds)
+static bool time_read(const struct jvalue *claims, const char *name, int64_t *ret_seconds)
 {
-    const json_t *value = json_object_get(claims, name);
-    double seconds = json_number_value(value);
-    if (!json_is_number(value) || seconds < -0x1p63 || seconds > 0x1p63)
+    const char *text = (const char *)jvalue_number(jvalue_get(claims, name)).data;
+    if (text == NULL)
+        return false;
+    double seconds = strtod(text, NULL);
+    if (seconds < -0x1p63 || seconds > 0x1p63)
         return false;
     *ret_seconds = seconds < 0x1p63 ? (int64_t)seconds : INT64_MAX;
     return true;
 }
 
-static enum error times_check(const struct bearer_rules *rules, const json_t *claims,
+static enum error times_check(const struct bearer_rules *rules, const struct jvalue *claims,
                               int64_t now_ms, int64_t *ret_ends_ms, struct failure *failure)
 {
     int64_t ends, issued, begins;
@@ -135,7 +137,7 @@ static enum error times_check(const struct bearer_rules *rules, const json_t *cl
         return refuse(failure, "the token ends beyond topicfs.oauthbearer.lifetime.max.seconds");
     if (!time_read(claims, "iat", &issued))
         return refuse(failure, "the token does not say when it was issued (iat)");
-    if (json_object_get(claims, "nbf") != NULL &&
+    if (jvalue_get(claims, "nbf") != NULL &&
         (!time_read(claims, "nbf", &begins) || begins > latest))
         return refuse(failure, "the token is not valid yet (nbf)");
     if (issued > latest)
@@ -148,7 +150,7 @@ static enum error times_check(const struct bearer_rules *rules, const json_t *cl
 }
 
 /* Blanks around it do not count. */
-static bool name_read(const json_t *value, char ret_name[USER_NAME_BYTES_MAX + 1])
+static bool name_read(const struct jvalue *value, char ret_name[USER_NAME_BYTES_MAX + 1])
 {
     if (!json_text(value, ret_name, USER_NAME_BYTES_MAX + 1))
         return false;
@@ -164,46 +166,46 @@ static bool name_read(const json_t *value, char ret_name[USER_NAME_BYTES_MAX + 1
     return ret_name[0] != '\0';
 }
 
-static const char *shown(const json_t *value)
+static const char *shown(const struct jvalue *value)
 {
-    return json_is_string(value) ? json_string_value(value)
-           : value == NULL       ? "missing"
-                                 : "not a text";
+    return jvalue_is(value, JVALUE_STRING) ? jvalue_text(value)
+           : value == NULL                 ? "missing"
+                                           : "not a text";
 }
 
-static void describe(const struct bearer_rules *rules, const json_t *claims,
+static void describe(const struct bearer_rules *rules, const struct jvalue *claims,
                      char ret_text[BEARER_DESCRIPTION_BYTES])
 {
-    const json_t *audience = json_object_get(claims, "aud");
+    const struct jvalue *audience = jvalue_get(claims, "aud");
     (void)snprintf(
         ret_text, BEARER_DESCRIPTION_BYTES - 1, " (user %.64s, issuer %.100s, audience %s",
-        shown(json_object_get(claims, rules->subject_claim)), shown(json_object_get(claims, "iss")),
-        shown(json_is_array(audience) ? json_array_get(audience, 0) : audience));
+        shown(jvalue_get(claims, rules->subject_claim)), shown(jvalue_get(claims, "iss")),
+        shown(jvalue_is(audience, JVALUE_ARRAY) ? jvalue_at(audience, 0) : audience));
     size_t size = strlen(ret_text);
-    for (size_t i = 1; i < json_array_size(audience); i++) {
+    for (size_t i = 1; i < jvalue_length(audience); i++) {
         (void)snprintf(ret_text + size, BEARER_DESCRIPTION_BYTES - 1 - size, ",%s",
-                       shown(json_array_get(audience, i)));
+                       shown(jvalue_at(audience, i)));
         size = strlen(ret_text);
     }
     memcpy(ret_text + size, ")", sizeof ")");
 }
 
-static enum error claims_check(const struct bearer_rules *rules, const json_t *claims,
+static enum error claims_check(const struct bearer_rules *rules, const struct jvalue *claims,
                                int64_t now_ms, struct bearer_user *ret_user,
                                struct failure *failure)
 {
-    if (!json_is_object(claims))
+    if (!jvalue_is(claims, JVALUE_OBJECT))
         return refuse(failure, "the token's claims are not readable");
     describe(rules, claims, ret_user->description);
     enum error error = times_check(rules, claims, now_ms, &ret_user->ends_ms, failure);
     if (error != ERROR_NONE)
         return error;
     if (rules->issuer != NULL && rules->issuer[0] != '\0' &&
-        !json_equals_text(json_object_get(claims, "iss"), rules->issuer))
+        !jvalue_is_text(jvalue_get(claims, "iss"), rules->issuer))
         return refuse(failure, "the token is not of sasl.oauthbearer.expected.issuer");
     if (!rules->takes_any_audience && !audience_fits(rules, claims))
         return refuse(failure, "the token is not for sasl.oauthbearer.expected.audience");
-    if (!name_read(json_object_get(claims, rules->subject_claim), ret_user->name))
+    if (!name_read(jvalue_get(claims, rules->subject_claim), ret_user->name))
         return refuse(failure, "the token names no user: see sasl.oauthbearer.sub.claim.name");
     return groups_claim_read(&rules->groups, claims, &ret_user->groups, failure);
 }
@@ -215,7 +217,7 @@ enum error bearer_claims_check(const struct bearer_rules *rules, struct slice pa
     struct arena arena;
     struct json_document claims;
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    enum error error = json_document_parse(payload, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &claims);
+    enum error error = json_document_parse(payload, &arena, &claims);
     if (error != ERROR_OUT_OF_MEMORY)
         error = claims_check(rules, claims.root, now_ms, ret_user, failure);
     arena_done(&arena);

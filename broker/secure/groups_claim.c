@@ -2,8 +2,8 @@
 /* Follows the path to the claim, and takes a list or a text with commas. */
 #include "secure/groups_claim.h"
 
-#include "base/json_document.h"
 #include "base/typed_text.h"
+#include "schema/json_document.h"
 
 #include <strings.h>
 
@@ -47,27 +47,21 @@ enum error groups_claim_configure(const struct config_set *config, const char *l
     return ERROR_NONE;
 }
 
-static const json_t *value_at(const json_t *value, const char *path)
+static const struct jvalue *value_at(const struct jvalue *value, const char *path)
 {
     while (path != NULL && value != NULL) {
         struct slice name = name_take(&path);
-        value = json_object_getn(value, (const char *)name.data, name.size);
+        value = jvalue_find(value, name);
     }
-    return json_is_null(value) ? NULL : value;
+    return jvalue_is(value, JVALUE_NULL) ? NULL : value;
 }
 
 /* Microsoft Entra sends one of these two in place of more than 200 groups. */
-static bool is_left_out(const json_t *claims, const char *path)
+static bool is_left_out(const struct jvalue *claims, const char *path)
 {
     struct slice first = name_take(&path);
-    return json_object_getn(json_object_get(claims, "_claim_names"), (const char *)first.data,
-                            first.size) != NULL ||
-           (slice_equals_text(first, "groups") && json_object_get(claims, "hasgroups") != NULL);
-}
-
-static struct slice string_of(const json_t *value)
-{
-    return slice_from(json_string_value(value), json_string_length(value));
+    return jvalue_find(jvalue_get(claims, "_claim_names"), first) != NULL ||
+           (slice_equals_text(first, "groups") && jvalue_get(claims, "hasgroups") != NULL);
 }
 
 static const char *commas_read(struct slice text, struct user_groups_draft *draft)
@@ -86,20 +80,21 @@ static const char *commas_read(struct slice text, struct user_groups_draft *draf
     return problem;
 }
 
-static const char *value_read(const json_t *value, struct user_groups_draft *draft)
+static const char *value_read(const struct jvalue *value, struct user_groups_draft *draft)
 {
     static const char form[] = "it is neither a list of names nor a text";
-    if (json_is_string(value))
-        return commas_read(string_of(value), draft);
-    const char *problem = json_is_array(value) ? NULL : form;
-    for (size_t i = 0; problem == NULL && i < json_array_size(value); i++) {
-        const json_t *name = json_array_get(value, i);
-        problem = json_is_string(name) ? user_groups_add(draft, string_of(name)) : form;
+    if (jvalue_is(value, JVALUE_STRING))
+        return commas_read(jvalue_string(value), draft);
+    const char *problem = jvalue_is(value, JVALUE_ARRAY) ? NULL : form;
+    for (size_t i = 0; problem == NULL && i < jvalue_length(value); i++) {
+        const struct jvalue *name = jvalue_at(value, i);
+        problem =
+            jvalue_is(name, JVALUE_STRING) ? user_groups_add(draft, jvalue_string(name)) : form;
     }
     return problem;
 }
 
-enum error groups_claim_read(const struct groups_claim *claim, const struct json_t *claims,
+enum error groups_claim_read(const struct groups_claim *claim, const struct jvalue *claims,
                              struct buffer **ret_groups, struct failure *failure)
 {
     *ret_groups = NULL;
@@ -107,7 +102,7 @@ enum error groups_claim_read(const struct groups_claim *claim, const struct json
         return ERROR_NONE;
     struct user_groups_draft draft = {.prefix = claim->prefix,
                                       .is_partial = is_left_out(claims, claim->path)};
-    const json_t *value = value_at(claims, claim->path);
+    const struct jvalue *value = value_at(claims, claim->path);
     if (value == NULL && !draft.is_partial && !claim->is_optional)
         return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
                                "the token lacks the claim that " GROUPS_CLAIM_KEY " names");

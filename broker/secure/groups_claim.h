@@ -10,7 +10,7 @@
 
 #define GROUPS_CLAIM_KEY "topicfs.oauthbearer.groups.claim"
 
-struct json_t;
+struct jvalue;
 
 /* The texts are the configuration's. */
 struct groups_claim {
@@ -25,7 +25,7 @@ enum error groups_claim_configure(const struct config_set *config, const char *l
 
 /* The groups have one reference, or are NULL. They are partial if the provider says that it left
  * them out. SASL_AUTHENTICATION_FAILED: the failure quotes nothing of the token. OUT_OF_MEMORY. */
-enum error groups_claim_read(const struct groups_claim *claim, const struct json_t *claims,
+enum error groups_claim_read(const struct groups_claim *claim, const struct jvalue *claims,
                              struct buffer **ret_groups, struct failure *failure);
 
 #endif

@@ -4,9 +4,9 @@
 
 #include "base/assertion.h"
 #include "base/base64.h"
-#include "base/json_document.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "schema/json_document.h"
 
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -19,11 +19,12 @@ enum { ED25519_BYTES = 32, COORDINATE_BYTES_MAX = 66, UNCOMPRESSED = 4 }; /* Beg
 
 /* The bytes of a member in base64url; 0: it has none, or more than `size_max`. Some providers
  * publish padding or plain base64, against RFC 7518; Apache Kafka takes both. */
-static size_t bytes_read(const json_t *key, const char *name, uint8_t *ret_bytes, size_t size_max)
+static size_t bytes_read(const struct jvalue *key, const char *name, uint8_t *ret_bytes,
+                         size_t size_max)
 {
     char text[BASE64_TEXT_BYTES(JWK_RSA_BYTES_MAX)];
     size_t size = 0;
-    if (!json_text(json_object_get(key, name), text, sizeof text))
+    if (!json_text(jvalue_get(key, name), text, sizeof text))
         return 0;
     size_t length = strlen(text);
     while (length > 0 && text[length - 1] == '=')
@@ -37,7 +38,8 @@ static size_t bytes_read(const json_t *key, const char *name, uint8_t *ret_bytes
 
 /* Exactly `size` bytes. Providers written in Java may drop leading zeros, or add one for the sign.
  */
-static bool coordinate_read(const json_t *key, const char *name, uint8_t *ret_bytes, size_t size)
+static bool coordinate_read(const struct jvalue *key, const char *name, uint8_t *ret_bytes,
+                            size_t size)
 {
     uint8_t bytes[COORDINATE_BYTES_MAX + 1];
     size_t got = bytes_read(key, name, bytes, size + 1);
@@ -62,7 +64,7 @@ static EVP_PKEY *key_make(const char *type, OSSL_PARAM_BLD *builder)
     return key;
 }
 
-static EVP_PKEY *rsa_read(const json_t *value)
+static EVP_PKEY *rsa_read(const struct jvalue *value)
 {
     uint8_t modulus[JWK_RSA_BYTES_MAX], exponent[sizeof(uint64_t)];
     size_t modulus_size = bytes_read(value, "n", modulus, sizeof modulus);
@@ -88,7 +90,7 @@ static EVP_PKEY *rsa_read(const json_t *value)
 }
 
 /* OpenSSL refuses a point that is not on its curve. */
-static EVP_PKEY *ec_read(const json_t *value, const json_t *curve)
+static EVP_PKEY *ec_read(const struct jvalue *value, const struct jvalue *curve)
 {
     static const struct {
         const char *name;
@@ -97,7 +99,7 @@ static EVP_PKEY *ec_read(const json_t *value, const json_t *curve)
     uint8_t point[1 + 2 * COORDINATE_BYTES_MAX] = {UNCOMPRESSED};
     for (size_t i = 0; i < sizeof curves / sizeof curves[0]; i++) {
         size_t size = curves[i].coordinate_bytes;
-        if (!json_equals_text(curve, curves[i].name))
+        if (!jvalue_is_text(curve, curves[i].name))
             continue;
         if (!coordinate_read(value, "x", point + 1, size) ||
             !coordinate_read(value, "y", point + 1 + size, size))
@@ -116,53 +118,54 @@ static EVP_PKEY *ec_read(const json_t *value, const json_t *curve)
     return NULL;
 }
 
-static EVP_PKEY *ed25519_read(const json_t *value, const json_t *curve)
+static EVP_PKEY *ed25519_read(const struct jvalue *value, const struct jvalue *curve)
 {
     uint8_t bytes[ED25519_BYTES];
-    if (!json_equals_text(curve, "Ed25519") ||
+    if (!jvalue_is_text(curve, "Ed25519") ||
         bytes_read(value, "x", bytes, sizeof bytes) != sizeof bytes)
         return NULL;
     return EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, bytes, sizeof bytes);
 }
 
 /* "" when the member is not there. False: it is no text, or too long. */
-static bool text_read(const json_t *value, const char *name, char *ret_text, size_t size)
+static bool text_read(const struct jvalue *value, const char *name, char *ret_text, size_t size)
 {
-    const json_t *member = json_object_get(value, name);
+    const struct jvalue *member = jvalue_get(value, name);
     *ret_text = '\0';
     return member == NULL || json_text(member, ret_text, size);
 }
 
 /* False: it is of no use here. */
-static bool key_read(const json_t *value, struct jwk *ret_key)
+static bool key_read(const struct jvalue *value, struct jwk *ret_key)
 {
-    const json_t *type = json_object_get(value, "kty"), *use = json_object_get(value, "use");
-    const json_t *curve = json_object_get(value, "crv");
-    if ((use != NULL && !json_equals_text(use, "sig")) ||
+    const struct jvalue *type = jvalue_get(value, "kty"), *use = jvalue_get(value, "use");
+    const struct jvalue *curve = jvalue_get(value, "crv");
+    if ((use != NULL && !jvalue_is_text(use, "sig")) ||
         !text_read(value, "kid", ret_key->id, sizeof ret_key->id) ||
         !text_read(value, "alg", ret_key->algorithm, sizeof ret_key->algorithm))
         return false;
-    if (json_equals_text(type, "RSA"))
+    if (jvalue_is_text(type, "RSA"))
         ret_key->key = rsa_read(value);
-    else if (json_equals_text(type, "EC"))
+    else if (jvalue_is_text(type, "EC"))
         ret_key->key = ec_read(value, curve);
-    else if (json_equals_text(type, "OKP"))
+    else if (jvalue_is_text(type, "OKP"))
         ret_key->key = ed25519_read(value, curve);
     ERR_clear_error();
     return ret_key->key != NULL;
 }
 
-static enum error keys_read(const json_t *list, struct jwks **ret_keys, struct failure *failure)
+static enum error keys_read(const struct jvalue *list, struct jwks **ret_keys,
+                            struct failure *failure)
 {
-    if (!json_is_array(list))
+    if (!jvalue_is(list, JVALUE_ARRAY))
         return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET "it has no array \"keys\"");
-    size_t count = json_array_size(list) < JWKS_KEYS_MAX ? json_array_size(list) : JWKS_KEYS_MAX;
+    size_t count = jvalue_length(list) < JWKS_KEYS_MAX ? jvalue_length(list) : JWKS_KEYS_MAX;
     struct jwks *keys = memory_allocate(sizeof *keys + count * sizeof keys->keys[0]);
     if (keys == NULL)
         return ERROR_OUT_OF_MEMORY;
     atomic_init(&keys->references, 1);
     for (size_t i = 0; i < count; i++)
-        keys->count += key_read(json_array_get(list, i), &keys->keys[keys->count]);
+        keys->count += key_read(jvalue_at(list, i), &keys->keys[keys->count]);
     if (keys->count == 0) {
         jwks_unref(keys);
         return failure_because(failure, ERROR_INVALID_CONFIG,
@@ -180,18 +183,11 @@ enum error jwks_parse(struct slice text, struct jwks **ret_keys, struct failure 
     if (typed_has_nul(text))
         return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET TYPED_NUL_PROBLEM);
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    enum error error =
-        json_document_parse(typed_without_mark(text), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &set);
-    /* jansson ends its message with a quote of the text, which may be a private key. */
-    const char *quote = error == ERROR_MALFORMED ? strstr(set.problem.text, " near '") : NULL;
+    enum error error = json_document_parse(typed_without_mark(text), &arena, &set);
     if (error == ERROR_MALFORMED)
-        error = failure_because(failure, ERROR_INVALID_CONFIG, NO_SET "line %d, column %d: %.*s",
-                                set.problem.line, set.problem.column,
-                                quote == NULL ? JSON_ERROR_TEXT_LENGTH
-                                              : (int)(quote - set.problem.text),
-                                set.problem.text);
+        error = failure_because(failure, ERROR_INVALID_CONFIG, NO_SET "%s", set.problem.reason);
     else if (error == ERROR_NONE)
-        error = keys_read(json_object_get(set.root, "keys"), ret_keys, failure);
+        error = keys_read(jvalue_get(set.root, "keys"), ret_keys, failure);
     arena_done(&arena);
     return error;
 }

@@ -3,7 +3,7 @@
 #include "secure/jws.h"
 
 #include "base/base64.h"
-#include "base/json_document.h"
+#include "schema/json_document.h"
 
 #include <openssl/bn.h>
 #include <openssl/ec.h>
@@ -52,19 +52,19 @@ static bool part_take(struct slice *rest, struct slice *ret_part)
     return true;
 }
 
-static enum error header_check(const json_t *header, struct signature *signature,
+static enum error header_check(const struct jvalue *header, struct signature *signature,
                                struct failure *failure)
 {
-    const json_t *name = json_object_get(header, "alg"), *key_id = json_object_get(header, "kid");
+    const struct jvalue *name = jvalue_get(header, "alg"), *key_id = jvalue_get(header, "kid");
     if (name == NULL)
         return refuse(failure, "the token's header is not readable");
     for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++) {
-        if (json_equals_text(name, algorithms[i].name))
+        if (jvalue_is_text(name, algorithms[i].name))
             signature->algorithm = &algorithms[i];
     }
     if (signature->algorithm == NULL)
         return refuse(failure, "the token is not signed by an algorithm with a public key");
-    if (json_object_get(header, "crit") != NULL)
+    if (jvalue_get(header, "crit") != NULL)
         return refuse(failure, "the token wants an extension that is not known here");
     if (key_id != NULL && !json_text(key_id, signature->key_id, sizeof signature->key_id))
         return refuse(failure, "the id of the token's key is too long");
@@ -77,7 +77,7 @@ static enum error header_read(struct slice text, struct signature *signature,
     struct arena arena;
     struct json_document header;
     arena_init(&arena, HEADER_ARENA_BYTES_MAX);
-    enum error error = json_document_parse(text, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &header);
+    enum error error = json_document_parse(text, &arena, &header);
     if (error != ERROR_OUT_OF_MEMORY)
         error = header_check(header.root, signature, failure);
     arena_done(&arena);

@@ -39,6 +39,6 @@ secure_library = build_target('secure', files(
     'tls_store.c',
     'user_groups.c',
 ),
-    include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, threads], target_type: room_type)
+    include_directories: root_include, dependencies: [base_dep, catalog_dep, json_dep, openssl, threads], target_type: room_type)
 secure_dep = declare_dependency(link_with: secure_library, include_directories: root_include,
-    dependencies: [base_dep, catalog_dep, openssl, threads])
+    dependencies: [base_dep, catalog_dep, json_dep, openssl, threads])

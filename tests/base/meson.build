@@ -14,7 +14,6 @@ foreach name : [
     'file_cache_test',
     'hash_test',
     'hex_test',
-    'json_document_test',
     'json_walk_test',
     'latency_test',
     'memory_test',

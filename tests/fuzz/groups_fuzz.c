@@ -2,7 +2,7 @@
 /* libFuzzer target: a range of addresses, a user from another node, and the path of a claim of
  * groups. The path is the first line, and a token's claims follow it. */
 #include "base/assertion.h"
-#include "base/json_document.h"
+#include "schema/json_document.h"
 #include "secure/address_range.h"
 #include "secure/groups_claim.h"
 #include "wire/user.h"
@@ -35,7 +35,7 @@ static void claims_try(const char *path, struct slice claims)
     struct buffer *groups = NULL;
     const struct groups_claim claim = {.path = path};
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    if (json_document_parse(claims, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &document) == ERROR_NONE &&
+    if (json_document_parse(claims, &arena, &document) == ERROR_NONE &&
         groups_claim_read(&claim, document.root, &groups, NULL) == ERROR_NONE) {
         ASSERT(groups->size <= INT16_MAX && memchr(groups->data, '\0', groups->size) == NULL);
         groups_walk(user_groups_of(groups), true);

@@ -22,18 +22,19 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "group": {"base", "record", "wire", "partition", "catalog"},
     "transaction": {"base", "record", "wire", "partition", "catalog"},
     "share": {"base", "record", "wire", "log", "partition", "catalog"},
-    "secure": {"base", "catalog"},
+    # Of schema it uses only the reader of JSON, as login and s3 do.
+    "secure": {"base", "catalog", "schema"},
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure"},
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     # The client's back end for a cluster that the process is no node of.
     "foreign": {"base", "record", "wire", "partition", "catalog", "handle", "client"},
     "transport": {"base", "wire", "secure"},
-    "login": {"base", "wire", "catalog", "secure", "http"},
+    "login": {"base", "wire", "catalog", "secure", "http", "schema"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
                "group", "secure", "client"},
     # The buckets of the real world.
-    "s3": {"base", "catalog", "http"},
+    "s3": {"base", "catalog", "http", "schema"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
@@ -97,7 +98,6 @@ MUTABLE_GLOBALS = {
     "broker/base/crash.c": "a signal handler gets no context",
     "broker/base/disk_gate.c": "the page cache is the whole process's, and any thread may start its read-ahead",
     "broker/base/host_names.c": "the last address of a name serves every thread and every kind of connection",
-    "broker/base/json_document.c": "jansson passes no context to its allocator",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",

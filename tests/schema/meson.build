@@ -19,3 +19,4 @@ endforeach
 protobuf_driver = executable('protobuf_driver', 'protobuf_driver.c', dependencies: schema_dep)
 # Debian's own Python has python3-protobuf.
 test('protobuf_library', find_program('protobuf_library.py'), args: protobuf_driver, suite: 'unit', timeout: 120)
+test('json_document_test', executable('json_document_test', 'json_document_test.c', dependencies: [json_dep, simulation_dep]), suite: 'unit')

@@ -4,31 +4,29 @@
  * BASE64} and {"encode": TEXT, "message"} use it. A refusal is {"error"}. */
 #include "base/assertion.h"
 #include "base/base64.h"
-#include "base/json_document.h"
+#include "schema/json_document.h"
 #include "schema/json_print.h"
 #include "schema/schema.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 enum { REFERENCES_MAX = 16 };
 
-static struct slice text_of(const json_t *value)
-{
-    return slice_from(json_string_value(value), json_string_length(value));
-}
-
-static enum error parse(json_t *request, struct schema **schema, struct text *answer,
+static enum error parse(const struct jvalue *request, struct schema **schema, struct text *answer,
                         struct schema_problem *problem)
 {
     struct schema_source references[REFERENCES_MAX];
     uint32_t count = 0;
-    json_t *named = json_object_get(request, "references");
-    for (void *at = json_object_iter(named); at != NULL; at = json_object_iter_next(named, at)) {
+    const struct jvalue *named = jvalue_get(request, "references");
+    for (; count < jvalue_member_count(named); count++) {
+        struct jvalue_member member = jvalue_member(named, count);
         ASSERT(count < REFERENCES_MAX);
-        references[count++] = (struct schema_source){slice_of(json_object_iter_key(at)),
-                                                     text_of(json_object_iter_value(at))};
+        references[count] = (struct schema_source){member.name, jvalue_string(member.value)};
     }
     schema_release(*schema);
     *schema = NULL;
-    enum error error = schema_parse(SCHEMA_PROTOBUF, text_of(json_object_get(request, "schema")),
+    enum error error = schema_parse(SCHEMA_PROTOBUF, jvalue_string(jvalue_get(request, "schema")),
                                     references, count, schema, problem);
     for (int form = 0; error == ERROR_NONE && form <= SCHEMA_FORM_SERIALIZED; form++) {
         struct text text = {0};
@@ -41,15 +39,15 @@ static enum error parse(json_t *request, struct schema **schema, struct text *an
     return error;
 }
 
-static enum error convert(json_t *request, const struct schema *schema, struct text *answer,
-                          struct schema_problem *problem)
+static enum error convert(const struct jvalue *request, const struct schema *schema,
+                          struct text *answer, struct schema_problem *problem)
 {
-    struct slice record = text_of(json_object_get(request, "decode"));
+    struct slice record = jvalue_string(jvalue_get(request, "decode"));
     struct text bytes = {0};
     enum error error;
     if (slice_is_null(record)) {
-        error = schema_encode(schema, text_of(json_object_get(request, "encode")),
-                              text_of(json_object_get(request, "message")), &bytes, problem);
+        error = schema_encode(schema, jvalue_string(jvalue_get(request, "encode")),
+                              jvalue_string(jvalue_get(request, "message")), &bytes, problem);
         json_print_base64(answer, slice_from(bytes.bytes, bytes.size));
     } else {
         ASSERT(text_reserve(&bytes, record.size));
@@ -69,11 +67,14 @@ int main(void)
     char *line = NULL;
     size_t capacity = 0;
     while (getline(&line, &capacity, stdin) > 0) {
-        json_t *request = json_loads(line, 0, NULL);
+        struct arena arena;
+        struct json_document document;
         struct schema_problem problem = {0};
         struct text answer = {0};
-        ASSERT(request != NULL);
-        enum error error = json_object_get(request, "schema") != NULL
+        arena_init(&arena, JOSE_ARENA_BYTES_MAX);
+        ASSERT(json_document_parse(slice_of(line), &arena, &document) == ERROR_NONE);
+        const struct jvalue *request = document.root;
+        enum error error = jvalue_get(request, "schema") != NULL
                                ? parse(request, &schema, &answer, &problem)
                                : convert(request, schema, &answer, &problem);
         if (error != ERROR_NONE) {
@@ -85,7 +86,7 @@ int main(void)
         (void)printf("%.*s\n", (int)answer.size, answer.bytes);
         (void)fflush(stdout);
         text_done(&answer);
-        json_decref(request);
+        arena_done(&arena);
     }
     free(line);
     schema_release(schema);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The groups in the claims that providers send. */
-#include "base/json_document.h"
+#include "schema/json_document.h"
 #include "secure/groups_claim.h"
 #include "tests/test.h"
 
@@ -17,9 +17,7 @@ static const char *read_with(struct groups_claim claim, const char *claims)
     struct failure failure = {0};
     struct buffer *groups;
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    assert_int_equal(
-        json_document_parse(slice_of(claims), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &document),
-        ERROR_NONE);
+    assert_int_equal(json_document_parse(slice_of(claims), &arena, &document), ERROR_NONE);
     if (groups_claim_read(&claim, document.root, &groups, &failure) != ERROR_NONE)
         (void)snprintf(result, sizeof result, "%s", failure.where);
     else

@@ -1,25 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Documents are parsed strictly, within their bounds, and never misread when memory is refused. */
-#include "base/json_document.h"
+#include "schema/json_document.h"
 
 #include "sim/sweep.h"
 #include "tests/test.h"
-
-static enum error parse(struct slice text, struct arena *arena, struct json_document *ret_document)
-{
-    return json_document_parse(text, JOSE_FLAGS | JSON_DECODE_ANY, JOSE_DEPTH_MAX, arena,
-                               ret_document);
-}
 
 static bool is_taken(struct slice text)
 {
     struct arena arena;
     struct json_document document;
     arena_init(&arena, 64 << 10);
-    enum error error = parse(text, &arena, &document);
+    enum error error = json_document_parse(text, &arena, &document);
     arena_done(&arena);
     assert_true(error == ERROR_NONE ||
-                (error == ERROR_MALFORMED && document.problem.text[0] != '\0'));
+                (error == ERROR_MALFORMED && document.problem.reason[0] != '\0'));
     return error == ERROR_NONE;
 }
 
@@ -89,9 +83,10 @@ TEST(only_json_is_taken)
 
 TEST(depth_is_bounded)
 {
-    char text[2 * (JOSE_DEPTH_MAX + 1)];
+    char text[2 * (JOSE_DEPTH_MAX + 1) + 1];
     memset(text, '[', JOSE_DEPTH_MAX + 1);
-    memset(text + JOSE_DEPTH_MAX + 1, ']', JOSE_DEPTH_MAX + 1);
+    text[JOSE_DEPTH_MAX + 1] = '1';
+    memset(text + JOSE_DEPTH_MAX + 2, ']', JOSE_DEPTH_MAX + 1);
     assert_false(is_taken(slice_from(text, sizeof text)));
     assert_true(is_taken(slice_from(text + 1, sizeof text - 2)));
 }
@@ -101,9 +96,20 @@ TEST(brackets_in_strings_are_no_depth)
     assert_true(is_taken(slice_of("\"\\\"[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[\"")));
 }
 
+TEST(the_last_member_of_a_name_counts)
+{
+    struct arena arena;
+    struct json_document document;
+    arena_init(&arena, 64 << 10);
+    const char *claims = "{\"sub\":\"eve\",\"s\\u0075b\":\"ann\",\"sub\\u0000\":\"bob\"}";
+    assert_int_equal(json_document_parse(slice_of(claims), &arena, &document), ERROR_NONE);
+    assert_true(jvalue_is_text(jvalue_get(document.root, "sub"), "ann"));
+    arena_done(&arena);
+}
+
 TEST(memory_is_bounded)
 {
-    char text[1 + 3 * 1000] = "[";
+    char text[1 + 3 * 10000] = "[";
     for (size_t at = 1; at < sizeof text; at += 3)
         memcpy(text + at, at + 3 < sizeof text ? "{}," : "{}]", 3);
     assert_false(is_taken(slice_from(text, sizeof text)));
@@ -118,22 +124,21 @@ TEST(strings_are_whole_or_refused)
     struct json_document document;
     arena_init(&arena, 64 << 10);
     const char *list = "[\"a\\n\\u00e9\\ud83d\\ude00\", \"\\/\\\"ab\xc3\xa9 \", \"ann\\u0000\", 7]";
-    assert_int_equal(parse(slice_of(list), &arena, &document), ERROR_NONE);
-    const json_t *value = json_array_get(document.root, 0);
+    assert_int_equal(json_document_parse(slice_of(list), &arena, &document), ERROR_NONE);
+    const struct jvalue *value = jvalue_at(document.root, 0);
     assert_false(json_text(value, text, sizeof text)); /* 8 bytes and the NUL. */
-    assert_true(json_equals_text(value, "a\n\xc3\xa9\xf0\x9f\x98\x80"));
-    assert_false(json_equals_text(value, "a\n\xc3\xa9\xf0\x9f\x98"));
-    assert_true(json_text(json_array_get(document.root, 1), text, sizeof text));
+    assert_true(jvalue_is_text(value, "a\n\xc3\xa9\xf0\x9f\x98\x80"));
+    assert_false(jvalue_is_text(value, "a\n\xc3\xa9\xf0\x9f\x98"));
+    assert_true(json_text(jvalue_at(document.root, 1), text, sizeof text));
     assert_string_equal(text, "/\"ab\xc3\xa9 ");
     for (size_t i = 2; i <= 4; i++) {
-        value = json_array_get(document.root, i);
+        value = jvalue_at(document.root, i);
         assert_false(json_text(value, text, sizeof text));
-        assert_false(json_equals_text(value, "ann") || json_equals_text(value, ""));
+        assert_false(jvalue_is_text(value, "ann") || jvalue_is_text(value, ""));
     }
     arena_done(&arena);
 }
 
-/* The string makes jansson's buffer for a token grow several times. */
 static enum error parse_long_string(struct storage *storage, void *context)
 {
     (void)storage;
@@ -144,9 +149,10 @@ static enum error parse_long_string(struct storage *storage, void *context)
     memset(text, 'a', sizeof text);
     text[0] = text[sizeof text - 1] = '"';
     arena_init(&arena, JOSE_ARENA_BYTES_MAX);
-    enum error error = parse(slice_from(text, sizeof text), &arena, &document);
+    enum error error = json_document_parse(slice_from(text, sizeof text), &arena, &document);
     if (error == ERROR_NONE)
-        assert_true(json_equals(document.root, slice_from(text + 1, sizeof text - 2)));
+        assert_true(
+            slice_equals(jvalue_string(document.root), slice_from(text + 1, sizeof text - 2)));
     else
         assert_int_equal(error, ERROR_OUT_OF_MEMORY);
     arena_done(&arena);
@@ -155,5 +161,5 @@ static enum error parse_long_string(struct storage *storage, void *context)
 
 TEST(refused_memory_is_reported)
 {
-    assert_true(sweep_memory(&(struct sweep){.scenario = parse_long_string}) > 3);
+    assert_true(sweep_memory(&(struct sweep){.scenario = parse_long_string}) > 0);
 }
