@@ -21,7 +21,8 @@ struct sample {
     bool takes_uncommitted; /* See struct scan. */
     /* One call at a time. An error ends the sample. */
     enum error (*record)(struct sample *sample, const struct record *record);
-    void (*done)(struct sample *sample); /* Once, never from inside. It may free the sample. */
+    /* For sample_start. Once, never from inside. It may free the sample. */
+    void (*done)(struct sample *sample);
 
     /* Results. */
     enum error error;
@@ -30,22 +31,21 @@ struct sample {
     uint64_t records_read;
 
     /* Private. */
-    enum { SAMPLE_IDLE, SAMPLE_POSTED, SAMPLE_FINDING, SAMPLE_SCANNING } step;
     struct tree *tree;
     struct inode *inode;
-    uint32_t visits, window, taken_records;
     int32_t index;
+    uint32_t taken_records;
     size_t taken_bytes;
-    bool has_records;
-    int64_t next_offset, width, deadline_ms;
-    struct source source;
-    struct source_find find;
+    int64_t deadline_ms;
     struct scan scan;
-    struct task task;
-    struct timer timer;
+    struct procedure procedure;
 };
 
-/* `inode` lies in the topic. The caller has checked the rights. The tree waits for `done`. */
+/* `inode` lies in the topic. The caller has checked the rights. Returns sample->error. */
+enum error sample_await(struct procedure *self, struct sample *sample, struct tree *tree,
+                        struct inode *inode);
+
+/* The same in a procedure of its own, which holds the inode. The tree waits for `done`. */
 void sample_start(struct sample *sample, struct tree *tree, struct inode *inode);
 
 /* Makes `done` come soon. Accepts a sample that is not under way. */

@@ -118,16 +118,6 @@ static bool columns_await(struct node_op *op, struct inference *job)
     return !op->op.complete;
 }
 
-static void sample_ended(struct sample *sample)
-{
-    procedure_resume(&container_of(sample, struct inference, sample)->op->procedure);
-}
-
-static void sample_cancel(void *sample)
-{
-    sample_stop(sample);
-}
-
 static bool records_await(struct node_op *op, struct inference *job)
 {
     struct sample *sample = &job->sample;
@@ -137,10 +127,9 @@ static bool records_await(struct node_op *op, struct inference *job)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return false;
     }
-    *sample = (struct sample){.is_whole = true, .record = record_take, .done = sample_ended};
-    sample_start(sample, op->op.tree, op->op.inode);
-    if (operation_await(&op->procedure, sample_cancel, sample) == ERROR_NONE &&
-        sample->error != ERROR_NONE)
+    *sample = (struct sample){.is_whole = true, .record = record_take};
+    if (sample_await(&op->procedure, sample, op->op.tree, op->op.inode) != ERROR_NONE &&
+        !op->op.complete)
         node_op_fail(op, sample->error, "%s", sample->reason);
     return !op->op.complete;
 }
