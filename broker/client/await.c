@@ -2,8 +2,10 @@
 /* Makes awaits of the client's operations. */
 #include "client/await.h"
 
+#include "client/consumer.h"
 #include "client/group_list.h"
 #include "client/stats.h"
+#include "client/transaction.h"
 
 static void awaited_ended(struct client_request *request)
 {
@@ -78,6 +80,38 @@ enum error client_group_list_await(struct procedure *self, struct client_group_l
             return list->error;
     }
     return list->error = procedure_error(self);
+}
+
+static void transaction_ended(struct client_transaction *transaction, enum error error)
+{
+    transaction->awaited_error = error;
+    procedure_resume(transaction->waiter);
+}
+
+static void transaction_cancel(void *transaction)
+{
+    client_transaction_cancel(transaction);
+}
+
+enum error client_transaction_await(struct procedure *self, struct client_transaction *transaction)
+{
+    transaction->done = transaction_ended; /* A call begins as a task, so this is in time. */
+    transaction->waiter = self;
+    enum error error = operation_await(self, transaction_cancel, transaction);
+    return error != ERROR_NONE ? error : transaction->awaited_error;
+}
+
+static void consumer_ended(struct client_consumer *consumer)
+{
+    procedure_resume(consumer->waiter);
+}
+
+enum error client_consumer_end_await(struct procedure *self, struct client_consumer *consumer)
+{
+    consumer->ended = consumer_ended;
+    consumer->waiter = self;
+    client_consumer_end(consumer);
+    return operation_await(self, NULL, NULL);
 }
 
 struct awaited_refresh {

@@ -7,10 +7,12 @@
 #include "handle/ask/backend.h"
 
 struct broker;
+struct client_consumer;
 struct client_gather;
 struct client_group_list;
 struct client_request;
 struct client_stats;
+struct client_transaction;
 
 /* Returns request->error. It uses the request's `done` and `context`. */
 enum error client_request_await(struct procedure *self, struct client_request *request,
@@ -27,6 +29,12 @@ enum error client_stats_await(struct procedure *self, struct client_stats *stats
 /* Returns list->error. A null user has the node's own rights. It uses `done` and `context`. */
 enum error client_group_list_await(struct procedure *self, struct client_group_list *list,
                                    struct broker *broker, struct slice user, int64_t timeout_ms);
+
+/* Waits for the call that was just begun. It uses `done`. */
+enum error client_transaction_await(struct procedure *self, struct client_transaction *transaction);
+
+/* Ends the consumer, and waits until nothing is under way, also after a cancel. */
+enum error client_consumer_end_await(struct procedure *self, struct client_consumer *consumer);
 
 /* Brings a part of the catalog of a foreign cluster up to date. */
 enum error client_refresh_await(struct procedure *self, struct broker *broker,

@@ -96,6 +96,7 @@ struct client_consumer {
     void (*arrived)(struct client_consumer *consumer);
     /* After client_consumer_end: nothing is under way, and the owner may free it. */
     void (*ended)(struct client_consumer *consumer);
+    struct procedure *waiter; /* client_consumer_end_await sets it, and `ended`. */
 
     /* Results. */
     struct list records;    /* struct client_record: fetched, and not taken by the owner yet. */

@@ -74,6 +74,7 @@ struct client_transaction {
     /* An id that has expired between two transactions is registered again. This fences any other
      * producer that has taken the id meanwhile. Leave it false if that producer must win. */
     bool renews_id;
+    /* client_transaction_await sets it itself. */
     void (*done)(struct client_transaction *transaction, enum error error);
     /* The leader has stored the batch, or a part of it. May be NULL. */
     void (*stored)(struct client_transaction *transaction, const struct transaction_batch *batch,
@@ -92,6 +93,7 @@ struct client_transaction {
     /* When that transaction began, on the wall clock as at the coordinator. 0: not known. */
     int64_t began_ms;
     enum transaction_call call; /* The last one. */
+    enum error awaited_error;   /* Its own result, also if a cancel has ended the await. */
     struct text refusal;        /* Why that call has failed, if more is known than the error. */
 
     /* The implementation's own. */
@@ -109,6 +111,7 @@ struct client_transaction {
     bool is_cancelled;
     int64_t deadline_ms; /* Monotonic. */
     struct task task;
+    struct procedure *waiter;
     struct own_replica_wait own;
     struct client_request request;
 };

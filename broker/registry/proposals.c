@@ -132,11 +132,6 @@ static void records_arrived(struct client_consumer *consumer)
     procedure_signal(&search->change->procedure);
 }
 
-static void consumer_ended(struct client_consumer *consumer)
-{
-    procedure_resume(&((struct search *)consumer->owner)->change->procedure);
-}
-
 static void consumer_init(struct search *search, uint32_t partition)
 {
     struct client_consumer *consumer = &search->consumer;
@@ -149,7 +144,6 @@ static void consumer_init(struct search *search, uint32_t partition)
     consumer->fetch_bytes = FETCH_BYTES;
     consumer->take = record_take;
     consumer->arrived = records_arrived;
-    consumer->ended = consumer_ended;
 }
 
 static int64_t now_ms(const struct search *search)
@@ -199,8 +193,7 @@ static enum error window_await(struct search *search, uint32_t partition, int64_
     consumer->next = span->end = span->end - span->start > width ? span->end - width : span->start;
     while (error == ERROR_NONE && !client_consumer_is_over(consumer) && search->unknown_count > 0)
         error = fetch_await(search);
-    client_consumer_end(consumer);
-    (void)operation_await(&search->change->procedure, NULL, NULL);
+    (void)client_consumer_end_await(&search->change->procedure, consumer);
     return error;
 }
 

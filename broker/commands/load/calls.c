@@ -85,18 +85,6 @@ bool load_retry_await(struct procedure *self, struct load *load, enum error erro
 
 /* ---- the transaction ---- */
 
-static void call_ended(struct client_transaction *transaction, enum error error)
-{
-    struct load *load = container_of(transaction, struct load, transaction);
-    load->call_error = error;
-    procedure_resume(&load->procedure);
-}
-
-static void transaction_cancel(void *transaction)
-{
-    client_transaction_cancel(transaction);
-}
-
 void load_transaction_init(struct load *load)
 {
     static const bool never = false; /* A stop cancels the call. */
@@ -105,14 +93,7 @@ void load_transaction_init(struct load *load)
                             &load->groups);
     transaction->broker = load->process.broker;
     transaction->is_stopping = &never;
-    transaction->done = call_ended;
     (void)snprintf(transaction->id, sizeof transaction->id, "%s", load->groups.of_records);
-}
-
-enum error load_call_await(struct procedure *self, struct load *load)
-{
-    enum error error = operation_await(self, transaction_cancel, &load->transaction);
-    return error != ERROR_NONE ? error : load->call_error;
 }
 
 /* ---- the ledger ---- */
@@ -150,7 +131,7 @@ enum error load_fence_await(struct procedure *self, struct load *load,
                             struct ledger_entry *ret_entry)
 {
     client_transaction_abort(&load->transaction, LOAD_REQUEST_MS);
-    enum error error = load_call_await(self, load);
+    enum error error = client_transaction_await(self, &load->transaction);
     return error != ERROR_NONE ? error
                                : load_entry_await(self, load, load->groups.of_records, ret_entry);
 }

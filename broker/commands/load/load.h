@@ -30,7 +30,6 @@ struct load {
     struct client_process process;
     struct procedure procedure;
     struct client_transaction transaction;
-    enum error call_error;
     struct ledger_groups groups;
     struct ledger_entry known; /* The last one seen in the group of the records. */
     struct ledger_origin origin;
@@ -58,9 +57,6 @@ bool load_retry_await(struct procedure *self, struct load *load, enum error erro
                       const char *right);
 
 void load_transaction_init(struct load *load);
-
-/* Waits for the call of client/transaction.h that was just begun. */
-enum error load_call_await(struct procedure *self, struct load *load);
 
 /* Waits for commits that are under way. */
 enum error load_entry_await(struct procedure *self, struct load *load, const char *group,

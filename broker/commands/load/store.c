@@ -132,7 +132,7 @@ static enum error transaction_await(struct procedure *self, struct load *load,
          one = one->next) {
         const struct transaction_batch batch = {load->topic.id, one->partition, one->batch};
         client_transaction_send(transaction, &batch, LOAD_REQUEST_MS);
-        error = load_call_await(self, load);
+        error = client_transaction_await(self, transaction);
     }
     for (size_t i = 0; i < sizeof groups / sizeof groups[0] && error == ERROR_NONE; i++) {
         const struct transaction_offset offset = {.group = slice_of(groups[i]),
@@ -142,14 +142,14 @@ static enum error transaction_await(struct procedure *self, struct load *load,
                                                       slice_of(load_ledger_write(entry, metadata))};
         *ret_right = "READ";
         client_transaction_send_offset(transaction, &offset, LOAD_REQUEST_MS);
-        error = load_call_await(self, load);
+        error = client_transaction_await(self, transaction);
     }
     if (error != ERROR_NONE)
         return error;
     client_transaction_commit(transaction, LOAD_REQUEST_MS);
-    error = load_call_await(self, load);
+    error = client_transaction_await(self, transaction);
     /* A signal does not undo a commit that was answered. */
-    if (load->call_error == ERROR_NONE)
+    if (transaction->awaited_error == ERROR_NONE)
         load->known = *entry;
     return error;
 }
@@ -231,7 +231,7 @@ static void load_run(struct procedure *self)
     if (load->transaction.is_open) {
         procedure_shield(self, true);
         client_transaction_abort(&load->transaction, ABORT_MS);
-        (void)load_call_await(self, load);
+        (void)client_transaction_await(self, &load->transaction);
     }
     client_transaction_done(&load->transaction);
 }

@@ -5,6 +5,7 @@
 #include "mirror/control/misses.h"
 
 #include "base/memory.h"
+#include "client/await.h"
 #include "client/consumer.h"
 #include "log/key_map.h"
 #include "mirror/control/order.h"
@@ -50,12 +51,6 @@ static void records_arrived(struct client_consumer *consumer)
     procedure_signal(&comparison->job->procedure);
 }
 
-static void consumer_ended(struct client_consumer *consumer)
-{
-    struct key_comparison *comparison = consumer->owner;
-    procedure_resume(&comparison->job->procedure);
-}
-
 /* This and the next two return why the keys could not be compared, or NULL. */
 static const char *records_fetch_await(struct key_comparison *comparison,
                                        struct client_consumer *consumer)
@@ -95,11 +90,9 @@ static const char *log_read_await(struct key_comparison *comparison, struct brok
     consumer.fetch_bytes = FETCH_BYTES;
     consumer.try_line = record_seen;
     consumer.arrived = records_arrived;
-    consumer.ended = consumer_ended;
     comparison->reads_source = broker != comparison->job->broker;
     const char *failure = records_fetch_await(comparison, &consumer);
-    client_consumer_end(&consumer);
-    (void)operation_await(&comparison->job->procedure, NULL, NULL);
+    (void)client_consumer_end_await(&comparison->job->procedure, &consumer);
     return failure;
 }
 

@@ -49,11 +49,6 @@ static void arrived(struct client_consumer *consumer)
     procedure_signal(fetching->waiter);
 }
 
-static void ended(struct client_consumer *consumer)
-{
-    procedure_resume(((struct fetching *)consumer->owner)->waiter);
-}
-
 static void flag_await(struct procedure *self, const bool *flag, int64_t timeout_ms)
 {
     int64_t until_ms = executor_monotonic_ms(self->executor) + timeout_ms;
@@ -137,11 +132,9 @@ enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, 
     consumer->fetch_bytes = bytes;
     consumer->take = record_take;
     consumer->arrived = arrived;
-    consumer->ended = ended;
     client_consumer_fetch(consumer);
     arrival_await(self, reader, &fetching);
-    client_consumer_end(consumer);
-    if (operation_await(self, NULL, NULL) != ERROR_NONE)
+    if (client_consumer_end_await(self, consumer) != ERROR_NONE)
         return procedure_error(self);
     reader->was_fruitless = consumer->next == reader->next;
     reader->next = consumer->next;

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/await.h"
 #include "pipe/output/expiry.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/messages.h"
@@ -14,24 +15,6 @@
 static struct pipe_partition *partition_of(struct client_transaction *transaction)
 {
     return container_of(transaction, struct pipe_partition, transaction);
-}
-
-static void call_ended(struct client_transaction *transaction, enum error error)
-{
-    partition_of(transaction)->commit_error = error;
-    procedure_resume(partition_of(transaction)->caller);
-}
-
-static void transaction_cancel(void *transaction)
-{
-    client_transaction_cancel(transaction);
-}
-
-static enum error call_await(struct procedure *self, struct pipe_partition *partition)
-{
-    partition->caller = self;
-    enum error error = operation_await(self, transaction_cancel, &partition->transaction);
-    return error != ERROR_NONE ? error : partition->commit_error;
 }
 
 static enum error call_judge(struct pipe_partition *partition, enum error error, const char *verb,
@@ -52,7 +35,6 @@ void pipe_transaction_init(struct pipe_partition *partition)
     transaction->broker = partition->worker->broker;
     transaction->is_stopping = &never;
     transaction->renews_id = true; /* The group refuses the offset of a former owner. */
-    transaction->done = call_ended;
     transaction->stored = pipe_state_stored;
     (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,
                    partition->index);
@@ -62,7 +44,8 @@ enum error pipe_fence_await(struct procedure *self, struct pipe_partition *parti
                             int64_t timeout_ms)
 {
     client_transaction_abort(&partition->transaction, timeout_ms);
-    return pipe_judge(partition->worker, call_await(self, partition), "begin a transaction for",
+    enum error error = client_transaction_await(self, &partition->transaction);
+    return pipe_judge(partition->worker, error, "begin a transaction for",
                       partition->worker->options->input, "READ");
 }
 
@@ -86,7 +69,7 @@ static enum error outbox_send_await(struct procedure *self, struct piece *piece,
         ASSERT(one->batch != NULL); /* outbox_finish has made it. */
         const struct transaction_batch batch = {outbox->topic.id, one->partition, one->batch};
         client_transaction_send(&partition->transaction, &batch, PIPE_REQUEST_MS);
-        error = call_await(self, partition);
+        error = client_transaction_await(self, &partition->transaction);
     }
     if (error == ERROR_POLICY_VIOLATION && refusal->size > 0)
         return pipe_fail(partition->worker, "cannot write to %s: %s", outbox->topic.name,
@@ -193,10 +176,10 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
         places_find(partition, piece, places);
         offsets_chain(partition, checkpoint, places, takes_all, rooms);
         client_transaction_send_offset(&partition->transaction, &rooms->offset, PIPE_REQUEST_MS);
-        error = call_await(self, partition);
+        error = client_transaction_await(self, &partition->transaction);
         if (error == ERROR_NONE) {
             client_transaction_commit(&partition->transaction, PIPE_REQUEST_MS);
-            error = call_await(self, partition);
+            error = client_transaction_await(self, &partition->transaction);
         }
         for (uint32_t i = 0; error == ERROR_NONE && i < partition->source_count; i++)
             partition->sources[i].committed = places[i];

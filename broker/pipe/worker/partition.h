@@ -31,8 +31,6 @@ struct pipe_partition {
     /* Only the oldest batch uses the rest. */
     struct pipe_checkpoint committed;
     struct client_transaction transaction;
-    struct procedure *caller; /* It waits for a call of the transaction. */
-    enum error commit_error;
     bool has_committed;       /* A piece, since it has last begun. */
     int64_t newest_result_ms; /* The largest timestamp that this worker has given out. */
     struct store state;
