@@ -1,5 +1,6 @@
 core_library = build_target('core', files('core.c', 'core_access.c', 'core_agreement.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
     'core_links.c', 'core_verdict.c', 'diagnosis.c', 'disk_probe.c',
+    'migrations/earlier_takeover.c',
     'quorum_description.c', 'takeover/defaults.c', 'takeover/kraft_image.c', 'takeover/kraft_log.c', 'takeover/plan.c', 'takeover/rights.c',
     'takeover/run.c', 'takeover/settings.c', 'takeover/topics.c'), include_directories: root_include,
     dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep],

@@ -5,6 +5,7 @@
 #include "base/reserve_file.h"
 #include "catalog/restoring.h"
 #include "config/node/data_origin.h"
+#include "daemon/migrations/earlier_takeover.h"
 #include "daemon/takeover/plan.h"
 #include "handle/proposal.h"
 #include "log/properties.h"
@@ -94,15 +95,8 @@ static enum error log_rename(struct storage *storage)
 
 enum error takeover_settle(struct storage *storage, bool is_earlier)
 {
-    static const char text[] = "An earlier release took this directory over from Apache Kafka.\n";
-    if (is_earlier) {
-        report(REPORT_WARNING, "taken_over_without_metadata", "",
-               "reason=\"an earlier release took this directory over from Apache Kafka\" "
-               "lost=\"Kafka's dynamic settings, access rules, users and quotas\" do=\"set them "
-               "again, the retention of topics first, unless you have done so\"");
-        /* A full disk must not stop the node. The next start then warns again. */
-        (void)storage_write_whole(storage, DATA_TAKEN_OVER_NAME, text, sizeof text - 1);
-    }
+    if (is_earlier)
+        earlier_takeover_mark(storage);
     return log_rename(storage);
 }
 
