@@ -84,10 +84,11 @@ rules_check() {
     check "$1: the user" grep -qx ann <(ls "$MOUNT/.users")
 }
 
+# The record has the schema id 1 and the age 41. Release 0.1.0 cannot encode it.
 schemas_write() {
     mkdir "$MOUNT/people" &&
         echo '{"type":"record","name":"Person","fields":[{"name":"age","type":"int"}]}' > "$MOUNT/.schemas/people-value/new" &&
-        echo '{"payload":{"age":41}}' >> "$MOUNT/people/.decoded/0"
+        printf '\0\0\0\0\1\x52\n' | produce people 0
 }
 
 schemas_check() {
