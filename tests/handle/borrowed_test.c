@@ -33,13 +33,6 @@ struct holder {
     struct log *log;
 };
 
-static bool topic_take(void *context, const struct catalog_topic *topic)
-{
-    struct holder *holder = context;
-    holder->walked = topic;
-    return true;
-}
-
 static void look_up(struct holder *holder)
 {
     const struct catalog *catalog = holder->broker->catalog;
@@ -47,7 +40,8 @@ static void look_up(struct holder *holder)
     holder->topic = catalog_topic_find(catalog, slice_of("orders"));
     holder->name = holder->topic->name;
     holder->node = catalog_node_find(catalog, 1);
-    catalog_topic_each(catalog, topic_take, holder);
+    catalog_for_topics(topic, catalog)
+        holder->walked = topic;
     assert_ptr_equal(holder->walked, holder->topic);
     struct partition *partition =
         partition_table_find(holder->broker->partitions, slice_of("orders"), 0);

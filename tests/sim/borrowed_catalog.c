@@ -60,39 +60,9 @@ LOOKUP(struct catalog_topic, catalog_topic_next, struct slice, topic_lend)
 LOOKUP(struct catalog_topic, catalog_trash_find, struct slice, topic_lend)
 LOOKUP(struct catalog_topic, catalog_trash_former, struct slice, topic_lend)
 
-/* ---- walks ---- */
+/* ---- the steps of loops ---- */
 
-typedef bool topic_function(void *context, const struct catalog_topic *topic);
-typedef void node_function(void *context, const struct catalog_node *node);
-
-struct walk {
-    const struct catalog *catalog;
-    void *context;
-    topic_function *each_topic;
-    node_function *each_node;
-};
-
-static bool topic_visit(void *context, const struct catalog_topic *topic)
-{
-    const struct walk *walk = context;
-    return walk->each_topic(walk->context, topic_lend(walk->catalog, topic));
-}
-
-static void node_visit(void *context, const struct catalog_node *node)
-{
-    const struct walk *walk = context;
-    walk->each_node(walk->context, node_lend(walk->catalog, node));
-}
-
-#define WALK(name, kind)                                                                           \
-    WRAPPED(name);                                                                                 \
-    void __wrap_##name(const struct catalog *catalog, kind##_function *each, void *context)        \
-    {                                                                                              \
-        struct walk walk = {.catalog = catalog, .context = context, .each_##kind = each};          \
-        __real_##name(catalog, kind##_visit, &walk);                                               \
-    }
-
-WALK(catalog_held_each, topic)
-WALK(catalog_node_each, node)
-WALK(catalog_topic_each, topic)
-WALK(catalog_trash_each, topic)
+LOOKUP(struct catalog_node, catalog_node_step, uint32_t *, node_lend)
+LOOKUP(struct catalog_topic, catalog_held_step, uint32_t *, topic_lend)
+LOOKUP(struct catalog_topic, catalog_topic_step, uint32_t *, topic_lend)
+LOOKUP(struct catalog_topic, catalog_trash_step, uint32_t *, topic_lend)
