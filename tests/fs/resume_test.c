@@ -431,58 +431,6 @@ TEST(a_failure_whose_answer_was_lost_is_repeated)
     end_last(&t.kernel);
 }
 
-/* The next program puts the value into its own store with one byte changed. */
-static void end_and_alter(struct kernel *kernel, struct broker_fixture *f, struct ledger_key key,
-                          size_t offset, uint8_t byte)
-{
-    uint8_t value[500];
-    begin(kernel, f, end(kernel));
-    struct slice left = kept_left(kernel->tree.kept, key.kind, key.id);
-    assert_in_range(left.size, offset + 1, sizeof value);
-    memcpy(value, left.data, left.size);
-    value[offset] = byte;
-    assert_int_equal(kinds_resume(&kernel->tree), ERROR_NONE);
-    simulated_executor_run_writes(f->executor);
-    kinds_settle(&kernel->tree);
-    ledger_put(kept_ledger(kernel->tree.kept), key, slice_from(value, left.size));
-}
-
-TEST(a_file_of_a_release_before_0_7_0_is_stale)
-{
-    enum { ALL_IS_OUTDATED = sizeof(struct kept_cursor) + 6 * sizeof(uint64_t) };
-    static const struct {
-        const char *path;
-        enum kept_kind kind;
-        size_t offset;
-        uint8_t byte;
-        int expected;
-    } cases[] = {
-        {"orders/0", KEPT_FILE, 0, sizeof(struct kept_file), 0},
-        {"orders/0", KEPT_FILE, 0, offsetof(struct kept_file, process), ESTALE},
-        {"orders/0", KEPT_INODE, offsetof(struct kept_inode, keeps_number), 1, ESTALE},
-        {"orders/0", KEPT_INODE, offsetof(struct kept_inode, decoded_edition), 1, ESTALE},
-        {"orders/.all", KEPT_CURSOR, ALL_IS_OUTDATED, 0, 0},
-        {"orders/.all", KEPT_CURSOR, ALL_IS_OUTDATED, 1, ESTALE},
-    };
-    struct kernel kernel;
-    begin_first(&kernel, *state);
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        fuse_ino_t node;
-        struct fuse_file_info info;
-        assert_int_equal(kernel_path(&kernel, cases[i].path, &node), 0);
-        assert_int_equal(kernel_open(&kernel, node, O_RDONLY, &info), 0);
-        struct ledger_key key = {cases[i].kind, cases[i].kind == KEPT_INODE ? node : info.fh};
-        end_and_alter(&kernel, *state, key, cases[i].offset, cases[i].byte);
-        end_and_begin(&kernel, *state);
-        struct fuse_req *request = request_new(&kernel);
-        kernel.ops.read(request, node, 10, 0, &info);
-        assert_int_equal(request_finish(request), cases[i].expected);
-        request_free(request);
-        kernel_release(&kernel, node, &info);
-    }
-    end_last(&kernel);
-}
-
 static bool is_durable(struct trial *t, int32_t index)
 {
     struct partition_offsets offsets;

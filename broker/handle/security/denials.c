@@ -1,10 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares DENY rules with this node's sources of groups, and with the naming of other nodes. */
+/* Compares DENY rules with this node's sources of groups, and with the naming of other nodes. It
+ * also finds principals that no certificate has. */
 #include "handle/security/denials.h"
 
+#include "base/report.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/security/acls.h"
+#include "handle/security/quota_entity.h"
 #include "handle/security/token_listener.h"
+#include "secure/certificate_user.h"
+#include "secure/super_users.h"
+
+#include <stdio.h>
 
 /* ---- this node ---- */
 
@@ -122,4 +129,48 @@ bool denials_lack_token_groups(const struct broker *broker)
     struct naming_difference difference;
     return broker->naming.digests[NAMING_TOKEN_GROUPS] == NAMING_OFF &&
            some_node_differs(broker, &broker->naming, 1U << NAMING_TOKEN_GROUPS, &difference);
+}
+
+/* ---- subjects without escapes ---- */
+
+enum { NAMES_BYTES_MAX = 1000 }; /* Further names appear when these have been corrected. */
+
+static void subject_note(struct text *names, struct slice principal)
+{
+    char shown[200], name[sizeof shown + 4];
+    if (names->size > NAMES_BYTES_MAX || !certificate_user_lacks_escapes(principal))
+        return;
+    (void)snprintf(name, sizeof name, " \"%s\"",
+                   report_escape(principal.data, principal.size, shown, sizeof shown));
+    if (names->size == 0 || memmem(names->bytes, names->size, name, strlen(name)) == NULL)
+        text_add(names, "%s", name);
+}
+
+static void rule_note(void *context, const struct acl_pattern *pattern, const struct acl_rule *rule)
+{
+    (void)pattern;
+    subject_note(context, rule->principal);
+}
+
+static void quota_note(void *context, struct slice name, const struct config_set *kept)
+{
+    struct quota_entity entity;
+    char principal[sizeof ACL_USER_TYPE + QUOTA_NAME_BYTES_MAX];
+    (void)kept;
+    if (!quota_entity_parse(name, &entity) || !entity.has[QUOTA_USER] ||
+        slice_is_null(entity.names[QUOTA_USER]))
+        return;
+    (void)snprintf(principal, sizeof principal, ACL_USER_TYPE "%.*s",
+                   SLICE_PRINT(entity.names[QUOTA_USER]));
+    subject_note(context, slice_of(principal));
+}
+
+void unescaped_subjects_list(const struct broker *broker, struct text *names)
+{
+    struct slice user;
+    acls_each(broker, rule_note, names);
+    catalog_resource_each(broker->catalog, CATALOG_RESOURCE_QUOTA, quota_note, names);
+    const char *rest = config_node_value(broker->config, "super.users", NULL);
+    while (super_users_next(&rest, &user))
+        subject_note(names, user);
 }

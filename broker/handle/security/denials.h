@@ -24,4 +24,9 @@ bool denials_differ(const struct broker *broker, struct naming_difference *ret_d
 /* Whether this node reads no groups from its tokens, although another node does. */
 bool denials_lack_token_groups(const struct broker *broker);
 
+/* Adds each principal of a rule, a quota or super.users that spells a subject without its escapes:
+ * once, in quotes, and after a blank. */
+struct text;
+void unescaped_subjects_list(const struct broker *broker, struct text *names);
+
 #endif
