@@ -21,12 +21,14 @@ image_packages=(binutils busybox ca-certificates curl netcat-openbsd tzdata)
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(krb5-kdc krb5-admin-server logrotate logtail nginx postgresql prometheus rsyslog)
+# The tests of upgrades build earlier releases, which need these too.
+release_packages=(libjansson-dev)
 test_packages=(attr bc bsdutils btrfs-progs bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
     inotify-tools iproute2 less lintian libcmocka-dev libfaketime libnss-systemd llvm lsof make mold mypy nftables patch procps
     protobuf-compiler pyflakes3 python3-protobuf python3-venv python3-watchdog python3-yaml rsync rust-coreutils shellcheck strace tar util-linux vde-switch
     vde-wirefilter vim zsh zstd libsasl2-modules-gssapi-mit python3-gssapi
     aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables libzookeeper-java netavark netcat-openbsd podman qemu-user runc
-    "${service_packages[@]}")
+    "${service_packages[@]}" "${release_packages[@]}")
 
 refuse() {
     echo "install_packages.sh: $*" >&2
