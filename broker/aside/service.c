@@ -109,7 +109,7 @@ static bool answer_keep(struct request *request, const struct set_aside_response
         for (uint32_t j = 0; is_kept && j < entry->segments_count; j++)
             entry->segments[j] = answer->entries[i].segments[j];
     }
-    if (is_kept) /* The other node may run a release that does not tell them. */
+    if (is_kept)
         aside_cuts_tell(request);
     return is_kept;
 }
@@ -136,18 +136,6 @@ static bool is_up(const struct broker *broker, int32_t node_id)
 static bool node_retry(struct client_request *sent, enum error error)
 {
     return error_is_retriable(error) && is_up(sent->broker, sent->target.node_id);
-}
-
-/* An older node closes the connection, which other requests share, when it gets this one. */
-static const char *node_obstacle(struct broker *broker, int32_t node_id)
-{
-    struct cluster_node_view view;
-    if (cluster_view_node(broker->cluster_view, node_id, &view) && view.report.version[0] != '\0')
-        return strverscmp(view.report.version, "0.4.0") < 0 ? "it runs a release before 0.4.0"
-                                                            : NULL;
-    return catalog_level(broker->catalog) < CATALOG_LEVEL_SET_ASIDE
-               ? "it is down, or has not told its release yet"
-               : NULL;
 }
 
 static enum error node_ask(struct relay *relay)
@@ -371,7 +359,6 @@ static void topic_serve(struct request *request)
 void aside_serve(struct request *request)
 {
     const struct set_aside_request *body = request->body;
-    const char *obstacle = NULL;
     if (body->action == SET_ASIDE_NODES)
         set_aside_request_answer(request, nodes_tell(request), SLICE_NULL);
     else if (body->action == SET_ASIDE_SCHEMA)
@@ -380,8 +367,6 @@ void aside_serve(struct request *request)
         topic_serve(request);
     else if (body->node_id == request->broker->node_id)
         aside_serve_entries(request);
-    else if ((obstacle = node_obstacle(request->broker, body->node_id)) != NULL)
-        set_aside_request_answer(request, ERROR_UNSUPPORTED_VERSION, slice_of(obstacle));
     else
         relay_start(request, NULL);
 }

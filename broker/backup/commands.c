@@ -440,10 +440,6 @@ static void command(struct backup_service *service, struct request *request)
         backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the node is starting or stopping");
     else if (body->action == BACKUP_LOOK)
         answer(backup, request, "");
-    else if (catalog_level(backup->broker->catalog) < CATALOG_LEVEL_BACKUP)
-        /* A new cluster reaches the level a moment after its start. */
-        backup_request_refuse(request, ERROR_NOT_CONTROLLER,
-                              "not every node is known to run a release that has backups");
     else if (body->action == BACKUP_SAVE || body->action == BACKUP_REPAIR ||
              body->action == BACKUP_PRUNE)
         save(waiting);

@@ -133,8 +133,7 @@ bool client_group_offsets_fill(struct client_request *request, struct slice grou
 static bool share_state_exists(const struct broker *broker)
 {
     return !client_backend(broker)->sees_internal_topics ||
-           (broker_serves_groups(broker, GROUP_SHARE) &&
-            catalog_topic_find(broker->catalog, slice_of("__share_group_state")) != NULL);
+           catalog_topic_find(broker->catalog, slice_of("__share_group_state")) != NULL;
 }
 
 const int64_t *client_group_share_lags(const struct client_request *request)

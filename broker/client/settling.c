@@ -255,8 +255,7 @@ static void catalog_follow(struct catalog_watcher *watcher, int64_t index)
     const struct catalog *catalog = settling->broker->catalog;
     int64_t first_producer_id = survivors_first_producer_id(catalog);
     (void)index;
-    if (settling->is_active ? first_producer_id == settling->settler.first_producer_id
-                            : catalog_level(catalog) < CATALOG_LEVEL_SET_ASIDE)
+    if (settling->is_active && first_producer_id == settling->settler.first_producer_id)
         return;
     settling->is_active = true;
     settling->settler.first_producer_id = first_producer_id;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ends the open transactions whose marker will never come (partition/unsettled.h). A node without
- * such transactions runs no timer. Inside the monitor, since CATALOG_LEVEL_SET_ASIDE. */
+ * such transactions runs no timer. Inside the monitor. */
 #ifndef BROKER_CLIENT_SETTLING_H
 #define BROKER_CLIENT_SETTLING_H
 

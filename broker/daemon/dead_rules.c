@@ -27,7 +27,7 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
     struct text line = {0};
     char subject[32];
     const char *mistake = acls_defect(survey->broker, pattern, rule);
-    const char *where = rule->permission == ACL_ALLOW ? "" : " on older nodes";
+    const char *where = "";
     if (mistake == NULL) {
         mistake = denial_gap(survey->broker, rule);
         where = " of such clients";
@@ -43,7 +43,7 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
         bool is_wrong = acls_mistake(survey->broker, pattern, rule) != NULL;
         report(REPORT_WARNING, "access_rule_dead", subject,
                "rule=\"%.220s\" reason=\"%s\" lost=\"it matches no request%s\" do=\"%s\"", shown,
-               mistake, is_wrong ? "" : where,
+               mistake, where,
                is_wrong ? "write the right rule with echo 'RULE' > .acls, and remove this one"
                         : "follow the reason, or remove the rule");
     }

@@ -101,13 +101,6 @@ void node_cluster_peer_left(struct broker *broker, int32_t node_id, bool has_clo
     core_connection_ended(container_of(broker, struct core, broker), node_id, has_closed);
 }
 
-/* Nodes of releases that did not are gone from then on. */
-static bool all_encrypt(void *context)
-{
-    const struct node *node = context;
-    return catalog_level(node->core.broker.catalog) >= CATALOG_LEVEL_SECURITY;
-}
-
 static void parted(void *context, struct slice address)
 {
     struct node *node = context;
@@ -283,7 +276,6 @@ enum error node_cluster_open(struct node *node)
     engine_quorum_init(&cluster->quorum, executor_of(node));
     cluster->doorkeeper = (struct peer_doorkeeper){
         .token = &cluster->token,
-        .all_encrypt = all_encrypt,
         .parted = parted,
         .stranger_met = node_haste_stranger_met,
         .certificates = node_cluster_certificates(node->settings, &node->certificates),

@@ -102,8 +102,7 @@ static bool takes_majority(const struct survey *survey, const struct loss *loss)
 void rack_loss_write_health(struct health_lines *lines, const struct broker *broker)
 {
     struct survey survey;
-    /* A controller of an older release makes no such moves, and an upgrade waits for "ok". */
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_RECOVERY || !survey_take(&survey, broker, 2))
+    if (!survey_take(&survey, broker, 2))
         return;
     struct racks voting;
     racks_read_for_voters(broker->catalog, &voting);

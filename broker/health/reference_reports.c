@@ -179,6 +179,9 @@ const struct reference_entry reference_reports[] = {
     {"keytab_lacks_host",
      "Clients ask the KDC for a ticket to the advertised host, and the keytab has no key for it. "
      "Add the key with kadmin's ktadd; no restart is needed."},
+    {"level_awaited",
+     "This node cannot start yet. The controller runs 0.7.0, and raises topicfs.version only when "
+     "it has heard every node. Start or remove the named node."},
     {"listener_open",
      "The named listener serves other hosts without a login. Only a node in a container reports "
      "this. A container allows such listeners by default, as Apache Kafka's image does. CONTAINERS "
@@ -242,8 +245,8 @@ const struct reference_entry reference_reports[] = {
      "The named node answers, but does not apply changes of the metadata; check its disk. Only the "
      "controller logs this report."},
     {"node_too_old",
-     "The named node runs a release that is too old for this cluster. Upgrade it. Only the "
-     "controller logs this report."},
+     "The named node runs a release that is too old for this cluster. Upgrade it. A "
+     "controller of this release keeps that node from serving."},
     {"nodes_without_token",
      "Every host that reaches the listeners between nodes can join the cluster, and read or change "
      "all records. Set topicfs.token.file on all nodes, and restart them together."},

@@ -25,8 +25,7 @@ void scrub_metrics_add(struct text *text, const struct picture *picture)
                scrub->comparisons);
     series_one(text, "topicfs_scrub_uncompared_partitions", "gauge",
                "Partitions that this node has yet to compare. They wait while a replica is damaged "
-               "or out of "
-               "sync, or runs a release before 0.7.0.",
+               "or out of sync.",
                scrub->uncompared);
     series_one(text, "topicfs_replicas_differ_partitions", "gauge",
                "Partitions of the cluster whose replicas have different committed records.",

@@ -41,7 +41,6 @@ partition_sources = files(
     'preallocation.c',
     'recovery.c',
     'refusals.c',
-    'rejoin.c',
     'renewal.c',
     'repair/reopening.c',
     'repair/repair.c',

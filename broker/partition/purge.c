@@ -72,16 +72,3 @@ struct purge_source partition_purge_source(struct partition *partition, int64_t 
     }
     return source;
 }
-
-bool partition_follower_must_copy_anew(struct partition *partition, int32_t node_id,
-                                       int64_t start_offset, int64_t fetch_offset)
-{
-    struct follower *follower = follower_find(partition->followers, node_id);
-    if (follower == NULL || follower->is_covered)
-        return false;
-    follower->is_covered =
-        fetch_offset >= log_purges(partition->log).purged_offset ||
-        fetch_offset >= partition->high_watermark || fetch_offset == start_offset ||
-        fetch_offset <= log_local_start(partition->log) || partition_compacted_to(partition) < 0;
-    return !follower->is_covered;
-}

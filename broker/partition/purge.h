@@ -10,7 +10,7 @@
 
 /* The leader's log at the time when it read some records for a follower. */
 struct purge_source {
-    int64_t purged_offset; /* -1: not told, as by a release before 0.7.0. */
+    int64_t purged_offset; /* -1: not told, because the follower is past it. */
     int64_t cleaned_offset;
     int64_t log_start_offset;
     int64_t high_watermark;
@@ -41,10 +41,6 @@ int32_t partition_purge_holder(const struct partition *partition);
 
 /* For records from `offset` on. The log is open. */
 struct purge_source partition_purge_source(struct partition *partition, int64_t offset);
-
-/* For a follower of a release before 0.7.0, which cannot judge by itself. The log is open. */
-bool partition_follower_must_copy_anew(struct partition *partition, int32_t node_id,
-                                       int64_t start_offset, int64_t fetch_offset);
 
 /* ---- the follower's side ---- */
 

@@ -42,16 +42,6 @@ static bool has_gap(const struct partition_replica_append *append, int64_t from,
     return search.is_found;
 }
 
-/* An earlier release may have purged any committed tombstone. */
-static int64_t source_purged(const struct partition *partition)
-{
-    const struct purge_source *source = &partition->purge.source;
-    if (source->purged_offset >= 0)
-        return source->purged_offset;
-    bool lags = log_end_offset(partition->log) < source->high_watermark;
-    return lags && partition_compacted_to(partition) >= 0 ? source->high_watermark : 0;
-}
-
 static bool has_no_local_record(const struct log *log)
 {
     return log_local_start(log) == log_end_offset(log);
@@ -64,27 +54,12 @@ static bool has_applied(const struct partition *partition, int64_t purged)
     return purged <= own.applied_offset && partition->doubted_epoch <= own.applied_epoch;
 }
 
-/* An earlier release keeps a tombstone for delete.retention.ms, and each that this log lacks was
- * written after its newest record. That setting may change, so this holds only for a short time. */
-static bool was_briefly_away(const struct partition *partition)
-{
-    enum { BRIEF_MS = 3600000 };
-    const struct partition_config *config = &partition->topic->config;
-    if (config->log.delete_retention_ms - BRIEF_MS <= config->timestamp_after_max_ms)
-        return false;
-    int64_t now_ms = executor_wall_clock_ms(partition->table->options.executor);
-    int64_t newest_ms = log_newest_timestamp(partition->log);
-    return newest_ms >= 0 && newest_ms > now_ms - BRIEF_MS && newest_ms < now_ms + BRIEF_MS;
-}
-
 static bool needs_nothing_below(const struct partition *partition, int64_t purged)
 {
     const struct log *log = partition->log;
     struct log_producer open;
     if (role_may_be_elected(partition) &&
         log_end_offset(log) >= partition->purge.source.high_watermark)
-        return true;
-    if (partition->purge.source.purged_offset < 0 && was_briefly_away(partition))
         return true;
     /* It has just taken its leader's pieces, and a new copy would take them again. */
     if (has_no_local_record(log) && log_start_offset(log) < log_local_start(log))
@@ -193,8 +168,8 @@ enum error purge_admit(struct partition_replica_append *append,
             restored_note(append);
         return ERROR_NONE;
     }
-    int64_t purged = source_purged(partition), end = log_end_offset(partition->log);
-    /* An earlier release holds nothing back, so its follower is judged at each new lag. */
+    int64_t purged = state->source.purged_offset > 0 ? state->source.purged_offset : 0;
+    int64_t end = log_end_offset(partition->log);
     if (end >= purged)
         state->is_covered = state->source.purged_offset >= 0;
     else if (!state->is_covered)

@@ -30,9 +30,6 @@ struct partition_quorum {
     bool (*may_join_isr)(struct partition_quorum *quorum, int32_t node_id);
     /* Of its registration; -1: not registered. */
     int64_t (*node_epoch)(struct partition_quorum *quorum, int32_t node_id);
-    /* Whether leaders may be of a release that proposes all its ISR changes at once, one command
-     * each (rejoin.c). NULL: no. */
-    bool (*lacks_batches)(struct partition_quorum *quorum);
     /* The node of the partition's replica with this index; -1: it has no more. */
     int32_t (*replica_at)(struct partition_quorum *quorum, const struct partition *partition,
                           uint32_t index);

@@ -15,7 +15,6 @@
 #include "partition/pacer.h"
 #include "partition/purge.h"
 #include "partition/refusals.h"
-#include "partition/rejoin.h"
 #include "partition/repair/repair.h"
 #include "partition/retention.h"
 #include "partition/step_back.h"
@@ -32,7 +31,7 @@ struct follower {
     int32_t node_id;
     bool in_isr;        /* Of the committed ISR. */
     bool joining;       /* Of an ISR proposed since: counts from the moment it is sent. */
-    bool is_covered;    /* As in struct partition_purge, for a follower of an earlier release. */
+    bool is_covered;    /* Unused. */
     int64_t node_epoch; /* The registration that reported the rest; -1: none has, in this epoch. */
     int64_t end_offset; /* -1: nothing reported. */
     int64_t synced_offset;
@@ -210,10 +209,8 @@ struct partition {
     int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
     struct list retention_link;
     struct start_sharing sharing;
-    struct list guards;   /* struct partition_guard. */
-    struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */
-    struct list rejoin_link;
-    enum rejoin_state rejoin;
+    struct list guards;    /* struct partition_guard. */
+    struct list isr_link;  /* In the table's isr_pending: an ISR change is to be tried again. */
     struct log_sync *sync; /* The one under way. NULL until the log is first opened. */
     struct work sync_work;
     int64_t epoch_begun_ms;
@@ -285,7 +282,6 @@ struct partition_table {
     struct partition_walk isr_walk, lease_walk;
     bool isr_stood_still, isr_found_stall; /* In the check that isr_walk makes. */
     uint32_t isr_events;                   /* Proposals and refusals since the last check. */
-    struct rejoins rejoins;
     int64_t retry_ms;
     int64_t isr_checked_ms;
     struct partition_feed *feed;
@@ -547,9 +543,6 @@ bool role_may_be_elected(const struct partition *partition);
 
 /* Its log has begun anew, or has opened after all: an offline one gets its role back. */
 void role_renewed(struct partition *partition);
-
-/* Lets a follower fetch, unless it does or must wait. OUT_OF_MEMORY. */
-enum error role_feed(struct partition *partition);
 
 /* The partition leaves: its feed and the readers of its news let go of it. */
 void role_end(struct partition *partition);

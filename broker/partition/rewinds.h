@@ -4,7 +4,7 @@
  *
  * The catalog notes each rewind before the leader epoch that follows it. A file in the log's
  * directory names the last rewind that the log has followed. A log that has missed one is cut
- * before anybody uses it. Since CATALOG_LEVEL_SET_ASIDE. */
+ * before anybody uses it. */
 #ifndef BROKER_PARTITION_REWINDS_H
 #define BROKER_PARTITION_REWINDS_H
 

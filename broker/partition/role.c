@@ -39,11 +39,10 @@ static void feed_end(struct partition *partition)
     feed->unfollow(feed, partition);
 }
 
-enum error role_feed(struct partition *partition)
+/* Lets a follower fetch, unless it does. OUT_OF_MEMORY. */
+static enum error role_feed(struct partition *partition)
 {
     struct partition_feed *feed = partition->table->feed;
-    if (partition->rejoin == REJOIN_WAITING)
-        return ERROR_NONE;
     if (feed == NULL || partition->fed || partition->role != PARTITION_FOLLOWER ||
         partition->leader < 0 || partition->deleted || partition->table->closing)
         return ERROR_NONE;
@@ -96,18 +95,6 @@ static void take_fields(struct partition *partition, const struct partition_assi
     partition->comparing = assignment->comparing;
     partition->doubted_epoch = assignment->doubted_epoch;
     partition->is_eligible = assignment->is_eligible;
-}
-
-/* A leader that compares logs waits for every replica. */
-static void rejoin_follow(struct partition *partition, bool is_in_isr)
-{
-    if (is_in_isr || partition->role != PARTITION_FOLLOWER || partition->leader < 0 ||
-        partition->comparing)
-        rejoin_end(partition);
-    else
-        rejoin_begin(partition);
-    if (partition->rejoin == REJOIN_WAITING)
-        feed_end(partition);
 }
 
 /* An offline leader keeps track of its followers, because its log may open later. */
@@ -174,7 +161,6 @@ static enum error assign(struct partition *partition, const struct partition_ass
         partition_tell(partition, PARTITION_NEWS_ROLE);
     if (moved || compared)
         partition_wake_waits(partition);
-    rejoin_follow(partition, partition->repair.is_in_isr);
     copy_pace_assigned(partition, assignment, moved);
     partition_commit(partition);
     isr_consider(partition);
@@ -240,7 +226,6 @@ void role_renewed(struct partition *partition)
         lead(partition, false);
         tiering_consider(partition);
     }
-    rejoin_follow(partition, partition->repair.is_in_isr);
     partition_tell(partition, PARTITION_NEWS_ROLE);
     (void)role_feed(partition); /* Without memory: with the next assignment. */
 }
@@ -249,7 +234,6 @@ void role_end(struct partition *partition)
 {
     ASSERT(partition->deleted);
     repair_stop(partition);
-    rejoin_end(partition);
     feed_end(partition);
     list_remove(&partition->isr_link);
     partition_tell(partition, PARTITION_NEWS_ROLE);

@@ -27,7 +27,6 @@ enum error partition_table_new(const struct partition_table_options *options,
     journal_init(table);
     upkeep_start(table);
     isr_watch_start(table);
-    rejoins_init(table);
     *ret_table = table;
     return ERROR_NONE;
 }
@@ -159,7 +158,6 @@ void partition_free(struct partition *partition)
     ASSERT(list_empty(&partition->lookups));
     ASSERT(list_empty(&partition->news));
     ASSERT(list_empty(&partition->isr_link));
-    ASSERT(partition->rejoin == REJOIN_NONE);
     struct table_topic *topic = partition->topic;
     memory_free(partition->followers);
     memory_free(partition->sync);
@@ -209,7 +207,6 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->copy_pace.link);
     list_init(&partition->journal.link);
     list_init(&partition->isr_link);
-    list_init(&partition->rejoin_link);
     queue_init(&partition->queue);
     topic->partitions[index] = partition;
     topic->listed++;
@@ -245,7 +242,6 @@ enum error partition_table_assign(struct partition_table *table, const char *top
     if (error == ERROR_NONE)
         error = role_assign(partition, assignment);
     if (error != ERROR_NONE && partition != NULL && known == NULL) {
-        rejoin_end(partition);
         topic->partitions[index] = NULL;
         topic->listed--;
         topic->used--;
@@ -431,7 +427,6 @@ static void stop_one(void *context, struct partition *partition)
 {
     (void)context;
     repair_stop(partition);
-    rejoin_end(partition);
     handover_end(partition);
     partition_abandon(partition, ERROR_CLOSING);
     partition_finish_log(partition);
@@ -445,7 +440,6 @@ void partition_table_stop(struct partition_table *table)
     copy_writer_stop(table);
     upkeep_stop(table);
     isr_watch_stop(table);
-    rejoins_stop(table);
     partition_walk_stop(&table->lease_walk);
     partition_table_each(table, stop_one, NULL);
     sync_rounds_stop(table);

@@ -79,7 +79,6 @@ struct change {
     int64_t begun_ms, deadline_ms;
     uint64_t first_generation;
     int32_t id, version; /* As they were asked for. */
-    bool only_fences;    /* It has no request: see registry_end_transaction. */
     bool is_in_doubt;    /* An append failed, and may be stored. */
     bool is_written;
     bool is_queued; /* It has waited for its share, and has not parsed since. */
@@ -101,9 +100,6 @@ void change_refuse(struct change *change, int32_t code, const char *format, ...)
 void change_fail(struct change *change, enum error error);
 /* Refuses the change and returns true, if the mode in force allows none. */
 bool change_refuse_if_read_only(struct change *change);
-
-/* The same while the cluster has a node that would ignore contexts and contracts. */
-bool change_refuse_if_mixed(struct change *change, const char *feature);
 
 /* The rules of the actions: schemas.c and edits.c. */
 void step_with_schema(struct change *change);

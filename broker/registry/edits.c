@@ -23,9 +23,6 @@ static bool refuse_if_needed(struct change *change, const struct registry_versio
     bool is_permanent = version->is_deleted;
     const struct registry_version *referrer =
         referrer_find(registry, version, is_permanent, except);
-    /* Older nodes do not read the record of the highest id. */
-    bool frees_id = is_permanent && version->schema->id == registry->highest_id &&
-                    catalog_level(registry->broker->catalog) < CATALOG_LEVEL_GROUP_TYPES;
     /* The referrer is not named: the user may have no right to read its subject. */
     if (referrer != NULL && referrer->is_deleted)
         change_refuse(
@@ -37,10 +34,7 @@ static bool refuse_if_needed(struct change *change, const struct registry_versio
                       "another version refers to version %d: delete that one first. The route "
                       "/subjects/SUBJECT/versions/%d/referencedby lists the ids",
                       version->number, version->number);
-    else if (frees_id)
-        change_refuse(change, CODE_NOT_PERMITTED,
-                      "the highest id cannot be deleted permanently until every node is upgraded");
-    return referrer != NULL || frees_id;
+    return referrer != NULL;
 }
 
 static void highest_id_add(struct change *change)
@@ -242,9 +236,6 @@ static void config_set(struct change *change, const struct stored_subject *subje
     }
     if (subject != NULL)
         record.settings = subject->shown.settings;
-    if ((wanted->group.size > 0 || settings_has_contract(wanted)) &&
-        change_refuse_if_mixed(change, "metadata, rules and compatibility groups"))
-        return;
     if (!settings_update(&record.settings, change->request)) {
         change_finish(change);
     } else if (!change_refuse_if_read_only(change)) {

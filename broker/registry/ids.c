@@ -16,7 +16,6 @@ static bool is_doubted(struct registry *registry)
     const struct broker *broker = registry->broker;
     if (broker->backup == NULL || broker->backup->status.has_compared ||
         broker->backup->status.bucket->is_read_only ||
-        catalog_level(broker->catalog) < CATALOG_LEVEL_SET_ASIDE ||
         catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_GENERATION)) == NULL)
         return false;
     if (registry->doubted_id == 0)

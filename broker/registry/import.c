@@ -38,15 +38,13 @@ bool change_refuse_if_mirrored(struct change *change)
     char name[MIRROR_NAME_BYTES] = "";
     bool is_closed = mirrored_is_closed(catalog, &registry->topic_id, 0) &&
                      mirrored_topic_find(catalog, &registry->topic_id, &topic);
-    if (is_closed && change->only_fences)
-        change_finish(change);
-    else if (is_closed)
+    if (is_closed)
         change_refuse(change, CODE_NOT_PERMITTED,
                       "The registry is read-only until the mirror %s has switched the "
                       "topic " REGISTRY_TOPIC ": make the change on the source",
                       topic.mirror);
-    else if (!change->only_fences && change->import == NULL &&
-             change->request->action == REGISTRY_REGISTER && importer_next(registry, name))
+    else if (change->import == NULL && change->request->action == REGISTRY_REGISTER &&
+             importer_next(registry, name))
         change_refuse(change, CODE_NOT_PERMITTED,
                       "The registry takes no new schema until the mirror %s has switched: "
                       "register it on the source",

@@ -245,7 +245,4 @@ struct registry_request {
 void registry_request_start(struct registry *registry, struct registry_request *request);
 void registry_request_done(struct registry_request *request);
 
-/* Aborts the transaction that a writer of an older release has left open in the topic. */
-void registry_end_transaction(struct registry *registry);
-
 #endif

@@ -73,12 +73,8 @@ void change_finish(struct change *change)
 static void change_end(struct procedure *procedure)
 {
     struct change *change = container_of(procedure, struct change, procedure);
-    if (change->only_fences) {
-        change->registry->under_way--;
-    } else {
-        audit(change);
-        request_answer(change->request);
-    }
+    audit(change);
+    request_answer(change->request);
     registry_writer_leave(change);
     candidate_forget(&change->candidate);
     judge_leave(change);
@@ -144,19 +140,17 @@ void change_fail(struct change *change, enum error error)
     struct registry_request *request = change->request;
     if (error == ERROR_INTERRUPTED) /* Only the node's stop cancels anything. */
         error = ERROR_CLOSING;
-    if (!change->only_fences) {
-        request->error = error;
-        request->code = error == ERROR_REQUEST_TIMED_OUT ? CODE_TIMED_OUT : CODE_STORE_FAILED;
-        text_done(&request->message);
-        if (change->is_in_doubt)
-            text_add(&request->message, "the write was not confirmed, so the change may be stored: "
-                                        "repeating it is safe");
-        else if (change->is_queued && error == ERROR_REQUEST_TIMED_OUT)
-            text_add(&request->message, "too many schemas are being checked at once: try again");
-        else
-            text_add(&request->message, "the topic " REGISTRY_TOPIC " cannot be used now: %s",
-                     error_text(error));
-    }
+    request->error = error;
+    request->code = error == ERROR_REQUEST_TIMED_OUT ? CODE_TIMED_OUT : CODE_STORE_FAILED;
+    text_done(&request->message);
+    if (change->is_in_doubt)
+        text_add(&request->message, "the write was not confirmed, so the change may be stored: "
+                                    "repeating it is safe");
+    else if (change->is_queued && error == ERROR_REQUEST_TIMED_OUT)
+        text_add(&request->message, "too many schemas are being checked at once: try again");
+    else
+        text_add(&request->message, "the topic " REGISTRY_TOPIC " cannot be used now: %s",
+                 error_text(error));
     change_finish(change);
 }
 
@@ -174,22 +168,11 @@ bool change_refuse_if_read_only(struct change *change)
     return true;
 }
 
-bool change_refuse_if_mixed(struct change *change, const char *feature)
-{
-    if (catalog_level(change->registry->broker->catalog) >= CATALOG_LEVEL_SETBACKS)
-        return false;
-    change_refuse(change, CODE_NOT_PERMITTED, "%s cannot be used until every node is upgraded",
-                  feature);
-    return true;
-}
-
 /* ---- the procedure ---- */
 
 static void change_decide(struct change *change)
 {
-    if (change->only_fences)
-        change_write(change);
-    else if (change->import != NULL && change->import->lost != NULL)
+    if (change->import != NULL && change->import->lost != NULL)
         step_import_lost(change);
     else if (change->import != NULL)
         step_import_subjects(change);
@@ -353,14 +336,4 @@ void registry_request_done(struct registry_request *request)
     memory_free(request->versions);
     request->versions = NULL;
     request->version_count = 0;
-}
-
-void registry_end_transaction(struct registry *registry)
-{
-    struct change *change = change_new(registry);
-    if (change == NULL)
-        return; /* The coordinator aborts it when its time is up. */
-    registry->under_way++;
-    change->only_fences = true;
-    procedure_start(&change->procedure, registry->broker->executor, change_run, change_end);
 }

@@ -32,8 +32,7 @@ static struct registry_settings settings_of(const struct change *change)
 static bool names_version(const struct change *change)
 {
     return change->request->action == REGISTRY_REGISTER && !is_imported(change) &&
-           change->version != 0 &&
-           catalog_level(change->registry->broker->catalog) >= CATALOG_LEVEL_SETBACKS;
+           change->version != 0;
 }
 
 static void version_answer(struct change *change, const struct registry_version *version)
@@ -374,17 +373,6 @@ static void version_write(struct change *change, const struct registry_schema *k
 {
     struct registry_request *request = change->request;
     const struct candidate *candidate = &change->candidate;
-    /* An older node that deletes the version would write it again without its references. */
-    if (request->reference_count > 0 &&
-        catalog_level(change->registry->broker->catalog) < CATALOG_LEVEL_GROUP_TYPES) {
-        change_refuse(change, CODE_NOT_PERMITTED,
-                      "a schema with references cannot be registered until every node is upgraded");
-        return;
-    }
-    if ((context_of(request->subject).size > 0 && change_refuse_if_mixed(change, "contexts")) ||
-        (!contract_is_blank(text_slice(&candidate->contract)) &&
-         change_refuse_if_mixed(change, "metadata and rules")))
-        return;
     /* An import keeps the text, and with it the GUID that records carry. */
     struct schema_record record = record_of(change, is_imported(change) && !candidate->normalizes &&
                                                         text_is_utf8(request->text));

@@ -172,10 +172,8 @@ static bool is_fenced(enum error error)
 static bool needs_fence(const struct registry *registry)
 {
     const struct registry_writer *writer = &registry->writer;
-    enum catalog_level level = (enum catalog_level)catalog_level(registry->broker->catalog);
-    return level < CATALOG_LEVEL_GROUP_TYPES || writer->change->only_fences ||
-           (writer->conflict_end == registry->next &&
-            executor_monotonic_ms(executor_of(registry)) - writer->conflict_ms >= STALL_MS);
+    return writer->conflict_end == registry->next &&
+           executor_monotonic_ms(executor_of(registry)) - writer->conflict_ms >= STALL_MS;
 }
 
 static void transaction_answered(struct client_transaction *transaction, enum error error)
@@ -213,10 +211,6 @@ static enum error fence_await(struct change *change)
 {
     enum error error = transaction_await(change, TRANSACTION_ABORT, NULL);
     change->registry->writer.is_fenced = error == ERROR_NONE;
-    if (error == ERROR_NONE && change->only_fences) {
-        noop_send_await(change, SCHEMA_RECORD_NOOP);
-        change_finish(change);
-    }
     return error;
 }
 
@@ -373,9 +367,7 @@ static void turn_give(struct registry_writer *writer, struct change *change)
 
 void change_write(struct change *change)
 {
-    if (change->only_fences && uuid_is_zero(&change->registry->topic_id))
-        change_finish(change);
-    else if (!change_refuse_if_mirrored(change))
+    if (!change_refuse_if_mirrored(change))
         change->need = CHANGE_NEEDS_WRITE;
 }
 

@@ -27,20 +27,13 @@ _Static_assert(PEER_PROOF_BYTES == 32, "an HMAC-SHA256 is 32 bytes");
 /* At the end of a nonce, as in TLS 1.3 (RFC 8446, 4.1.3). */
 static const uint8_t encrypts_mark[8] = {'e', 'n', 'c', 'r', 'y', 'p', 't', 's'};
 
-enum error peer_nonce_make(bool encrypts, uint8_t ret_nonce[PEER_NONCE_BYTES])
+enum error peer_nonce_make(uint8_t ret_nonce[PEER_NONCE_BYTES])
 {
     if (RAND_bytes(ret_nonce, PEER_NONCE_BYTES) != 1)
         return ERROR_OUT_OF_MEMORY;
-    if (encrypts)
-        memcpy(ret_nonce + PEER_NONCE_BYTES - sizeof encrypts_mark, encrypts_mark,
-               sizeof encrypts_mark);
+    memcpy(ret_nonce + PEER_NONCE_BYTES - sizeof encrypts_mark, encrypts_mark,
+           sizeof encrypts_mark);
     return ERROR_NONE;
-}
-
-bool peer_nonce_encrypts(const uint8_t nonce[PEER_NONCE_BYTES])
-{
-    return memcmp(nonce + PEER_NONCE_BYTES - sizeof encrypts_mark, encrypts_mark,
-                  sizeof encrypts_mark) == 0;
 }
 
 static uint8_t *put(uint8_t *to, const void *bytes, size_t size)

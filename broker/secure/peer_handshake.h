@@ -25,7 +25,10 @@
 #include "secure/peer_token.h"
 
 enum {
-    PEER_PROTOCOL_VERSION = 1, /* The newest this build speaks, and the oldest. */
+    /* The two are alike. Version 2 shows that a node is of release 0.8.0 or later, so that a later
+     * release can refuse 0.7.0 before any Raft traffic. */
+    PEER_PROTOCOL_VERSION = 2,
+    PEER_PROTOCOL_VERSION_OLDEST = 1,
     PEER_NONCE_BYTES = 32,
     PEER_PROOF_BYTES = 32,
     PEER_SECRET_BYTES = 32,
@@ -74,11 +77,10 @@ struct peer_transcript {
 
 enum peer_side { PEER_ASKING, PEER_ANSWERING };
 
-/* Unpredictable bytes; OUT_OF_MEMORY when the system has none to give. Those of a node that
- * encrypts say so: the proofs are about the nonces, so that nobody between two nodes can deny it.
+/* Unpredictable bytes; OUT_OF_MEMORY when the system has none to give. They end in a mark
+ * that says that this node encrypts. The proofs cover it, so nobody between two nodes can deny it.
  */
-enum error peer_nonce_make(bool encrypts, uint8_t ret_nonce[PEER_NONCE_BYTES]);
-bool peer_nonce_encrypts(const uint8_t nonce[PEER_NONCE_BYTES]);
+enum error peer_nonce_make(uint8_t ret_nonce[PEER_NONCE_BYTES]);
 
 /* What `side` sends. OUT_OF_MEMORY. */
 enum error peer_proof_make(const struct peer_token *token, enum peer_side side,

@@ -40,8 +40,6 @@ static const char *line_problem(const struct node_op *op, struct slice text)
     const struct broker *broker = op->op.tree->broker;
     struct acl_line line;
     const char *problem = acl_line_parse(text, &line);
-    if (problem == NULL && !line.removes)
-        problem = acls_level_problem(broker, &line.rule);
     /* A stored rule can be written back and removed, even if it matches nothing. */
     if (problem != NULL || acls_value(broker, &line.pattern, &line.rule) != NULL)
         return problem;
@@ -57,15 +55,9 @@ static const char *line_problem(const struct node_op *op, struct slice text)
 /* True when the op was completed. */
 static bool input_refused(struct node_op *op)
 {
-    const struct broker *broker = op->op.tree->broker;
     struct slice text;
     const char *problem = NULL;
     struct typed_text reader = typed_text_start(op->input, TYPED_SETTINGS);
-    enum error error = acls_change_problem(broker, &problem);
-    if (error != ERROR_NONE) {
-        node_op_fail(op, error, "%s", problem);
-        return true;
-    }
     while (problem == NULL && typed_text_next(&reader, &text))
         problem = line_problem(op, text);
     if (problem == NULL)

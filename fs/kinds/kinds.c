@@ -89,7 +89,6 @@ enum error kinds_resume(struct tree *tree)
         return error;
     monitor_enter(tree->monitor);
     tx_resume_closed(tree);
-    schemas_resume(tree);
     error = append_tails_resume(tree);
     if (error == ERROR_NONE)
         error = write_behinds_resume(tree);

@@ -81,8 +81,7 @@ static void plain_store_await(struct node_op *op)
 static void password_store_await(struct node_op *op)
 {
     const char *reason;
-    enum error error =
-        user_change_problem(op->op.tree->broker, inode_name(op->op.inode->parent), &reason);
+    enum error error = user_change_problem(inode_name(op->op.inode->parent), &reason);
     if (error != ERROR_NONE)
         node_op_fail(op, error, "%s", reason);
     else if (op->input.size == 0 || op->input.size > PASSWORD_BYTES_MAX)

@@ -42,12 +42,6 @@ static void writes_prepare(struct tree *tree)
         client_producer_prepare(tree->appending->producer);
 }
 
-static const char *raw_refusal(const struct catalog *catalog)
-{
-    (void)catalog;
-    return "only the mount of a node writes .raw: a client cannot choose offsets";
-}
-
 /* The cluster tells all keys that it has, with their values in force. The catalog holds these in
  * place of the topic's own values. */
 static bool has_topic_key(const struct catalog_topic *topic, const char *key)
@@ -106,7 +100,8 @@ static const char *group_explain(enum error error, bool is_queue)
     .deletion_advice = "mount with -o rmdir=any to delete them", .answer_wait_ms = answer_wait_ms, \
     .all_blocks_set = all_blocks_set, .asks_for_time = asks_for_time,                              \
     .place_extend = place_extend, .committed_epoch = committed_epoch,                              \
-    .writes_prepare = writes_prepare, .raw_refusal = raw_refusal,                                  \
+    .writes_prepare = writes_prepare,                                                              \
+    .raw_refusal = "only the mount of a node writes .raw: a client cannot choose offsets",         \
     .append_settings = topic_settings_as_client, .tx_settings = topic_settings_as_client,          \
     .may_compact = topic_settings_may_compact, .has_topic_key = has_topic_key,                     \
     .topic_keys_each = topic_keys_each, .group_value = group_value,                                \

@@ -53,14 +53,6 @@ static void writes_prepare(struct tree *tree)
         client_producer_prepare(tree->appending->producer);
 }
 
-/* Leaders must know the request that takes stored batches. */
-static const char *raw_refusal(const struct catalog *catalog)
-{
-    if (catalog_node_count(catalog) > 1 && catalog_level(catalog) < CATALOG_LEVEL_SECURITY)
-        return ".raw can be written only after every node of the cluster has been upgraded";
-    return NULL;
-}
-
 /* A leader on this node checks such a batch inside the monitor. */
 static struct append_settings tx_settings(struct tree *tree, const struct catalog_topic *topic,
                                           int32_t index)
@@ -165,7 +157,6 @@ const struct abilities own_cluster_abilities = {
     .place_extend = place_extend,
     .committed_epoch = committed_epoch,
     .writes_prepare = writes_prepare,
-    .raw_refusal = raw_refusal,
     .append_settings = topic_settings_as_node,
     .tx_settings = tx_settings,
     .may_compact = may_compact,

@@ -61,7 +61,7 @@ struct abilities {
     /* Gets the producer's id at the start, if the first write should not wait for it. */
     void (*writes_prepare)(struct tree *);
     /* Says why `.raw` cannot be written. NULL: it can. */
-    const char *(*raw_refusal)(const struct catalog *);
+    const char *raw_refusal;
 
     /* Settings. */
     /* The rules for the batches of a partition. The topic may be NULL. */

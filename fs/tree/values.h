@@ -48,9 +48,7 @@ enum kept_kind {
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
     /* By the number in a transactional id of `.tx`: */
     KEPT_TX_ID = 40, /* struct kept_tx_id, the name of its user behind it. */
-    /* Empty, and the id is 0: older releases set it while `.schemas` may have a transaction open.
-     */
-    KEPT_SCHEMA_CHANGE = 41,
+    /* 41 is unused. */
     /* By the same number as its KEPT_NUMBERS: */
     KEPT_TAIL = 48, /* struct kept_tail, the name of its user and its batch behind it. */
     KEPT_ROUND,     /* struct kept_round, its entries behind it. */

@@ -159,18 +159,16 @@ static bool id_is_wanted(const struct bootstrap *bootstrap, int32_t node_id)
 }
 
 /* Each founder has the id that it wants; the others get those that are free from 1 on, as a node
- * alone is number 1, in the order of the list. One of an older release numbers all of them by the
- * list, so then this one does too. */
+ * alone is number 1, in the order of the list. */
 static void number_founders(const struct bootstrap *bootstrap,
                             const struct bootstrap_address *const *sorted,
                             struct founding *founding)
 {
-    bool by_wish = !id_is_wanted(bootstrap, ID_NOT_TOLD);
     int32_t next = 1;
     for (uint32_t i = 0; i < founding->member_count; i++) {
         ptrdiff_t at = sorted[i] - bootstrap->options.addresses;
-        int32_t wanted = by_wish ? bootstrap->peers[at].wanted_node_id : -1;
-        while (by_wish && id_is_wanted(bootstrap, next))
+        int32_t wanted = bootstrap->peers[at].wanted_node_id;
+        while (id_is_wanted(bootstrap, next))
             next++;
         founding->members[i].node_id = wanted >= 0 ? wanted : next++;
         if (at == bootstrap->options.self)
@@ -178,11 +176,10 @@ static void number_founders(const struct bootstrap *bootstrap,
     }
 }
 
-/* Two founders with one node.id, or one that cannot have its own. */
+/* Refuses two founders with one node.id. */
 static enum error check_numbers(const struct bootstrap *bootstrap, const struct founding *founding,
                                 struct failure *failure)
 {
-    int32_t wanted = bootstrap->options.wanted_node_id;
     for (uint32_t i = 0; i < founding->member_count; i++) {
         const struct founding_member *member = &founding->members[i];
         if (member != founding_member_find(founding, member->node_id))
@@ -191,12 +188,7 @@ static enum error check_numbers(const struct bootstrap *bootstrap, const struct 
                 (int)member->node_id, member->host, (int)member->port,
                 bootstrap->options.is_kafkas_list ? "the controllers" : "topicfs.nodes");
     }
-    if (wanted < 0 || wanted == founding->node_id)
-        return ERROR_NONE;
-    return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "node.id is %d, but beside nodes of an older release founders are "
-                           "numbered by the order of topicfs.nodes: this one is %d",
-                           (int)wanted, (int)founding->node_id);
+    return ERROR_NONE;
 }
 
 enum error founders_agree(const struct bootstrap *bootstrap, struct founding *ret_founding,

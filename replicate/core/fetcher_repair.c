@@ -19,8 +19,6 @@ static void answered(struct call *call)
     enum error error = call->error;
     if (error == ERROR_NONE && response->error_code != 0)
         error = error_from_kafka(response->error_code);
-    if (error == ERROR_FETCH_SESSION_ID_NOT_FOUND)
-        error = ERROR_UNSUPPORTED_VERSION;
     if (error == ERROR_NONE &&
         (response->topics_count != 1 || response->topics->partitions_count != 1))
         error = ERROR_MALFORMED;

@@ -187,7 +187,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->max_wait_ms = (int32_t)options->config.wait_max_ms;
     body->max_bytes = (int32_t)flight->bytes;
     body->producers_max = (int32_t)partition_producers_max();
-    body->checks_purges = fetcher->session_id == 0;
+    body->checks_purges = fetcher->session_id == 0; /* Else 0.7.0 makes this replica copy anew. */
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
     if (lane->number == 0)

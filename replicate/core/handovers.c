@@ -420,8 +420,7 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
 {
     struct handovers *handovers = container_of(proposer, struct handovers, proposer);
     enum error error = ERROR_NONE;
-    if (!handovers->is_stopped && catalog_command_plans_moves(proposal->bytes, proposal->size) &&
-        catalog_level(handovers->options.broker->catalog) >= CATALOG_LEVEL_SETBACKS)
+    if (!handovers->is_stopped && catalog_command_plans_moves(proposal->bytes, proposal->size))
         error = delay(handovers, proposal);
     if (error == ERROR_NONE)
         handovers->options.local->submit(handovers->options.local, proposal);

@@ -54,11 +54,6 @@ static int64_t node_epoch(struct partition_quorum *quorum, int32_t node_id)
     return node == NULL ? -1 : node->epoch;
 }
 
-static bool lacks_batches(struct partition_quorum *quorum)
-{
-    return catalog_level(of(quorum)->catalog) < CATALOG_LEVEL_SET_ASIDE;
-}
-
 /* ---- changes of the ISR ---- */
 
 static void send_soon(struct isr_changes *changes)
@@ -135,9 +130,10 @@ static struct isr_change *lane_take(struct isr_lane *lane)
     return container_of(list_take(&lane->waiting), struct isr_change, link);
 }
 
-static void command_start(struct isr_changes *changes, struct isr_lane *lane, uint32_t most)
+static void command_start(struct isr_changes *changes, struct isr_lane *lane)
 {
-    uint32_t count = lane->waiting_count < most ? lane->waiting_count : most;
+    uint32_t count = lane->waiting_count < CATALOG_ISR_CHANGES_MAX ? lane->waiting_count
+                                                                   : CATALOG_ISR_CHANGES_MAX;
     struct isr_command *command =
         changes->stopped ? NULL
                          : memory_allocate(sizeof *command + count * sizeof *command->sorted);
@@ -164,11 +160,9 @@ static void command_start(struct isr_changes *changes, struct isr_lane *lane, ui
 static void lanes_send(struct task *task)
 {
     struct isr_changes *changes = container_of(task, struct isr_changes, send);
-    bool is_single = lacks_batches(&changes->quorum);
-    uint32_t window = is_single ? ISR_SINGLES_MAX : ISR_BATCHES_MAX;
     for (struct isr_lane *lane = changes->lanes; lane < changes->lanes + ISR_LANES; lane++) {
-        while (lane->waiting_count > 0 && lane->commands < window)
-            command_start(changes, lane, is_single ? 1 : CATALOG_ISR_CHANGES_MAX);
+        while (lane->waiting_count > 0 && lane->commands < ISR_BATCHES_MAX)
+            command_start(changes, lane);
     }
 }
 
@@ -304,7 +298,6 @@ void isr_changes_init(struct isr_changes *changes, struct executor *executor,
                    .claim = claim,
                    .may_join_isr = may_join_isr,
                    .node_epoch = node_epoch,
-                   .lacks_batches = lacks_batches,
                    .replica_at = replica_at},
         .executor = executor,
         .catalog = catalog,

@@ -7,8 +7,8 @@
 #include "catalog/catalog.h"
 #include "partition/partition.h"
 
-/* Unanswered commands of one lane: with many changes each, or before that level with one. */
-enum { ISR_BATCHES_MAX = 4, ISR_SINGLES_MAX = 64 };
+/* Unanswered commands of one lane, with many changes each. */
+enum { ISR_BATCHES_MAX = 4 };
 
 /* A change that moves a leader waits for a handover, and a handover may wait for a plain change. So
  * the two kinds share neither a command nor a window. */

@@ -105,8 +105,8 @@ static void absent_report(struct check *check, const struct node_heartbeat_respo
     if (level >= CATALOG_LEVEL_NEWEST || absent_id < 0 || absent_id == check->absent_id)
         return;
     check->absent_id = absent_id;
-    report(REPORT_INFO, "cluster_waiting", "",
-           "for=\"node %d\" reason=\"it keeps topicfs.version at %d, and this release needs %d\" "
+    report(REPORT_WARNING, "level_awaited", "",
+           "reason=\"node %d keeps topicfs.version at %d, and this release needs %d\" "
            "lost=nothing do=\"start or remove node %d\"",
            absent_id, level, CATALOG_LEVEL_NEWEST, absent_id);
 }

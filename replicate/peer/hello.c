@@ -61,12 +61,12 @@ enum error hello_ask(struct hello *hello, uint8_t ret_bytes[HELLO_FRAME_BYTES_MA
     if (hello->token == NULL)
         return ERROR_CLUSTER_AUTHORIZATION_FAILED;
     struct peer_transcript *said = &hello->said;
-    enum error error = peer_nonce_make(hello->encrypts, said->asking_nonce);
+    enum error error = peer_nonce_make(said->asking_nonce);
     if (error != ERROR_NONE)
         return error;
     struct peer_hello_request body;
     peer_hello_request_init(&body);
-    body.protocol_version_min = PEER_PROTOCOL_VERSION;
+    body.protocol_version_min = PEER_PROTOCOL_VERSION_OLDEST;
     body.protocol_version_max = PEER_PROTOCOL_VERSION;
     body.purpose = said->purpose;
     body.cluster_id = said->asking.cluster_id;
@@ -77,7 +77,7 @@ enum error hello_ask(struct hello *hello, uint8_t ret_bytes[HELLO_FRAME_BYTES_MA
     body.nonce = slice_from(said->asking_nonce, PEER_NONCE_BYTES);
     body.knows_recoveries = true;
     body.recovery_id = said->asking.recovery_id;
-    body.encrypts = hello->encrypts;
+    body.encrypts = true;
     body.certifies = hello->certifies;
     body.source_port = hello->source_port;
     return request_bytes(API_PEER_HELLO, HELLO_ID, &body, ret_bytes, ret_size);
@@ -88,7 +88,6 @@ enum error hello_proof(const struct hello *hello, uint8_t ret_bytes[HELLO_FRAME_
 {
     uint8_t proof[PEER_PROOF_BYTES];
     uint8_t new_proof[PEER_PROOF_BYTES];
-    /* A node of an older release reads only the first proof, and has only the retiring token. */
     const struct peer_token *retiring = hello->token->retiring;
     enum error error = peer_proof_make(retiring != NULL ? retiring : hello->token, PEER_ASKING,
                                        &hello->said, proof);
@@ -184,20 +183,18 @@ enum error hello_answer(struct hello *hello, struct slice frame, char *ret_why, 
     } else if (response.error_code != 0) {
         error = refused(ret_why, why_size, response.error_code, response.error_message);
     } else if (response.nonce.size != PEER_NONCE_BYTES ||
-               response.protocol_version != PEER_PROTOCOL_VERSION) {
+               response.protocol_version < PEER_PROTOCOL_VERSION_OLDEST ||
+               response.protocol_version > PEER_PROTOCOL_VERSION) {
         error = no_node(ret_why, why_size, ERROR_MALFORMED);
-    } else if (hello->encrypts && !response.encrypts && peer_nonce_encrypts(response.nonce.data)) {
-        error = why(ret_why, why_size, ERROR_CLUSTER_AUTHORIZATION_FAILED,
-                    "somebody between it and this node keeps them from encrypting");
-    } else if (!response.knows_recoveries && !uuid_is_zero(&said->asking.recovery_id)) {
-        error = why(ret_why, why_size, ERROR_LEADER_NOT_AVAILABLE,
-                    "it runs a release that cannot be part of a recovered cluster");
+    } else if (!response.encrypts) {
+        error =
+            why(ret_why, why_size, ERROR_LEADER_NOT_AVAILABLE, "it does not encrypt: upgrade it");
     } else {
+        said->version = response.protocol_version;
         said->answering = (struct peer_identity){response.cluster_id, response.node_id,
                                                  response.node_uuid, response.recovery_id};
         memcpy(said->answering_nonce, response.nonce.data, PEER_NONCE_BYTES);
-        hello->encrypts = hello->encrypts && response.encrypts;
-        hello->certifies = hello->encrypts && hello->certifies && response.certifies;
+        hello->certifies = hello->certifies && response.certifies;
         hello->is_direct = response.is_direct;
         error = hello_fits(said, ret_why, why_size);
     }

@@ -17,8 +17,7 @@ struct hello {
      * nodes have, which may be the retiring one. */
     const struct peer_token *token;
     struct peer_transcript said;
-    bool encrypts;  /* This node can; after hello_answer: both can. */
-    bool certifies; /* The same of certificates. */
+    bool certifies; /* This node has a certificate; after hello_answer: both have. */
     uint16_t source_port;
     bool is_direct; /* After hello_answer: the other node sees that port too. */
     char address[PEER_ADDRESS_BYTES_MAX + 1];

@@ -80,23 +80,11 @@ static enum error begin(const struct node_prover *prover, struct proof *proof)
     hello_init(&state->hello, keeper->token, &keeper->identity, proof->node_id, proof->purpose,
                proof->own_address);
     monitor_leave(prover->monitor);
-    state->hello.encrypts = keeper->all_encrypt != NULL;
     state->hello.certifies = keeper->certificates != NULL;
     struct sockaddr_in6 own = {0}; /* An IPv4 address has its port at the same place. */
     if (getsockname(proof->descriptor, (struct sockaddr *)&own, &(socklen_t){sizeof own}) == 0)
         state->hello.source_port = ntohs(own.sin6_port);
     return hello_ask(&state->hello, state->out, &state->out_size);
-}
-
-/* The whole cluster encrypts, but not who answered: an old release, or somebody between. */
-static bool wants_clear(const struct node_prover *prover, const struct hello *hello)
-{
-    if (hello->encrypts || prover->keeper->all_encrypt == NULL)
-        return false;
-    monitor_enter(prover->monitor);
-    bool all_encrypt = prover->keeper->all_encrypt(prover->keeper->context);
-    monitor_leave(prover->monitor);
-    return all_encrypt;
 }
 
 /* A node that was dialled by its id claims another recovery id; nothing is proved yet. */
@@ -125,9 +113,6 @@ static enum error hello_step(const struct node_prover *prover, struct proof *pro
     parting_tell(prover, proof);
     if (error != ERROR_NONE)
         return error;
-    if (wants_clear(prover, &state->hello))
-        return because(proof, ERROR_LEADER_NOT_AVAILABLE,
-                       "it does not encrypt, though every node of the cluster can: upgrade it");
     if (certificates != NULL && !state->hello.certifies &&
         tls_context_node_auth(certificates) == TLS_CLIENTS_REQUIRED)
         return because(proof, ERROR_LEADER_NOT_AVAILABLE,
@@ -148,7 +133,7 @@ static enum error token_step(const struct node_prover *prover, struct proof *pro
     enum error error = exchange(proof, "it does not answer the proof of the token", &answer);
     if (error == ERROR_NONE)
         error = hello_proof_answer(hello, answer, proof->reason, sizeof proof->reason);
-    if (error != ERROR_NONE || !hello->encrypts)
+    if (error != ERROR_NONE)
         return error;
     if (hello_secret(hello, secret) == ERROR_NONE)
         proof->tls = tls_session_new_for_node(
@@ -187,7 +172,7 @@ static enum error step(struct prover *base, struct proof *proof)
         error = hello_step(prover, proof);
     if (error == ERROR_NONE && proof->tls == NULL)
         error = token_step(prover, proof);
-    if (error == ERROR_NONE && proof->tls != NULL)
+    if (error == ERROR_NONE)
         error = encrypt_step(proof);
     return proof->reason[0] == '\0' ? because(proof, error, error_text(error)) : error;
 }

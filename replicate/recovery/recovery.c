@@ -211,13 +211,10 @@ enum error recovery_plan(struct recovery *recovery, struct failure *failure)
         ASSERT(recovery->survivor_count < LINEAGE_SURVIVORS_MAX);
         recovery->survivors[recovery->survivor_count++] = node->id;
     }
-    /* Below that level another survivor may run a release that would not wait. */
     recovery->refills =
         !recovery->lacks_backup &&
         (catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_GENERATION)) != NULL ||
-         catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_ORIGIN)) != NULL) &&
-        (catalog_level(recovery->catalog) >= CATALOG_LEVEL_SETBACKS ||
-         recovery->survivor_count == 1);
+         catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_ORIGIN)) != NULL);
     code_make(recovery);
     return ERROR_NONE;
 }

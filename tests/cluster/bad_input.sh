@@ -136,7 +136,7 @@ for node in (1, 2, 3):
         with kafka.Connection(9092, host=f"{sys.argv[2]}.{node}") as connection:
             connection.send(random.randbytes(size))
 # PeerHello of a release to come.
-hello = kafka.int16(2) + kafka.int16(3) + kafka.int8(1) + bytes(16) + kafka.int32(-1) + os.urandom(16) + kafka.int32(-1)
+hello = kafka.int16(3) + kafka.int16(4) + kafka.int8(1) + bytes(16) + kafka.int32(-1) + os.urandom(16) + kafka.int32(-1)
 hello += kafka.compact("") + kafka.uvarint(33) + os.urandom(32) + kafka.NO_TAGS
 with kafka.Connection(9092, host=f"{sys.argv[2]}.1") as connection:
     connection.send(kafka.request(10000, 0, hello, header_version=2))
@@ -145,7 +145,7 @@ print(("ok" if error == 35 else "not ok"), f"- the hello of a newer release is a
 print(("ok" if closed == 27 else "not ok"), f"- requests between nodes close the connection of a stranger ({closed} of 27)")
 PYTHON
 check 'a node of a newer release is told so, and here' wait_for 5 \
-    grep -q 'another release speaks protocol 2 to 3, this one 1: upgrade the older' "$TEST_DIR/1/node.log"
+    grep -q 'another release speaks protocol 3 to 4, this one 1 to 2: upgrade the older' "$TEST_DIR/1/node.log"
 still_well 'garbage at every door'
 for number in "${NODES[@]}"; do check "node $number runs" member_runs "$number"; done
 finish

@@ -112,6 +112,7 @@ TEST(a_leader_that_hangs_is_waited_for_so_long)
 /* The topic goes while a write waits for its leader, or for an answer: ESTALE at once. */
 TEST(a_deleted_topic_is_not_waited_for)
 {
+    fixture_set(*state, "topicfs.trash.retention.ms", "0");
     struct elsewhere e;
     struct writing writing;
     static const enum calls_mode modes[] = {CALLS_REFUSED, CALLS_HANG, CALLS_LOSE_ANSWERS};

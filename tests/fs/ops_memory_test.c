@@ -255,6 +255,7 @@ TEST(operations_survive_refused_memory)
                                  read_all_partitions, read_small_files,      list_directories,
                                  look_at_attributes,  alter_config,          commit_offset,
                                  step_offset,         make_and_delete_group, be_refused};
+    fixture_set(*state, "topicfs.trash.retention.ms", "0");
     begin(&kernel, *state);
     make_group(&kernel);
     for (size_t i = 0; i < sizeof deeds / sizeof deeds[0]; i++)

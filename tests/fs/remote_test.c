@@ -229,6 +229,7 @@ TEST(views_are_found_by_the_leader)
 /* A topic that goes takes what was known of it away. */
 TEST(a_deleted_topic_is_forgotten)
 {
+    fixture_set(*state, "topicfs.trash.retention.ms", "0");
     struct elsewhere e;
     fixture_topic(*state, "orders", 1);
     elsewhere_start(&e, *state, "timeo=5");

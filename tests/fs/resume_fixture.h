@@ -48,6 +48,7 @@ static inline void end_and_begin(struct kernel *kernel, struct broker_fixture *f
 
 static inline void begin_first(struct kernel *kernel, struct broker_fixture *f)
 {
+    fixture_set(f, "topicfs.trash.retention.ms", "0");
     begin(kernel, f, -1);
     simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
     kinds_settle(&kernel->tree);

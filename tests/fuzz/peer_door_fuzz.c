@@ -71,6 +71,7 @@ static void right_hello(struct run *run)
     body.protocol_version_max = PEER_PROTOCOL_VERSION;
     body.node_uuid = (struct uuid){{11}};
     body.node_id = 1;
+    body.encrypts = true;
     body.target_node_id = 2;
     body.nonce = slice_from(run->said.asking_nonce, PEER_NONCE_BYTES);
     request_init(&run->request, &run->broker, api, 0);

@@ -120,8 +120,8 @@ TEST(tiers_need_a_bucket_and_lose_nothing_in_silence)
     struct bucket bucket = {0};
     struct backup_service service = {.status.bucket = &bucket};
     fixture_topic(f, "orders", 1);
-    f->broker.backup = &service;
     set(f, "remote.storage.enable", "true", false);
+    f->broker.backup = &service;
     fixture_raise_level(f);
     bucket.is_read_only = true;
     set(f, "remote.storage.enable", "true", false);
@@ -201,7 +201,7 @@ TEST(strange_resources_are_refused)
         {RESOURCE_LOGGER, "2", ERROR_INVALID_REQUEST},
         {RESOURCE_CLIENT_METRICS, "m", ERROR_INVALID_REQUEST},
         {RESOURCE_GROUP, "", ERROR_INVALID_REQUEST},
-        {RESOURCE_GROUP, "readers", ERROR_UNSUPPORTED_VERSION},
+        {RESOURCE_GROUP, "readers", ERROR_INVALID_CONFIG},
         {77, "x", ERROR_INVALID_REQUEST},
     };
     for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++) {

@@ -64,6 +64,7 @@ FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 TEST(a_move_begins_and_is_cancelled)
 {
     struct broker_fixture *f = *state;
+    fixture_raise_level(f);
     (void)fixture_replicated_topic(f, "orders");
     fixture_add_node(f, 4);
     ask(f, "orders", 0, IDS(4, 2, 3), 3, ERROR_NONE);
@@ -80,6 +81,7 @@ TEST(a_move_begins_and_is_cancelled)
 TEST(mistakes_are_refused)
 {
     struct broker_fixture *f = *state;
+    fixture_raise_level(f);
     (void)fixture_replicated_topic(f, "orders");
     ask(f, "nothing", 0, IDS(1), 1, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     ask(f, "orders", 3, IDS(1), 1, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -149,6 +151,7 @@ static int ask_many(struct broker_fixture *f, int64_t slow_ms, enum error expect
 TEST(a_large_request_is_proposed_in_a_window)
 {
     struct broker_fixture *f = *state;
+    fixture_raise_level(f);
     (void)fixture_topic(f, "orders", MANY);
     fixture_add_node(f, 2);
     assert_int_equal(ask_many(f, 2000, ERROR_REQUEST_TIMED_OUT), REASSIGNMENT_WINDOW);

@@ -98,7 +98,9 @@ TEST_WITH(a_member_needs_the_feature_the_group_and_its_topics, broker_fixture_se
           broker_fixture_teardown)
 {
     struct broker_fixture *f = *state;
+    fixture_set(f, "group.coordinator.rebalance.protocols", "classic");
     assert_both(f, ERROR_UNSUPPORTED_VERSION);
+    fixture_set(f, "group.coordinator.rebalance.protocols", "classic,consumer");
     with_group(f);
     fixture_set(f, "authorizer.class.name",
                 "org.apache.kafka.metadata.authorizer.StandardAuthorizer");

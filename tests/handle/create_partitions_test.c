@@ -82,6 +82,7 @@ TEST(counts_that_do_not_grow_are_refused)
 TEST(assignments_are_taken_or_refused)
 {
     struct broker_fixture *f = *state;
+    fixture_raise_level(f);
     struct exchange exchange;
     static const int32_t nodes[] = {2, 1, 9};
     fixture_add_node(f, 2);

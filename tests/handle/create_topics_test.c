@@ -268,6 +268,7 @@ TEST(a_name_twice_is_refused)
 TEST(assignments_are_taken)
 {
     struct broker_fixture *f = *state;
+    fixture_raise_level(f);
     struct exchange exchange;
     fixture_add_node(f, 2);
     struct create_topics_request *body =

@@ -20,7 +20,7 @@ TEST(every_feature_is_found)
 }
 
 /* Clients from version 3 on are told what is in force, and what is supported: of a feature that
- * begins at level 0 only from version 4 on. The levels that nodes agree to come with that. */
+ * begins at level 0 only from version 4 on. */
 static void told_with_level(struct broker_fixture *f, int16_t level)
 {
     for (int16_t version = 2; version <= 4; version++) {
@@ -35,15 +35,6 @@ static void told_with_level(struct broker_fixture *f, int16_t level)
             int16_t expected = features[i].level_max;
             if (strcmp(name, catalog_level_feature) == 0)
                 expected = level;
-            if (strcmp(name, "transaction.version") == 0)
-                expected = level < CATALOG_LEVEL_TRANSACTIONS ? 0 : 2;
-            if (strcmp(name, "group.version") == 0 || strcmp(name, "share.version") == 0 ||
-                strcmp(name, "streams.version") == 0)
-                expected = level < CATALOG_LEVEL_GROUP_TYPES ? 0 : 1;
-            if (strcmp(name, "share.version") == 0 && level >= CATALOG_LEVEL_KAFKA_4_4)
-                expected = 2;
-            if (strcmp(name, "metadata.version") == 0)
-                expected = level < CATALOG_LEVEL_KAFKA_4_4 ? 30 : 33;
             if (features[i].level_min > 0 || version >= 4)
                 assert_slice(answer->supported_features[supported++].name, name);
             if (expected == 0)

@@ -42,13 +42,9 @@ static struct group_settings settings_of(struct broker_fixture *f, const char *g
 
 FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
-TEST(types_and_settings_wait_for_the_level)
+TEST(a_setting_turns_types_off)
 {
     struct broker_fixture *f = *state;
-    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++)
-        assert_int_equal(broker_serves_groups(&f->broker, type), type == GROUP_CLASSIC);
-    alter(f, "share.delivery.count.limit", "3", ERROR_UNSUPPORTED_VERSION);
-    fixture_raise_level(f);
     for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++)
         assert_true(broker_serves_groups(&f->broker, type));
     fixture_set(f, "group.coordinator.rebalance.protocols", "classic, streams");

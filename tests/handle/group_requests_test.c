@@ -3,6 +3,7 @@
 #include "handle/broker_fixture.h"
 
 #include "group/group.h"
+#include "handle/topics/topic_creation.h"
 #include "tests/test.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_describe_groups.h"
@@ -468,6 +469,9 @@ TEST(coordinators_are_found)
 {
     struct broker_fixture *f = *state;
     coordinator(f);
+    fixture_set(f, "transaction.state.log.num.partitions", "1");
+    (void)transactions_topic_partitions(&f->broker, true);
+    simulated_executor_run_for(f->executor, 100);
     for (int16_t version = 0; version <= 6; version++) {
         for (int8_t type = 0; type <= (version == 0 ? 0 : 2); type++) {
             struct exchange exchange;
@@ -479,10 +483,8 @@ TEST(coordinators_are_found)
             body->coordinator_keys = keys;
             body->coordinator_keys_count = 2;
             const struct find_coordinator_response *answer = answer_of(f, &exchange);
-            enum error expected = type == 0   ? ERROR_NONE
-                                  : type == 1 ? ERROR_COORDINATOR_NOT_AVAILABLE
-                                              : ERROR_INVALID_REQUEST;
-            int32_t node = type == 0 ? 1 : -1;
+            enum error expected = type < 2 ? ERROR_NONE : ERROR_INVALID_REQUEST;
+            int32_t node = type < 2 ? 1 : -1;
             if (version < 4) {
                 assert_kafka_error(answer->error_code, expected);
                 assert_int_equal(answer->node_id, node);

@@ -53,18 +53,12 @@ TEST(many_wait_for_one_block)
     }
 }
 
-/* A node that does not know transactions may still be in the cluster. */
-TEST(transactions_wait_for_the_metadata_level)
+TEST(an_empty_transactional_id_is_refused)
 {
     struct broker_fixture *f = *state;
     struct exchange exchange;
-    begin(f, &exchange, 4, slice_of("payments"));
-    const struct init_producer_id_response *answer = exchange_run(f, &exchange);
-    assert_kafka_error(answer->error_code, ERROR_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(answer->producer_id, -1);
-    exchange_done(&exchange);
     begin(f, &exchange, 4, SLICE_EMPTY);
-    answer = exchange_run(f, &exchange);
+    const struct init_producer_id_response *answer = exchange_run(f, &exchange);
     assert_kafka_error(answer->error_code, ERROR_INVALID_REQUEST);
     exchange_done(&exchange);
 }

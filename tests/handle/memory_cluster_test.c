@@ -11,6 +11,7 @@
 
 static void orders(struct broker_fixture *f)
 {
+    fixture_raise_level(f);
     (void)fixture_replicated_topic(f, "orders");
     fixture_fence(f, 1, true);
     fixture_fence(f, 1, false);
@@ -155,7 +156,7 @@ static void fill_features(struct broker_fixture *f, struct arena *arena, void *b
     request->feature_updates_count = 1;
     update_features_request_feature_update_key_init(&request->feature_updates[0]);
     request->feature_updates[0].feature = slice_of("metadata.version");
-    request->feature_updates[0].max_version_level = 30;
+    request->feature_updates[0].max_version_level = 33;
 }
 
 static int16_t features_error(const void *answer)

@@ -124,6 +124,7 @@ TEST(partitions_are_told_with_their_replicas)
 static void replicated_topic(struct broker_fixture *f)
 {
     struct exchange exchange;
+    fixture_raise_level(f);
     fixture_add_node(f, 2);
     struct create_topics_request *body = exchange_begin(f, &exchange, API_CREATE_TOPICS, 7);
     struct create_topics_request_creatable_topic topic;

@@ -92,7 +92,7 @@ static struct peer_hello_request *hello_begin(struct house *house)
     body->cluster_id = house->said.asking.cluster_id;
     body->node_id = house->said.asking.node_id;
     body->node_uuid = house->said.asking.node_uuid;
-    body->knows_recoveries = true;
+    body->encrypts = true;
     body->recovery_id = house->said.asking.recovery_id;
     body->target_node_id = house->said.target_node_id;
     body->address = house->said.address;
@@ -253,8 +253,8 @@ TEST(another_release_is_told_to_upgrade)
     struct house house;
     house_open(&house);
     struct peer_hello_request *body = hello_begin(&house);
-    body->protocol_version_min = 2;
-    body->protocol_version_max = 3;
+    body->protocol_version_min = 3;
+    body->protocol_version_max = 4;
     assert_int_equal(hello_end(&house), 35);
     assert_non_null(strstr(house.door.refusal, "upgrade"));
     house.door = (struct peer_door){0};
@@ -262,6 +262,28 @@ TEST(another_release_is_told_to_upgrade)
     body->protocol_version_min = 0;
     body->protocol_version_max = 9; /* This one's is among them. */
     assert_int_equal(hello_end(&house), 0);
+    house_close(&house);
+}
+
+/* Release 0.7.0 offers only version 1, and its proof covers that number. */
+TEST(the_highest_common_version_is_spoken)
+{
+    struct house house;
+    house_open(&house);
+    struct peer_hello_request *body = hello_begin(&house);
+    body->protocol_version_min = body->protocol_version_max = house.said.version = 1;
+    assert_int_equal(hello_end(&house), 0);
+    assert_int_equal(proof_of(&house, &token), 0);
+    house_close(&house);
+}
+
+TEST(a_node_that_does_not_encrypt_is_refused)
+{
+    struct house house;
+    house_open(&house);
+    hello_begin(&house)->encrypts = false;
+    assert_int_equal(hello_end(&house), error_to_kafka(ERROR_UNSUPPORTED_VERSION));
+    assert_non_null(strstr(house.door.refusal, "does not encrypt"));
     house_close(&house);
 }
 
@@ -395,10 +417,5 @@ TEST(the_other_side_of_a_recovery_is_a_guest_at_most)
     hello_begin(&house)->recovery_id = house.keeper.identity.recovery_id; /* Changed on its way. */
     assert_int_equal(hello_end(&house), 0);
     assert_int_equal(proof_of(&house, &token), error_to_kafka(ERROR_CLUSTER_AUTHORIZATION_FAILED));
-    house_close(&house);
-
-    recovered_open(&house);
-    hello_begin(&house)->knows_recoveries = false;
-    assert_int_equal(hello_end(&house), error_to_kafka(ERROR_UNSUPPORTED_VERSION));
     house_close(&house);
 }

@@ -302,8 +302,6 @@ TEST(a_member_gets_partitions_soon_after_they_have_state)
 {
     struct broker_fixture *f = *state;
     struct member a = {.id = "a"}, b = {.id = "b"}, c = {.id = "c"};
-    assert_int_equal(beat(f, &a), ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(alter(f, NULL, 0, 0), ERROR_UNSUPPORTED_VERSION);
     prepare(f);
     assert_int_equal(beat(f, &a), ERROR_NONE);
     assert_int_equal(a.epoch, 2);

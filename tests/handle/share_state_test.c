@@ -418,23 +418,17 @@ TEST(keys_are_placed_as_in_kafka)
     assert_true(state_key_parse(keys[0], &key));
     assert_slice(key.group_id, "gr\xc3\xbcn:a");
     assert_int_equal(state_key_shard(&key, 1000003), state_log_partition_of(keys[0], 1000003));
-    for (int round = 0; round < 2; round++) { /* Not before every node can read the topic. */
-        struct exchange exchange;
-        struct find_coordinator_request *body =
-            exchange_begin(f, &exchange, API_FIND_COORDINATOR, 6);
-        body->key_type = 2;
-        body->coordinator_keys = keys;
-        body->coordinator_keys_count = sizeof keys / sizeof keys[0];
-        const struct find_coordinator_response *answer = exchange_run(f, &exchange);
-        assert_int_equal(answer->coordinators[0].node_id, round == 0 ? -1 : 1);
-        for (uint32_t i = 1; i < answer->coordinators_count; i++)
-            assert_kafka_error(answer->coordinators[i].error_code, ERROR_INVALID_REQUEST);
-        exchange_done(&exchange);
-        if (round == 0) {
-            assert_null(catalog_topic_find(f->broker.catalog, slice_of(SHARE_STATE_TOPIC)));
-            prepare(f);
-        }
-    }
+    prepare(f);
+    struct exchange exchange;
+    struct find_coordinator_request *body = exchange_begin(f, &exchange, API_FIND_COORDINATOR, 6);
+    body->key_type = 2;
+    body->coordinator_keys = keys;
+    body->coordinator_keys_count = sizeof keys / sizeof keys[0];
+    const struct find_coordinator_response *answer = exchange_run(f, &exchange);
+    assert_int_equal(answer->coordinators[0].node_id, 1);
+    for (uint32_t i = 1; i < answer->coordinators_count; i++)
+        assert_kafka_error(answer->coordinators[i].error_code, ERROR_INVALID_REQUEST);
+    exchange_done(&exchange);
 }
 
 TEST(clients_need_the_right_of_nodes)

@@ -132,6 +132,7 @@ FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 
 TEST(nothing_is_served_without_the_feature)
 {
+    fixture_set(*state, "group.coordinator.rebalance.protocols", "classic,consumer");
     assert_kafka_error(join(*state), ERROR_UNSUPPORTED_VERSION);
     assert_kafka_error(describe(*state, OPERATIONS_NOT_ASKED), ERROR_UNSUPPORTED_VERSION);
 }

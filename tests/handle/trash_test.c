@@ -128,15 +128,6 @@ TEST(what_was_never_written_goes_at_once)
     assert_int_equal(catalog_trash_count(f->broker.catalog), 0);
 }
 
-TEST(nothing_is_kept_before_all_nodes_know_of_it)
-{
-    struct broker_fixture *f = *state;
-    fixture_topic(f, "orders", 1);
-    fixture_append(f, "orders", 0, 1, -1);
-    delete_topic(f, "orders");
-    assert_int_equal(catalog_trash_count(f->broker.catalog), 0);
-}
-
 TEST(nothing_is_kept_for_no_time)
 {
     struct broker_fixture *f = *state;

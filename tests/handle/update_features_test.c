@@ -34,7 +34,7 @@ FIXTURE(broker_fixture_setup, broker_fixture_teardown);
 TEST(the_level_there_is_may_be_asked_for)
 {
     struct broker_fixture *f = *state;
-    static const struct update updates[] = {{"metadata.version", 30, 1},
+    static const struct update updates[] = {{"metadata.version", 33, 1},
                                             {"eligible.leader.replicas.version", 1, 1}};
     for (int16_t version = 0; version <= 2; version++) {
         struct exchange exchange;

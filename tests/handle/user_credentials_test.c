@@ -105,19 +105,6 @@ TEST(users_come_and_go)
     assert_int_equal(mechanisms_of(f, "ann"), 0);
 }
 
-/* Nodes of the release before would not know what it is. */
-TEST(users_wait_for_every_node)
-{
-    struct broker_fixture *f = *state;
-    struct exchange exchange;
-    struct alter_user_scram_credentials_request *body =
-        exchange_begin(f, &exchange, API_ALTER_USER_SCRAM_CREDENTIALS, 0);
-    upsert(body, &exchange.arena, "ann", SASL_SCRAM_SHA_256, 4096);
-    const struct alter_user_scram_credentials_response *answer = exchange_run(f, &exchange);
-    assert_kafka_error(answer->results[0].error_code, ERROR_UNSUPPORTED_VERSION);
-    exchange_done(&exchange);
-}
-
 static void fill_change(struct broker_fixture *f, struct arena *arena, void *body)
 {
     (void)f;

@@ -74,7 +74,6 @@ TEST(a_rack_is_named_while_moves_will_help)
     f->broker.quorum_describe = &quorum;
     add_in_racks(f, "aaabc");
     add_topic(f, "orders", 3, false);
-    expect(f, write_health, ""); /* The controller may be of an older release. */
     fixture_raise_level(f);
     expect(f, write_health,
            "rack a cannot be lost yet: it has 3 of 3 voters and too many replicas of 1 "

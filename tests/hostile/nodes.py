@@ -75,7 +75,7 @@ def no_hello():
 @case("a node of a release to come is refused")
 def newer():
     with suite.connect() as connection:
-        return refused(connection, (UNSUPPORTED_VERSION, CLUSTER_AUTHORIZATION_FAILED), PEER_HELLO, hello_body(versions=(2, 9)))
+        return refused(connection, (UNSUPPORTED_VERSION, CLUSTER_AUTHORIZATION_FAILED), PEER_HELLO, hello_body(versions=(3, 9)))
 
 
 @case("a version of a node's request that does not exist closes the connection")

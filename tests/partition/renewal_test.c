@@ -2,6 +2,7 @@
 /* A damaged replica gives up its place first and its records then. What comes of it in a cluster is
  * in tests/replicate/renewal_test.c. */
 #include "pair_fixture.h"
+#include "partition/repair/condition.h"
 #include "partition/repair/peer_read.h"
 #include "partition/repair/repairing.h"
 #include "partition_fixture.h"
@@ -14,13 +15,27 @@
 
 enum { RECORDS = 10, LAG_MS = 30000 };
 
-static struct peer_read *asked;
+static struct peer_read *asked, *asked_for_patch;
+static struct executor *executor;
+
+/* The peer answers, and no patch fits. */
+static void patch_refuse(struct timer *timer)
+{
+    (void)timer;
+    condition_step(asked_for_patch->partition, ON_MISFIT);
+    asked_for_patch->done(asked_for_patch, ERROR_NONE, &(struct peer_answer){.epoch = -1},
+                          SLICE_EMPTY);
+}
 
 static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
 {
+    static struct timer answer = {.fire = patch_refuse};
     (void)peers;
-    if (read->question.fills_hole) /* No patch is possible. */
-        return ERROR_UNSUPPORTED_VERSION;
+    if (read->question.fills_hole) {
+        asked_for_patch = read;
+        executor_timer_start(executor, &answer, 0);
+        return ERROR_NONE;
+    }
     assert_null(asked);
     asked = read;
     return ERROR_NONE;
@@ -37,7 +52,7 @@ static void leader_answers(struct partition_fixture *f, enum error error, int64_
     asked = NULL;
     read->done(read, error, &answer, SLICE_EMPTY);
     simulated_executor_run_for(f->events, 1000);
-    if (error != ERROR_NONE && error != ERROR_UNSUPPORTED_VERSION)
+    if (error != ERROR_NONE)
         return;
     assert_false(partition_is_copied_anew(partition));
     assert_true(f->quorum.yielding && !f->quorum.sound);
@@ -51,6 +66,7 @@ static struct partition *lead(struct partition_fixture *f)
     struct partition_assignment assignment = fixture_assignment(0, 5, 10, "012");
     struct partition *partition = fixture_take(f, &assignment);
     static struct partition_peers peers = {peer_ask};
+    executor = simulated_executor_seam(f->events);
     partition_table_peers(f->table, &peers);
     for (int i = 0; i < RECORDS; i++) {
         struct fixture_append append;
@@ -142,28 +158,19 @@ TEST(a_damaged_leader_steps_down_and_begins_anew)
     assert_string_equal(f->reported, "log_damaged orders-0;");
 }
 
-static void expect_set_aside(struct partition_fixture *f, enum error answer, int64_t leader_end)
+TEST(committed_records_that_the_leader_lacks_are_set_aside)
 {
+    struct partition_fixture *f = *state;
     struct partition *partition = lead(f);
     f->quorum.may_yield = true;
     rot(f, partition);
     struct partition_assignment other = fixture_assignment(1, 6, 11, "12");
     (void)fixture_take(f, &other);
     fixture_isr_ended(f, ERROR_NONE);
-    leader_answers(f, answer, leader_end);
+    leader_answers(f, ERROR_NONE, RECORDS - 1);
     assert_int_equal(fixture_end(partition), 0);
     assert_int_equal(copies_aside(f), 1);
     assert_string_equal(f->reported, "log_damaged orders-0;records_set_aside orders-0;");
-}
-
-TEST(committed_records_that_the_leader_lacks_are_set_aside)
-{
-    expect_set_aside(*state, ERROR_NONE, RECORDS - 1);
-}
-
-TEST(a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked)
-{
-    expect_set_aside(*state, ERROR_UNSUPPORTED_VERSION, RECORDS);
 }
 
 /* Nobody else has the records: it leads on, takes more, and asks again now and then. */

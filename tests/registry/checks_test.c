@@ -339,24 +339,6 @@ TEST(the_registry_s_topic_is_never_checked)
     stored(*state, value(ORDER_2));
 }
 
-TEST_WITH(checks_need_every_node_to_be_new, broker_fixture_setup, broker_fixture_teardown)
-{
-    struct broker_fixture *f = *state;
-    struct catalog_pair pairs[] = {{slice_of(value_ids), slice_of("false")},
-                                   {slice_of(payloads), slice_of("key")}};
-    struct arena arena;
-    struct slice reason;
-    arena_init(&arena, 1 << 20);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 1, &reason),
-                     ERROR_NONE);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 2, &reason),
-                     ERROR_INVALID_CONFIG);
-    fixture_raise_level(f);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 2, &reason),
-                     ERROR_NONE);
-    arena_done(&arena);
-}
-
 /* ---- the mount's ways ---- */
 
 TEST(copied_batches_are_checked)

@@ -282,12 +282,3 @@ TEST(a_normalized_schema_is_found_again)
               "= 1; }'");
     }
 }
-
-TEST_WITH(older_nodes_hold_the_features_back, registry_setup_mixed, registry_teardown)
-{
-    struct broker_fixture *f = *state;
-    GIVES(-42205, REGISTER, ":.c:a", INT);
-    GIVES(-42205, REGISTER, "a", INT "," MAJOR(1));
-    GIVES(-42205, SET_CONFIG, "a", "'compatibilityGroup':'major'");
-    GIVES(1, REGISTER, "a", INT ",'metadata':{},'version':1");
-}

@@ -22,18 +22,6 @@ static bool is_idle(void *registry)
     return registry_idle(registry);
 }
 
-int registry_setup_mixed(void **state)
-{
-    assert_int_equal(broker_fixture_setup(state), 0);
-    struct broker_fixture *f = *state;
-    const struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
-                                            .feature = slice_of(catalog_level_feature),
-                                            .feature_level = CATALOG_LEVEL_RECOVERY};
-    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
-    assert_int_equal(registry_new(&f->broker, &f->broker.registry), ERROR_NONE);
-    return 0;
-}
-
 int registry_setup(void **state)
 {
     assert_int_equal(broker_fixture_setup(state), 0);

@@ -7,8 +7,6 @@
 #include "registry/registry.h"
 
 int registry_setup(void **state);
-/* Leaves the metadata level as it is while nodes of an older release are in the cluster. */
-int registry_setup_mixed(void **state);
 int registry_teardown(void **state);
 
 void registry_close(struct broker_fixture *f, struct registry *registry);

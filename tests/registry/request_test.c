@@ -185,17 +185,6 @@ TEST(references_have_limits)
     assert_non_null(strstr(add_referring(f, "c", ORDER, "s7", 1).message, "is part of a cycle"));
 }
 
-TEST_WITH(references_wait_until_every_node_is_upgraded, registry_setup_mixed, registry_teardown)
-{
-    struct broker_fixture *f = *state;
-    assert_int_equal(add(f, "address", ADDRESS), 1);
-    struct registry_call call = add_referring(f, "order", ORDER, "address", 1);
-    assert_int_equal(call.request.code, 42205);
-    assert_non_null(strstr(call.message, "until every node is upgraded"));
-    fixture_raise_level(f);
-    assert_int_equal(add_referring(f, "order", ORDER, "address", 1).request.id, 2);
-}
-
 enum { CROWD = 64 };
 
 struct crowd {

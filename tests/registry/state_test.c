@@ -223,15 +223,6 @@ static void racing_writers_leave_no_loser_in_the_topic(void **state)
     registries_race(*state);
 }
 
-static void beside_older_nodes_writers_take_the_transactional_id(void **state)
-{
-    struct broker_fixture *f = *state;
-    registries_race(f);
-    assert_int_equal(CODE(DELETE_SUBJECT, "a", .id = 0), 0);
-    assert_string_equal(last_line(f), NOOP "|\n");
-    assert_int_equal(CODE(DELETE_SUBJECT, "a", .is_permanent = true), 42205);
-}
-
 static void transaction_done(struct client_transaction *transaction, enum error error)
 {
     (void)transaction;
@@ -364,7 +355,7 @@ static void refused_memory_gives_no_wrong_answer(void **state)
     }
 }
 
-static void refused_memory_fails_a_fenced_write_or_none(void **state)
+static void refused_memory_fails_a_write_or_none(void **state)
 {
     struct broker_fixture *f = *state;
     char subject[20], text[60];
@@ -396,16 +387,11 @@ int main(void)
         WITH_REGISTRY(retention_leaves_the_topic_alone),
         WITH_REGISTRY(the_cache_is_bounded),
         WITH_REGISTRY(racing_writers_leave_no_loser_in_the_topic),
-        cmocka_unit_test_setup_teardown(beside_older_nodes_writers_take_the_transactional_id,
-                                        registry_setup_mixed, registry_teardown),
         WITH_REGISTRY(a_transaction_that_was_left_open_is_ended),
         WITH_REGISTRY(new_records_and_markers_keep_the_state),
         WITH_REGISTRY(a_stop_at_any_moment_answers_every_request),
-        cmocka_unit_test_setup_teardown(a_stop_at_any_moment_answers_every_request,
-                                        registry_setup_mixed, registry_teardown),
         WITH_REGISTRY(refused_memory_gives_no_wrong_answer),
-        cmocka_unit_test_setup_teardown(refused_memory_fails_a_fenced_write_or_none,
-                                        registry_setup_mixed, registry_teardown),
+        WITH_REGISTRY(refused_memory_fails_a_write_or_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

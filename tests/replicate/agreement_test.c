@@ -325,7 +325,7 @@ TEST(a_comparison_stays_owed_until_all_can_answer)
     assert_int_equal(rig.questions, 0);
     restart(0, false);
     rig.is_out_of_sync = false;
-    rig.refusal = ERROR_UNSUPPORTED_VERSION;
+    rig.refusal = ERROR_CORRUPT_MESSAGE; /* It has no log, so no answer can be expected. */
     replicas_run_exactly(rig.c, 5000);
     assert_true(rig.questions > 0);
     replicas_run_exactly(rig.c, 3700000);

@@ -29,8 +29,6 @@ static enum error answer_query(struct seat *seat, struct call *call)
         response->cluster_name = slice_of(seat->kafka.cluster_name.text);
     if (seat->bootstrap != NULL)
         bootstrap_asked(seat->bootstrap, call->body);
-    if (seat->is_old)
-        response->wanted_node_id = -2;
     if (seat->asks_catalog)
         response->as_founded = false;
     return error;

@@ -27,7 +27,6 @@ struct seat {
     struct simulated_storage *disk;
     struct founding founding;
     int32_t wanted_node_id;
-    bool is_old;                    /* An older release, which sends no node.id. */
     bool asks_catalog;              /* Answers with the nodes registered by now. */
     struct bootstrap_options kafka; /* Only the fields for Kafka's list, and the name. */
     uint64_t list_hash;

@@ -56,27 +56,21 @@ TEST(founders_have_the_ids_they_want)
     }
 }
 
-/* Two with one id, and beside an older release one that is not the place on the list, found
- * nothing.
- */
-TEST(ids_that_cannot_be_are_refused)
+TEST(two_founders_with_one_id_found_nothing)
 {
-    for (int old = 0; old < 2; old++) {
-        struct world world;
-        world_open(&world, 3, 1);
-        for (uint32_t i = 0; i < 3; i++)
-            seat_start(&world, i, 3, (int32_t)i, old ? (i == 0 ? 0 : -1) : 5);
-        for (uint32_t i = 1; i < 3; i++) { /* They answer, and found nothing themselves. */
-            bootstrap_stop(world.seats[i].bootstrap);
-            world.seats[i].bootstrap = NULL;
-            world.seats[i].is_old = old;
-            world.seats[i].done = true;
-        }
-        run_until_done(&world);
-        assert_int_equal(world.seats[0].error, ERROR_INVALID_CONFIG);
-        assert_false(world.seats[0].founding.agreed);
-        world_close(&world);
+    struct world world;
+    world_open(&world, 3, 1);
+    for (uint32_t i = 0; i < 3; i++)
+        seat_start(&world, i, 3, (int32_t)i, 5);
+    for (uint32_t i = 1; i < 3; i++) { /* They answer, and found nothing themselves. */
+        bootstrap_stop(world.seats[i].bootstrap);
+        world.seats[i].bootstrap = NULL;
+        world.seats[i].done = true;
     }
+    run_until_done(&world);
+    assert_int_equal(world.seats[0].error, ERROR_INVALID_CONFIG);
+    assert_false(world.seats[0].founding.agreed);
+    world_close(&world);
 }
 
 /* Two of three never found: the third may be in another cluster, or about to be. */

@@ -114,19 +114,6 @@ TEST(a_follower_spreads_while_it_catches_up)
         assert_in_range(c->nodes[1].lane_bytes[lane] / LARGE, 30, 90);
 }
 
-TEST(a_leader_of_an_older_release_is_asked_in_lane_0)
-{
-    struct replicas *c = *state;
-    replicas_run_for(c, 1000);
-    produce(c, 5, LARGE);
-    replicas_stop(c, 0, true, false);
-    c->nodes[0].lacks_lanes = true;
-    replicas_start(c, 0);
-    replicas_run_for(c, 2000);
-    produce(c, 5, LARGE);
-    expect_spread(c, LARGE, "80000");
-}
-
 TEST(lane_0_serves_while_no_other_can_be_opened)
 {
     struct replicas *c = *state;

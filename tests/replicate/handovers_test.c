@@ -33,14 +33,6 @@ static int setup_without_level(void **state)
     return 0;
 }
 
-static void level_raise(struct fixture *f)
-{
-    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
-                                    .feature = slice_of(catalog_level_feature),
-                                    .feature_level = CATALOG_LEVEL_SETBACKS};
-    assert_int_equal(cluster_apply(&f->cluster, &raise).error, ERROR_NONE);
-}
-
 static int teardown(void **state)
 {
     struct fixture *f = *state;
@@ -86,7 +78,7 @@ static void expect_end(struct fixture *f, enum error error, int32_t leader)
 TEST(a_move_waits_for_the_leader)
 {
     struct fixture *f = *state;
-    level_raise(f);
+    cluster_raise_level(&f->cluster);
     drain(f, 0);
     expect_end(f, ERROR_NONE, 1);
     propose(f, &(struct catalog_command){.kind = CATALOG_NODE_SHUTDOWN, .node_id = 1});
@@ -99,7 +91,7 @@ TEST(a_move_waits_for_the_leader)
 TEST(the_wait_is_bounded)
 {
     struct fixture *f = *state;
-    level_raise(f);
+    cluster_raise_level(&f->cluster);
     drain(f, 1);
     cluster_run_for(&f->cluster, HANDOVERS_WAIT_MS - 2 * MOMENT_MS);
     assert_false(f->is_done);
@@ -111,24 +103,17 @@ TEST(the_fence_of_the_leader_ends_the_wait)
 {
     struct fixture *f = *state;
     struct catalog_command fence = {.kind = CATALOG_NODE_FENCE, .node_id = 1, .fenced = true};
-    level_raise(f);
+    cluster_raise_level(&f->cluster);
     drain(f, 1);
     assert_int_equal(cluster_apply(&f->cluster, &fence).error, ERROR_NONE);
     cluster_run_for(&f->cluster, POLL_MS);
     expect_end(f, ERROR_NONE, 2);
 }
 
-TEST(nodes_of_an_older_release_are_not_asked)
-{
-    struct fixture *f = *state;
-    drain(f, 1);
-    expect_end(f, ERROR_NONE, 2);
-}
-
 TEST(a_controller_that_is_replaced_or_stops_moves_nothing)
 {
     struct fixture *f = *state;
-    level_raise(f);
+    cluster_raise_level(&f->cluster);
     drain(f, 1);
     cluster_elect(&f->cluster, 2);
     cluster_run_for(&f->cluster, POLL_MS);
@@ -144,7 +129,7 @@ TEST(a_controller_that_is_replaced_or_stops_moves_nothing)
 TEST(without_memory_the_command_is_refused)
 {
     struct fixture *f = *state;
-    level_raise(f);
+    cluster_raise_level(&f->cluster);
     f->cluster.nodes[1].reach = CLUSTER_REFUSED;
     for (long granted = 0; granted < 13; granted++) { /* Up to the first poll. */
         memory_fault_arm(granted);

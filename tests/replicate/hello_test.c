@@ -53,6 +53,7 @@ static struct peer_hello_response begin(struct hello *hello, uint8_t nonce[PEER_
     struct peer_hello_response response;
     peer_hello_response_init(&response);
     response.protocol_version = PEER_PROTOCOL_VERSION;
+    response.encrypts = true;
     response.cluster_id = answering.cluster_id;
     response.node_id = answering.node_id;
     response.node_uuid = answering.node_uuid;
@@ -112,6 +113,10 @@ TEST(who_is_not_meant_is_not_asked)
     response.cluster_id = (struct uuid){{9}};
     assert_int_equal(hello_outcome(&hello, &response, "correct topicfs.nodes"),
                      ERROR_INCONSISTENT_CLUSTER_ID);
+    response = begin(&hello, nonce);
+    response.encrypts = false;
+    assert_int_equal(hello_outcome(&hello, &response, "does not encrypt"),
+                     ERROR_LEADER_NOT_AVAILABLE);
     response = begin(&hello, nonce);
     response.protocol_version++;
     assert_int_equal(hello_outcome(&hello, &response, "not a topicfs node"),

@@ -2,7 +2,6 @@
 /* What a leader proposes is asked for until its outcome is known. */
 #include "base/memory.h"
 #include "log/directory.h"
-#include "partition/rejoin.h"
 #include "partition/state_log.h"
 #include "replicate/cluster_fixture.h"
 #include "replicate/core/isr.h"
@@ -25,8 +24,6 @@ struct fixture {
     bool done;
     struct state_log_write write;
     struct catalog_watcher watcher;
-    struct partition_feed feed;
-    int fed;
 };
 
 static void assign_at(struct fixture *f, int32_t index)
@@ -181,15 +178,12 @@ TEST(a_node_that_stops_asks_no_more)
 enum { MANY = 5 * CATALOG_ISR_CHANGES_MAX };
 
 /* Node `away` is fenced, and so out of all ISRs. */
-static void many_make(struct fixture *f, int16_t level, int32_t away)
+static void many_make(struct fixture *f, int32_t away)
 {
     static const char *replicas[MANY];
-    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
-                                    .feature = slice_of(catalog_level_feature),
-                                    .feature_level = level};
     for (int32_t id = 0; id < 3; id++)
         (void)cluster_register(&f->cluster, id, false);
-    assert_int_equal(cluster_apply(&f->cluster, &raise).error, ERROR_NONE);
+    cluster_raise_level(&f->cluster);
     for (int i = 0; i < MANY; i++)
         replicas[i] = "0,1,2";
     cluster_topic(&f->cluster, "orders", replicas, MANY);
@@ -223,34 +217,25 @@ static int unanswered_count(const struct fixture *f)
     return (int)list_length(&f->cluster.in_flight);
 }
 
-static void return_takes(struct fixture *f, int16_t level, uint32_t window, uint32_t commands)
+TEST(a_returning_node_costs_few_commands)
 {
-    many_make(f, level, 2);
+    struct fixture *f = *state;
+    many_make(f, 2);
     fence(f, 2, false);
     f->cluster.quorum_stuck = true;
     all_fetch(f, 2);
     cluster_run_for(&f->cluster, 1000);
-    assert_int_equal(unanswered_count(f), window);
+    assert_int_equal(unanswered_count(f), ISR_BATCHES_MAX);
     f->cluster.quorum_stuck = false;
     cluster_run_for(&f->cluster, 1000);
     assert_int_equal(in_sync_count(f, 2), MANY);
-    assert_int_equal(f->cluster.proposals_taken, commands);
-}
-
-TEST(a_returning_node_costs_few_commands)
-{
-    return_takes(*state, CATALOG_LEVEL_SET_ASIDE, ISR_BATCHES_MAX, MANY / CATALOG_ISR_CHANGES_MAX);
-}
-
-TEST(older_nodes_get_a_window_of_single_changes)
-{
-    return_takes(*state, CATALOG_LEVEL_MIRRORS, ISR_SINGLES_MAX, MANY);
+    assert_int_equal(f->cluster.proposals_taken, MANY / CATALOG_ISR_CHANGES_MAX);
 }
 
 TEST(refused_batches_and_lag_are_handled_in_turns)
 {
     struct fixture *f = *state;
-    many_make(f, CATALOG_LEVEL_SET_ASIDE, 2);
+    many_make(f, 2);
     f->cluster.executor->turn_size_max = 100;
     fence(f, 2, false);
     all_fetch(f, 2);
@@ -268,7 +253,7 @@ TEST(refused_batches_and_lag_are_handled_in_turns)
 TEST(a_change_that_moves_the_leader_has_its_own_command)
 {
     struct fixture *f = *state;
-    many_make(f, CATALOG_LEVEL_SET_ASIDE, 2);
+    many_make(f, 2);
     fence(f, 2, false);
     struct catalog_assignment target = {.replicas = {1, 2}, .replica_count = 2};
     struct catalog_command move = {.kind = CATALOG_REASSIGN,
@@ -282,54 +267,4 @@ TEST(a_change_that_moves_the_leader_has_its_own_command)
     assert_int_equal(unanswered_count(f), ISR_BATCHES_MAX + 1);
     isr_changes_stop(&f->changes); /* The teardown checks that the waiting changes end. */
     f->cluster.quorum_stuck = false;
-}
-
-static enum error feed_follow(struct partition_feed *feed, struct partition *partition,
-                              int32_t leader, int32_t leader_epoch)
-{
-    (void)partition, (void)leader, (void)leader_epoch;
-    container_of(feed, struct fixture, feed)->fed++;
-    return ERROR_NONE;
-}
-
-static void feed_unfollow(struct partition_feed *feed, struct partition *partition)
-{
-    (void)partition;
-    container_of(feed, struct fixture, feed)->fed--;
-}
-
-static void return_at(struct fixture *f, int16_t level)
-{
-    f->feed = (struct partition_feed){.follow = feed_follow, .unfollow = feed_unfollow};
-    assert_int_equal(partition_table_feed(f->table, &f->feed), ERROR_NONE);
-    many_make(f, level, 0);
-}
-
-TEST(replicas_return_to_older_leaders_in_a_window)
-{
-    struct fixture *f = *state;
-    return_at(f, CATALOG_LEVEL_MIRRORS);
-    cluster_run_for(&f->cluster, REJOIN_EXPIRY_MS + 1);
-    assert_int_equal(f->fed, REJOIN_WINDOW);
-    fence(f, 0, false);
-    struct catalog_command join = {
-        .kind = CATALOG_ISR_CHANGE, .topic_id = partition_topic_id(local(f, 0)), .node_id = 1};
-    cluster_partition(&f->cluster, "orders", 0, &join.partition);
-    join.partition.isr[join.partition.isr_count++] = 0;
-    for (int i = 0; i < 3; i++)
-        join.isr_epochs[i] = cluster_node_known(&f->cluster, join.partition.isr[i])->epoch;
-    assert_int_equal(cluster_apply(&f->cluster, &join).error, ERROR_NONE);
-    partition_remove(local(f, 1));
-    partition_remove(local(f, REJOIN_WINDOW));
-    cluster_run_for(&f->cluster, 10);
-    assert_int_equal(f->fed, REJOIN_WINDOW + 1);
-    cluster_run_for(&f->cluster, REJOIN_EXPIRY_MS);
-    assert_int_equal(f->fed, REJOIN_WINDOW + 1 + REJOIN_EXPIRY_COUNT);
-}
-
-TEST(replicas_return_to_batching_leaders_at_once)
-{
-    struct fixture *f = *state;
-    return_at(f, CATALOG_LEVEL_SET_ASIDE);
-    assert_int_equal(f->fed, MANY);
 }

@@ -31,7 +31,6 @@ static int setup(void **state)
     answerer_init(&world->answerer);
     answerer_start(&world->answerer);
     asker_init(&world->asker, world->answerer.port);
-    world->asker.all_encrypt = true;
     asker_start(&world->asker);
     assert_int_equal(lane_threads_open(&world->threads, &world->asker.options, NULL), ERROR_NONE);
     return 0;

@@ -117,18 +117,6 @@ static void answer_arrived(struct timer *timer)
     carried_free(carried);
 }
 
-static void purges_strip(struct replica_fetch_response *response)
-{
-    for (uint32_t i = 0; i < response->topics_count; i++) {
-        for (uint32_t k = 0; k < response->topics[i].partitions_count; k++) {
-            struct replica_fetch_response_replica_partition *answer =
-                &response->topics[i].partitions[k];
-            answer->purge_limit = answer->cleaned_offset = 0;
-            answer->purged_offset = -1;
-        }
-    }
-}
-
 /* At the target: the door's side of a request. */
 static void answered(struct request *request)
 {
@@ -138,10 +126,6 @@ static void answered(struct request *request)
         request->response == NULL || request->close_connection ? ERROR_NETWORK : ERROR_NONE;
     if (error == ERROR_NONE) {
         request->response_taken = true;
-        if (carried->to->lacks_lanes)
-            ((struct replica_fetch_response *)request->response)->lane_max = 0;
-        if (carried->to->ignores_purges)
-            purges_strip(request->response);
         error =
             frame_response_encode(request->api, request->version, 7, request->response, &outgoing);
     }
@@ -185,8 +169,6 @@ static void request_arrived(struct timer *timer)
         carried_free(carried);
         return;
     }
-    if (carried->from->ignores_purges)
-        ((struct replica_fetch_request *)request->body)->checks_purges = false;
     handle_start(request);
 }
 

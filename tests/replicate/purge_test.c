@@ -282,15 +282,6 @@ TEST(an_idle_partition_purges_after_the_return)
     expect_caught_up(c, 0);
 }
 
-TEST(the_follower_of_an_earlier_release_purges_nothing)
-{
-    struct replicas *c = *state;
-    c->nodes[0].ignores_purges = true;
-    assign(c, 2);
-    days_pass(c);
-    expect_contents(c, 1, false);
-}
-
 /* ---- a replica that is behind the purged offset ---- */
 
 TEST(a_replica_that_is_assigned_again_is_copied_anew)
@@ -331,78 +322,6 @@ TEST(an_older_copy_of_the_list_hides_no_purge)
     replicas_start(c, 0);
     replicas_start(c, 2);
     expect_caught_up(c, 1);
-}
-
-TEST(a_leader_of_an_earlier_release_counts_as_purged)
-{
-    struct replicas *c = *state;
-    purge_without_node_2(c);
-    c->nodes[0].ignores_purges = true;
-    c->fetching.fetch_max_bytes = 1;
-    replicas_start(c, 2);
-    expect_caught_up(c, 1);
-}
-
-static void earlier_release_compacts(struct replicas *c)
-{
-    c->config.log.delete_retention_ms = 24 * (int64_t)HOUR_MS;
-    c->config.timestamp_after_max_ms = HOUR_MS;
-    restart(c, 0, true);
-    c->nodes[0].ignores_purges = true;
-    assign(c, 2);
-    days_pass(c);
-    expect_contents(c, 0, false);
-    assign(c, 3);
-}
-
-TEST(a_restart_in_a_rolling_upgrade_costs_no_copy)
-{
-    struct replicas *c = *state;
-    struct log_producer open;
-    earlier_release_compacts(c);
-    c->fetching.fetch_max_bytes = 1;
-    replicas_start(c, 2);
-    replicas_run_exactly(c, 20000);
-
-    assert_true(replicas_settle(c, 0, 0));
-    assert_int_equal(partition_copies(replicas_at(c, 2, 0)), 0);
-    assert_int_equal(contents_of(c, 2).tombstones, 1);
-    assert_false(log_oldest_transaction(log_of(c, 2), &open));
-}
-
-static void expect_copied_anew(struct replicas *c)
-{
-    replicas_start(c, 2);
-    replicas_run_exactly(c, 20000);
-    assert_true(replicas_settle(c, 0, 0));
-    assert_int_equal(partition_copies(replicas_at(c, 2, 0)), 1);
-}
-
-TEST(an_hour_behind_an_earlier_release_costs_a_copy)
-{
-    struct replicas *c = *state;
-    earlier_release_compacts(c);
-    replicas_run_exactly(c, HOUR_MS);
-    expect_copied_anew(c);
-}
-
-TEST(timestamps_without_a_bound_prove_no_short_absence)
-{
-    struct replicas *c = *state;
-    earlier_release_compacts(c);
-    c->config.timestamp_after_max_ms = INT64_MAX;
-    expect_copied_anew(c);
-}
-
-TEST(the_leader_empties_a_follower_of_an_earlier_release)
-{
-    struct replicas *c = *state;
-    purge_without_node_2(c);
-    c->nodes[2].ignores_purges = true;
-    c->fetching.fetch_max_bytes = 1;
-    replicas_start(c, 2);
-    expect_caught_up(c, 0);
-    assert_string_equal(c->nodes[2].reported, "records_set_aside orders-0;");
 }
 
 TEST(a_crash_at_any_step_of_the_new_copy_is_harmless)

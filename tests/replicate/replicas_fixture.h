@@ -36,8 +36,6 @@ struct replica_node {
     struct list calls; /* Started by this node. */
     uint64_t calls_started;
     uint64_t lane_bytes[REPLICA_LANE_MAX + 1]; /* The size of its answers. */
-    bool lacks_lanes;                          /* As a leader of an older release. */
-    bool ignores_purges;                       /* Its fetches and answers are those of 0.6.0. */
     bool fails_lanes;                          /* It cannot open any but lane 0. */
     uint64_t hanging_lanes; /* A bit for each lane in which its requests do not arrive. */
 };

@@ -138,10 +138,9 @@ TEST(nonces_differ)
 {
     uint8_t first[PEER_NONCE_BYTES];
     uint8_t second[PEER_NONCE_BYTES];
-    assert_int_equal(peer_nonce_make(true, first), ERROR_NONE);
-    assert_int_equal(peer_nonce_make(false, second), ERROR_NONE);
-    assert_true(peer_nonce_encrypts(first));
-    assert_false(peer_nonce_encrypts(second));
+    assert_int_equal(peer_nonce_make(first), ERROR_NONE);
+    assert_int_equal(peer_nonce_make(second), ERROR_NONE);
+    assert_memory_equal(first + PEER_NONCE_BYTES - 8, "encrypts", 8);
     assert_memory_not_equal(first, second, sizeof first);
 }
 

@@ -185,9 +185,6 @@ static bool nodes_are_ready(const struct cluster *cluster)
             continue;
         if (catalog_topic_find(node->catalog, slice_of(groups_topic_names[TOPIC_Q])) == NULL)
             return false;
-        for (int type = GROUP_CONSUMER; type < GROUP_TYPE_COUNT; type++)
-            if (!broker_serves_groups(&node->core.broker, (enum group_type)type))
-                return false;
     }
     return true;
 }

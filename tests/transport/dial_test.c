@@ -88,36 +88,6 @@ TEST(nodes_of_one_cluster_talk)
     both_stop(&both);
 }
 
-/* While a cluster is upgraded either side may be of a release that did not encrypt. */
-TEST(older_nodes_are_reached_in_clear)
-{
-    for (int i = 0; i < 2; i++) {
-        struct both both;
-        both_init(&both);
-        if (i == 0)
-            both.asker.old = true;
-        else
-            both.answerer.keeper.all_encrypt = NULL;
-        asker_start(&both.asker);
-        assert_int_equal(outcome(&both), ERROR_NONE);
-        both_stop(&both);
-    }
-}
-
-/* Afterwards none is, whoever begins: somebody between two nodes could claim it. */
-TEST(who_does_not_encrypt_is_refused_in_the_end)
-{
-    struct both both;
-    both_init(&both);
-    both.asker.old = true;
-    atomic_store(&both.answerer.all_encrypt, true);
-    expect_refused(&both, "a node that does not encrypt");
-    both_init(&both);
-    both.answerer.keeper.all_encrypt = NULL;
-    atomic_store(&both.asker.all_encrypt, true);
-    wait_reported(&both, ERROR_LEADER_NOT_AVAILABLE, "it does not encrypt, though");
-}
-
 /* Tokens that differ in their last byte. */
 TEST(another_token_is_refused)
 {
@@ -310,14 +280,7 @@ TEST(no_damaged_handshake_is_taken)
     both.asker.attempt_timeout_ms = 200;
     static const uint8_t evil[300] = {0xff};
     wire.evil = evil;
-    int size = 0; /* Of both answers; learnt by a handshake that is let through. */
-    asker_init(&both.asker, wire.port);
-    both.asker.old = true; /* TLS would notice before we do. */
-    asker_start(&both.asker);
-    assert_int_equal(outcome(&both), ERROR_NONE);
-    size = atomic_load(&wire.answered) - (4 + 4 + 1 + 2 + 8 + 8 + 1 + 100 + 1);
-    asker_stop(&both.asker);
-    assert_true(size > 100);
+    const int size = 136; /* Of both answers. TLS follows. */
     int served = answerer_served(&both.answerer);
     static const int modes[] = {WIRE_CUT, WIRE_RESET, WIRE_REPLACE};
     for (size_t i = 0; i < sizeof modes / sizeof modes[0]; i++) {
@@ -325,7 +288,6 @@ TEST(no_damaged_handshake_is_taken)
         for (int at = 0; at < size; at += i == 2 ? 5 : 3) {
             atomic_store(&wire.at, at);
             asker_init(&both.asker, wire.port);
-            both.asker.old = true;
             both.asker.attempt_timeout_ms = 200;
             asker_start(&both.asker);
             enum error error = outcome(&both);

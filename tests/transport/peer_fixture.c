@@ -136,7 +136,8 @@ static void answerer_begin(struct request *request)
         handle_peer_proof(request);
         return;
     }
-    if (request->requester.peer_node_id == PEER_CLIENT) {
+    if (request->requester.peer_node_id == PEER_CLIENT &&
+        !atomic_load(&answerer->serves_strangers)) {
         request_refuse_stranger(request, offsetof(struct text_read_response, error_code));
         return;
     }
@@ -162,11 +163,6 @@ static enum peer_standing answerer_standing(void *context, const struct peer_ide
     return ((struct answerer *)context)->standing;
 }
 
-static bool answerer_all_encrypt(void *context)
-{
-    return atomic_load(&((struct answerer *)context)->all_encrypt);
-}
-
 void answerer_init(struct answerer *answerer)
 {
     (void)signal(SIGPIPE, SIG_IGN);
@@ -180,7 +176,6 @@ void answerer_init(struct answerer *answerer)
         .token = &answerer->token,
         .identity = {.cluster_id = {{1}}, .node_id = 2, .node_uuid = {{22}}},
         .standing = answerer_standing,
-        .all_encrypt = answerer_all_encrypt,
         .context = answerer,
     };
 }
@@ -293,11 +288,6 @@ static bool asker_address(void *context, int32_t node_id, char ret_host[PEER_HOS
     return true;
 }
 
-static bool asker_all_encrypt(void *context)
-{
-    return atomic_load(&((struct asker *)context)->all_encrypt);
-}
-
 static void asker_lost(void *context, int32_t node_id, enum peer_loss loss)
 {
     struct asker *asker = context;
@@ -315,13 +305,18 @@ void asker_init(struct asker *asker, uint16_t port)
     memcpy(asker->token.bytes, token_text, asker->token.size);
 }
 
+static enum error asker_step(struct prover *prover, struct proof *proof)
+{
+    struct asker *asker = container_of(prover, struct asker, prover.base);
+    return asker->skips_proof ? ERROR_NONE : asker->prover_step(prover, proof);
+}
+
 void asker_start(struct asker *asker)
 {
     assert_int_equal(monitor_new(1, NULL, NULL, &asker->monitor), ERROR_NONE);
     asker->keeper = (struct peer_doorkeeper){
         .token = asker->token.size == 0 ? NULL : &asker->token,
         .identity = asker->identity,
-        .all_encrypt = asker->old ? NULL : asker_all_encrypt,
         .context = asker,
     };
     asker->options = (struct peers_options){
@@ -332,6 +327,8 @@ void asker_start(struct asker *asker)
         .context = asker,
         .attempt_timeout_ms = asker->attempt_timeout_ms,
     };
+    asker->prover_step = asker->prover.base.step;
+    asker->prover.base.step = asker_step;
     assert_int_equal(peers_open(&asker->options, &asker->peers, NULL), ERROR_NONE);
 }
 

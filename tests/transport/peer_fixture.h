@@ -22,13 +22,13 @@
 #include <stdatomic.h>
 
 struct answerer {
+    atomic_bool serves_strangers; /* For an asker that skips the proof. */
     struct monitor *monitor;
     struct net *net;
     struct broker broker;
     struct peer_token token;
     struct peer_doorkeeper keeper;
     enum peer_standing standing;
-    atomic_bool all_encrypt; /* Every node of the cluster does. */
     uint16_t port;
     uint32_t connections_max; /* Of clients; 0: the default. */
     uint32_t connections_per_ip_max;
@@ -69,8 +69,8 @@ struct asker {
     struct peer_identity identity;
     atomic_int port; /* Where node 2 is; 0: not known. */
     const char *host;
-    bool old;                /* Of a release that did not encrypt. */
-    atomic_bool all_encrypt; /* Every node of the cluster does. */
+    bool skips_proof; /* Its connections are in clear, so the wire can forge answers. */
+    enum error (*prover_step)(struct prover *prover, struct proof *proof);
     int64_t attempt_timeout_ms;
     atomic_int refused_count;
     atomic_int lost_count;

@@ -13,19 +13,13 @@ struct three {
     struct wire wire;
 };
 
-static void three_begin(struct three *three, bool old)
+static void three_start(struct three *three)
 {
     answerer_init(&three->answerer);
     answerer_start(&three->answerer);
     wire_start(&three->wire, three->answerer.port);
     asker_init(&three->asker, three->wire.port);
-    three->asker.old = old;
     asker_start(&three->asker);
-}
-
-static void three_start(struct three *three)
-{
-    three_begin(three, false);
 }
 
 static void three_stop(struct three *three)
@@ -128,16 +122,16 @@ TEST(what_no_node_answers_ends_the_connection)
          ERROR_MALFORMED},
     };
     struct three three;
-    three_begin(&three, true);
-    long handshake = handshake_size(&three);
+    three_start(&three);
+    three.answerer.serves_strangers = true;
     asker_stop(&three.asker);
     for (size_t i = 0; i < sizeof evils / sizeof evils[0]; i++) {
         asker_init(&three.asker, three.wire.port);
-        three.asker.old = true;
+        three.asker.skips_proof = true;
         asker_start(&three.asker);
         three.wire.evil = (const uint8_t *)evils[i].bytes;
         three.wire.evil_size = evils[i].size;
-        atomic_store(&three.wire.at, handshake);
+        atomic_store(&three.wire.at, 0);
         atomic_store(&three.wire.mode, WIRE_REPLACE);
         assert_int_equal(read_outcome(&three, 100), evils[i].error);
         atomic_store(&three.wire.mode, WIRE_FORWARD);
@@ -154,16 +148,16 @@ TEST(what_no_node_answers_ends_the_connection)
 TEST(a_claimed_size_takes_no_memory)
 {
     struct three three;
-    three_begin(&three, true);
-    long handshake = handshake_size(&three);
+    three_start(&three);
+    three.answerer.serves_strangers = true;
     asker_stop(&three.asker);
     static uint8_t evil[8192] = {0x0c, 0x80, 0, 0, 0, 0, 0, 1};
     three.wire.evil = evil;
     three.wire.evil_size = sizeof evil;
-    atomic_store(&three.wire.at, handshake);
+    atomic_store(&three.wire.at, 0);
     atomic_store(&three.wire.mode, WIRE_REPLACE);
     asker_init(&three.asker, three.wire.port);
-    three.asker.old = true;
+    three.asker.skips_proof = true;
     asker_start(&three.asker);
     struct mallinfo2 before = mallinfo2();
     struct asked asked;

@@ -389,9 +389,6 @@ static enum error order_read(struct ordering *ordering)
     job->flags = (order->is_by_reference ? RESTORE_BY_REFERENCE : 0U) |
                  (order->skips_damage ? RESTORE_SKIPS_DAMAGE : 0U) |
                  (order->keeps_expired ? RESTORE_KEEPS_EXPIRED : 0U);
-    if (order->keeps_expired && catalog_level(ordering->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
-        return failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
-                               "--keep-expired needs release 0.4.0 on every node");
     word_copy(ordering, ordering->accept, WORD_BYTES, order->accept);
     ordering->doubts.accepted = ordering->accept;
     word_copy(ordering, ordering->wanted_generation, WORD_BYTES, order->generation);
@@ -499,9 +496,9 @@ static void order_run(struct procedure *self)
     struct backup *backup = order->backup;
     struct ordering ordering = {.backup = backup, .broker = backup->broker, .order = order};
     enum error error = ERROR_INTERRUPTED;
-    if (!backup->is_started || catalog_level(backup->broker->catalog) < CATALOG_LEVEL_BACKUP)
+    if (!backup->is_started)
         error = failure_because(&ordering.failure, ERROR_NOT_CONTROLLER,
-                                "the cluster is still starting, or has nodes of an older release");
+                                "the cluster is still starting");
     else if (!order->is_cancel && restore_job_of(backup->broker->catalog).is_malformed)
         error = failure_because(&ordering.failure, ERROR_INVALID_REQUEST,
                                 "the note of the last restore is malformed: see .health, or end "

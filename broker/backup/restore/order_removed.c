@@ -10,7 +10,6 @@
 #include "backup/restore/ordering.h"
 #include "backup/row_times.h"
 #include "backup/transfers.h"
-#include "handle/security/enforcement.h"
 
 enum {
     PARTITIONS_AT_ONCE = 4,
@@ -332,18 +331,6 @@ static enum error later_removal_find_await(struct procedure *self, struct look_b
     return error;
 }
 
-/* Only nodes from release 0.7.0 on have this note, and know RESTORE_LIFTS_RETENTION. */
-static void older_node_refuse(struct ordering *ordering, const struct catalog_node *node)
-{
-    const struct catalog *catalog = ordering->broker->catalog;
-    if (node->id != ordering->broker->node_id && enforcement_node_has_run(catalog, node->id) &&
-        enforcement_note_of(catalog, node->id).stance == ENFORCEMENT_UNKNOWN)
-        (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
-                              "node %d would keep the shortened retention: upgrade it, name a "
-                              "checkpoint from before the change, or read a mount of the backup",
-                              node->id);
-}
-
 static enum error shortened_doubt_await(struct procedure *self, struct look_back *look)
 {
     struct ordering *ordering = look->ordering;
@@ -374,9 +361,7 @@ static enum error shortened_doubt_await(struct procedure *self, struct look_back
         return ERROR_NONE;
     }
     ordering->job.flags |= RESTORE_LIFTS_RETENTION;
-    catalog_for_nodes(node, ordering->broker->catalog)
-        older_node_refuse(ordering, node);
-    return ordering->failure.code;
+    return ERROR_NONE;
 }
 
 /* ---- the whole look ---- */

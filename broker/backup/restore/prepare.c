@@ -322,8 +322,7 @@ void prepare_origin(struct restorer *restorer)
     const struct restore_job *job = &restorer->job;
     const struct origin origin = {job->checkpoint, (job->flags & RESTORE_HIDES_PRODUCERS) != 0};
     char text[ORIGIN_NOTE_BYTES];
-    if (!restore_job_is_whole(job) || (job->flags & RESTORE_BY_REFERENCE) != 0 ||
-        catalog_level(restorer->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
+    if (!restore_job_is_whole(job) || (job->flags & RESTORE_BY_REFERENCE) != 0)
         return;
     origin_write(&origin, text);
     (void)control_note(restorer, catalog_cluster_note(NOTE_ORIGIN), text);

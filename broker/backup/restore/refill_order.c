@@ -24,12 +24,8 @@ enum error refill_order_take(struct ordering *ordering)
         return ERROR_NONE;
     if (notes_check_backup(catalog, failure) != ERROR_NONE)
         return failure->code;
-    if (catalog_level(catalog) < CATALOG_LEVEL_SETBACKS)
-        (void)failure_because(failure, ERROR_INVALID_REQUEST,
-                              "not every node is known to run a release that restores single "
-                              "partitions: upgrade or remove the others");
-    else if (ordering->wanted_generation[0] != '\0' || ordering->wanted_checkpoint[0] != '\0' ||
-             strcmp(job->topic, ordering->topic) != 0)
+    if (ordering->wanted_generation[0] != '\0' || ordering->wanted_checkpoint[0] != '\0' ||
+        strcmp(job->topic, ordering->topic) != 0)
         (void)failure_because(failure, ERROR_INVALID_REQUEST,
                               "partitions are refilled in place, from the newest checkpoint: name "
                               "no checkpoint, generation or new name");

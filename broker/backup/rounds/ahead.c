@@ -152,8 +152,7 @@ static bool setback_declare(struct rounds *rounds, const struct catalog_topic *t
                             int32_t lost_epoch)
 {
     const struct catalog *catalog = rounds->broker->catalog;
-    if (catalog_level(catalog) < CATALOG_LEVEL_SETBACKS ||
-        (uint32_t)index >= topic->partition_count ||
+    if ((uint32_t)index >= topic->partition_count ||
         catalog_setback_epoch(catalog, topic, index) > lost_epoch)
         return false;
     struct catalog_command command = catalog_setback_command(&topic->id, index, lost_epoch);

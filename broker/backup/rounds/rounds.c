@@ -92,17 +92,14 @@ static int64_t controller_review(struct rounds *rounds)
         round_review(rounds);
     if (round_is_running(rounds) || procedure_is_running(&opening->procedure) || rounds->is_paused)
         return INT64_MAX;
-    if (catalog_level(catalog) < CATALOG_LEVEL_BACKUP || restore_has_cluster(catalog)) {
-        (void)failure_because(&failure, ERROR_INVALID_REQUEST, "%s",
-                              restore_has_cluster(catalog)
-                                  ? "checkpoints begin when the cluster is restored"
-                                  : "checkpoints begin when every node runs this release");
+    if (restore_has_cluster(catalog)) {
+        (void)failure_because(&failure, ERROR_INVALID_REQUEST,
+                              "checkpoints begin when the cluster is restored");
         opening->failure = (struct failure){0};
         opening->retry = (struct retry){0};
         if (strcmp(failure.where, rounds->backup->service.status.round.where) != 0)
             status_settle(rounds, &failure, false);
-        if (restore_has_cluster(catalog))
-            saves_refuse(rounds, &failure);
+        saves_refuse(rounds, &failure);
         return INT64_MAX;
     }
     struct uuid noted = generation_noted(catalog, NOTE_GENERATION);

@@ -348,8 +348,6 @@ void status_handle(struct rounds *rounds, struct request *request)
 void status_review(struct rounds *rounds)
 {
     saves_expire(rounds);
-    if (catalog_level(rounds->broker->catalog) < CATALOG_LEVEL_BACKUP)
-        return;
     age_review(rounds);
     if (rounds_is_controller(rounds))
         tell(rounds);

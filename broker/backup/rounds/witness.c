@@ -189,8 +189,6 @@ const struct checkpoint_row *witness_row(const struct rounds *rounds, const stru
 void witness_was_compared(struct rounds *rounds)
 {
     struct witness *witness = &rounds->witness;
-    /* A node of an earlier release does not compare. */
-    if (catalog_level(rounds->broker->catalog) >= CATALOG_LEVEL_SET_ASIDE &&
-        (rounds->round.witness != NULL || witness->is_origin))
+    if (rounds->round.witness != NULL || witness->is_origin)
         witness->is_compared = witness->is_due = true;
 }

@@ -166,7 +166,4 @@ void recover_backup_describe(const struct recovery *recovery, const struct confi
         text_add(text,
                  "After the start each partition is closed until it has the backup's records.\n"
                  "`topicfs backup restore --cancel` then gives them up instead.\n");
-    else if (!uuid_is_zero(&own))
-        text_add(text, "THE BACKUP'S RECORDS DO NOT COME BACK, because a survivor may run an older "
-                       "release.\nTheir checkpoint is kept, and .health will name it.\n");
 }

@@ -80,12 +80,6 @@ static bool no_address(void *context, int32_t node_id, char ret_host[PEER_HOST_B
     return false; /* The survey calls addresses only. */
 }
 
-static bool all_encrypt(void *context)
-{
-    const struct recovery *recovery = context;
-    return catalog_level(recovery->catalog) >= CATALOG_LEVEL_SECURITY;
-}
-
 static void wake(void *context)
 {
     (void)sem_post(context);
@@ -109,9 +103,7 @@ static enum error nodes_ask(struct command *command, struct failure *failure)
     const struct peer_doorkeeper keeper = {
         .token = &command->token,
         .identity = node_cluster_identity(&command->recovery->founding),
-        .all_encrypt = all_encrypt,
         .certificates = node_cluster_certificates(command->settings, &command->certificates),
-        .context = command->recovery,
     };
     struct node_prover prover;
     const struct peers_options options = {.monitor = command->monitor,

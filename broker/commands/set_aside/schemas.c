@@ -141,9 +141,7 @@ uint32_t aside_schemas_restore(struct aside_command *command, const struct aside
             continue;
         enum error error = version_store(command, lost);
         if (error != ERROR_NONE)
-            tool_fail(&command->tool,
-                      "%s is not restored, and so no record is: %s. Repeat this at a node of "
-                      "release 0.5.0 or later",
+            tool_fail(&command->tool, "%s is not restored, and so no record is: %s",
                       label_of(command, lost), aside_problem(command, error));
         tool_print("restored %s", label_of(command, lost));
         if (lost->is_superseded)

@@ -48,11 +48,10 @@ static const void *first_attempt(struct session *session, const void *request,
     return NULL;
 }
 
-/* A node may have been removed a moment ago, and releases before 0.7.0 lack two files. */
+/* A node may have been removed a moment ago. */
 static bool may_be_missing(const char *path)
 {
-    return strstr(path, ".brokers/") == path || strcmp(path, ".cluster/access") == 0 ||
-           strcmp(path, ".cluster/settings") == 0;
+    return strstr(path, ".brokers/") == path;
 }
 
 /* NULL: such a file is missing. */

@@ -20,10 +20,10 @@ struct status_work {
 struct status {
     struct session session;
     const char *cluster_id;
-    const char *health;      /* The lines of .health. */
-    const char *faults;      /* The same; empty if it is ok. */
-    struct slice notices;    /* The lines that follow "ok". */
-    const char *access;      /* Empty if the node is of a release before 0.7.0. */
+    const char *health;   /* The lines of .health. */
+    const char *faults;   /* The same; empty if it is ok. */
+    struct slice notices; /* The lines that follow "ok". */
+    const char *access;
     const char *differences; /* A line for each key in which the nodes differ. */
     int64_t controller, topics, partitions;
     const char *backup_url; /* NULL: there is no backup. */

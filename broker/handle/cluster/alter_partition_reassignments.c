@@ -117,8 +117,7 @@ reassign_start(struct request *request, const struct catalog_topic *topic,
                                       .partition = {.index = asked->partition_index},
                                       .assignments = &target,
                                       .assignment_count = asked->replicas != NULL,
-                                      .placed = asked->replicas != NULL &&
-                                                placing_is_marked(request->broker)};
+                                      .placed = asked->replicas != NULL};
     one->proposal.done = one_done;
     request_hold(request);
     one->all->unanswered++;

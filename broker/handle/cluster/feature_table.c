@@ -3,14 +3,14 @@
 #include "handle/cluster/feature_table.h"
 
 const struct feature features[] = {
-    {"eligible.leader.replicas.version", 1, 1, 0, 0},        /* KIP-966: catalog/election.h. */
-    {"group.version", 0, 1, CATALOG_LEVEL_GROUP_TYPES, 0},   /* KIP-848: consumer groups. */
-    {"kraft.version", 1, 1, 0, 0},                           /* KIP-853: members come and go. */
-    {"metadata.version", 30, 33, 0, 30},                     /* 4.4-IV2, whose behaviour this is. */
-    {"share.version", 0, 2, CATALOG_LEVEL_GROUP_TYPES, 1},   /* KIP-932, KIP-1191: share groups. */
-    {"streams.version", 0, 1, CATALOG_LEVEL_GROUP_TYPES, 0}, /* KIP-1071: streams groups. */
-    {catalog_level_feature, 1, CATALOG_LEVEL_NEWEST, 0, 0},
-    {"transaction.version", 0, 2, CATALOG_LEVEL_TRANSACTIONS, 0}, /* KIP-890: both flows. */
+    {"eligible.leader.replicas.version", 1, 1}, /* KIP-966: catalog/election.h. */
+    {"group.version", 0, 1},                    /* KIP-848: consumer groups. */
+    {"kraft.version", 1, 1},                    /* KIP-853: members come and go. */
+    {"metadata.version", 30, 33},               /* 4.4-IV2, whose behaviour this is. */
+    {"share.version", 0, 2},                    /* KIP-932, KIP-1191: share groups. */
+    {"streams.version", 0, 1},                  /* KIP-1071: streams groups. */
+    {catalog_level_feature, 1, CATALOG_LEVEL_NEWEST},
+    {"transaction.version", 0, 2}, /* KIP-890: both flows. */
 };
 const uint32_t feature_count = sizeof features / sizeof features[0];
 
@@ -24,12 +24,5 @@ const struct feature *feature_find(struct slice name)
 
 int16_t feature_level(const struct feature *feature, const struct catalog *catalog)
 {
-    int16_t agreed = catalog_level(catalog);
-    if (strcmp(feature->name, catalog_level_feature) == 0)
-        return agreed;
-    if (agreed < feature->since)
-        return 0;
-    if (agreed < CATALOG_LEVEL_KAFKA_4_4 && feature->earlier_level > 0)
-        return feature->earlier_level;
-    return feature->level_max;
+    return feature->name == catalog_level_feature ? catalog_level(catalog) : feature->level_max;
 }

@@ -47,7 +47,7 @@ static enum error check(struct request *request,
     if (update->max_version_level != level) {
         *ret_reason = arena_format(arena,
                                    "Invalid update version %d for feature %s. It is at %d, and "
-                                   "follows by itself once every node supports the next version.",
+                                   "rises by itself with an upgrade.",
                                    update->max_version_level, feature->name, level);
         return ERROR_INVALID_UPDATE_VERSION;
     }

@@ -131,11 +131,7 @@ const struct group_catalog broker_group_catalog = {
 
 bool broker_serves_groups(const struct broker *broker, enum group_type type)
 {
-    if (type == GROUP_CLASSIC)
-        return true;
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_GROUP_TYPES)
-        return false;
-    if (type == GROUP_SHARE)
+    if (type == GROUP_CLASSIC || type == GROUP_SHARE)
         return true;
     const char *protocols =
         config_node_value(broker->config, "group.coordinator.rebalance.protocols", NULL);

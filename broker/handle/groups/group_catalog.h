@@ -12,7 +12,7 @@ struct broker;
 /* The context of its functions is the struct broker. */
 extern const struct group_catalog broker_group_catalog;
 
-/* Whether every node can read such groups, and group.coordinator.rebalance.protocols allows them.
+/* Whether group.coordinator.rebalance.protocols allows such groups.
  * Otherwise their requests are answered with UNSUPPORTED_VERSION. */
 bool broker_serves_groups(const struct broker *broker, enum group_type type);
 

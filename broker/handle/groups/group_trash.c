@@ -194,8 +194,6 @@ static enum error alteration_start(struct restoring *restoring, struct slice gro
     struct broker *broker = restoring->request->broker;
     struct arena *arena = &restoring->request->arena;
     uint32_t count = restoring->value.offsets_count;
-    if (!broker_serves_groups(broker, GROUP_SHARE))
-        return ERROR_UNSUPPORTED_VERSION;
     restoring->asked.group_id = group_id;
     restoring->asked.topics = arena_allocate_array(arena, count, sizeof *restoring->asked.topics);
     restoring->altered.responses =

@@ -79,7 +79,8 @@ static void door_greet(struct peer_door *door, const struct peer_hello_request *
     door->address[body->address.size] = '\0';
     door->purpose = (enum peer_purpose)body->purpose;
     door->transcript = (struct peer_transcript){
-        .version = PEER_PROTOCOL_VERSION,
+        .version = body->protocol_version_max < PEER_PROTOCOL_VERSION ? body->protocol_version_max
+                                                                      : PEER_PROTOCOL_VERSION,
         .purpose = body->purpose,
         .target_node_id = body->target_node_id,
         .address = slice_from(door->address, body->address.size),
@@ -87,19 +88,6 @@ static void door_greet(struct peer_door *door, const struct peer_hello_request *
         .answering = *own,
     };
     memcpy(door->transcript.asking_nonce, body->nonce.data, PEER_NONCE_BYTES);
-}
-
-/* A node of an earlier release would not bind the recovery id into its proof, and be told that it
- * has another token. */
-static bool refuse_unaware(struct request *request, struct peer_answer answer)
-{
-    const struct peer_hello_request *body = request->body;
-    if (body->knows_recoveries || uuid_is_zero(&request->broker->doorkeeper->identity.recovery_id))
-        return false;
-    refuse(request, answer, ERROR_UNSUPPORTED_VERSION,
-           "this cluster was recovered without the nodes of older releases: upgrade that node, and "
-           "start it with an empty log.dirs");
-    return true;
 }
 
 static bool foreign(const struct peer_transcript *said);
@@ -110,10 +98,9 @@ static void hello_take(struct request *request, struct peer_hello_response *resp
     struct peer_door *door = request->door;
     const struct peer_doorkeeper *keeper = request->broker->doorkeeper;
     door_greet(door, body, &keeper->identity);
-    door->encrypts = body->encrypts && keeper->all_encrypt != NULL;
-    door->certificates = door->encrypts && body->certifies ? keeper->certificates : NULL;
-    if (peer_nonce_make(keeper->all_encrypt != NULL, door->transcript.answering_nonce) !=
-        ERROR_NONE) {
+    door->encrypts = true;
+    door->certificates = body->certifies ? keeper->certificates : NULL;
+    if (peer_nonce_make(door->transcript.answering_nonce) != ERROR_NONE) {
         request_fail(request);
         return;
     }
@@ -123,9 +110,9 @@ static void hello_take(struct request *request, struct peer_hello_response *resp
     door->state = PEER_DOOR_GREETED;
     door->is_direct = door->source_port != 0 && body->source_port == door->source_port;
     response->is_direct = door->is_direct;
-    response->encrypts = door->encrypts;
+    response->encrypts = true;
     response->certifies = door->certificates != NULL;
-    response->protocol_version = PEER_PROTOCOL_VERSION;
+    response->protocol_version = door->transcript.version;
     response->cluster_id = keeper->identity.cluster_id;
     response->node_id = keeper->identity.node_id;
     response->node_uuid = keeper->identity.node_uuid;
@@ -152,27 +139,24 @@ void handle_peer_hello(struct request *request)
         return;
     }
     if (body->protocol_version_min > PEER_PROTOCOL_VERSION ||
-        body->protocol_version_max < PEER_PROTOCOL_VERSION) {
+        body->protocol_version_max < PEER_PROTOCOL_VERSION_OLDEST) {
         refuse(request, answer, ERROR_UNSUPPORTED_VERSION,
-               "a node of another release speaks protocol %d to %d, this one %d: upgrade the older",
-               body->protocol_version_min, body->protocol_version_max, PEER_PROTOCOL_VERSION);
+               "a node of another release speaks protocol %d to %d, this one %d to %d: upgrade the "
+               "older",
+               body->protocol_version_min, body->protocol_version_max, PEER_PROTOCOL_VERSION_OLDEST,
+               PEER_PROTOCOL_VERSION);
         return;
     }
     if (door->state != PEER_DOOR_SHUT || door->refusal[0] != '\0' || !hello_valid(body)) {
         refuse(request, answer, ERROR_INVALID_REQUEST, "not the hello of a node");
         return;
     }
-    if (!body->encrypts && peer_nonce_encrypts(body->nonce.data)) {
-        refuse(request, answer, ERROR_CLUSTER_AUTHORIZATION_FAILED,
-               "somebody between it and this node keeps them from encrypting");
-        return;
-    }
-    if (!body->encrypts && keeper->all_encrypt != NULL && keeper->all_encrypt(keeper->context)) {
+    if (!body->encrypts) {
         refuse(request, answer, ERROR_UNSUPPORTED_VERSION,
                "a node that does not encrypt, in a cluster whose nodes all do: upgrade it");
         return;
     }
-    if (!(body->encrypts && body->certifies) && keeper->certificates != NULL &&
+    if (!body->certifies && keeper->certificates != NULL &&
         tls_context_node_auth(keeper->certificates) == TLS_CLIENTS_REQUIRED) {
         refuse(request, answer, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                "a node shows no certificate, which ssl.client.auth=required wants: give its "
@@ -180,8 +164,7 @@ void handle_peer_hello(struct request *request)
                tls_context_listener(keeper->certificates));
         return;
     }
-    if (!refuse_unaware(request, answer))
-        hello_take(request, response);
+    hello_take(request, response);
 }
 
 /* ---- PeerProof ---- */

@@ -34,10 +34,10 @@ struct peer_door {
     uint16_t source_port; /* Set by the connection; 0: not known. */
     bool is_direct; /* The peer names the same port. A proxy would have dialled from its own. */
     struct peer_transcript transcript;
-    bool encrypts;                            /* Both nodes can: what follows the proofs is TLS, */
-    struct tls_context *certificates;         /* which begins with these; NULL: the cluster's. */
-    const struct peer_token *token;           /* OPEN: the one that the peer proved. */
-    uint8_t secret[PEER_SECRET_BYTES];        /* OPEN: proved inside TLS. */
+    bool encrypts;                     /* Set by the hello. */
+    struct tls_context *certificates;  /* Of the TLS after the proofs; NULL: the cluster's. */
+    const struct peer_token *token;    /* OPEN: the one that the peer proved. */
+    uint8_t secret[PEER_SECRET_BYTES]; /* OPEN: proved inside TLS. */
     char address[PEER_ADDRESS_BYTES_MAX + 1]; /* What the peer calls itself, for Raft. */
     char refusal[PEER_REFUSAL_BYTES];         /* For the operator: why and what to do; "": none. */
 };
@@ -55,9 +55,6 @@ struct peer_doorkeeper {
     struct peer_identity identity;
     /* Inside the monitor; NULL: everybody is UNKNOWN. */
     enum peer_standing (*standing)(void *context, const struct peer_identity *peer);
-    /* Whether every node of the cluster encrypts by now: then one that does not is refused. Inside
-     * the monitor; NULL: this node does not encrypt. */
-    bool (*all_encrypt)(void *context);
     /* A node with another recovery id was refused. `address` is its own, or empty. Inside the
      * monitor; may be NULL. */
     void (*parted)(void *context, struct slice address);

@@ -93,9 +93,7 @@ static bool fill_records(struct filling *filling, struct log_slice *slice,
     return true;
 }
 
-/* An earlier release is made to copy anew by telling it that the logs part at their start. */
-static void fill_purges(struct replica_entry *entry, struct log_slice *slice,
-                        struct partition_divergence *divergence,
+static void fill_purges(const struct replica_entry *entry, const struct log_slice *slice,
                         struct replica_fetch_response_replica_partition *answer)
 {
     struct partition *partition = entry->partition;
@@ -106,15 +104,6 @@ static void fill_purges(struct replica_entry *entry, struct log_slice *slice,
     struct purge_source source = partition_purge_source(partition, entry->fetch_offset);
     answer->purged_offset = source.purged_offset;
     answer->cleaned_offset = source.cleaned_offset;
-    if (entry->session->checks_purges ||
-        !partition_follower_must_copy_anew(partition, entry->session->node_id,
-                                           entry->said.log_start_offset, entry->fetch_offset) ||
-        entry->last_fetched_epoch < 0)
-        return;
-    log_slice_release(slice);
-    *slice = (struct log_slice){0};
-    divergence->epoch = entry->last_fetched_epoch;
-    divergence->end_offset = source.log_start_offset;
 }
 
 /* False when out of memory. *ret_acts: the follower has to do something about it. */
@@ -148,7 +137,7 @@ static bool fill(struct filling *filling, struct replica_entry *entry,
             limit < 0 ? 0 : (size_t)limit, true, &entry->lookup, &slice, &offsets, &divergence);
     }
     if (error == ERROR_NONE)
-        fill_purges(entry, &slice, &divergence, answer);
+        fill_purges(entry, &slice, answer);
     answer->error_code = error_to_kafka(error);
     answer->high_watermark = offsets.high_watermark;
     answer->log_start_offset = offsets.log_start_offset;
@@ -404,7 +393,7 @@ static void repair_read(struct request *request)
     answer->diverging_end_offset = found.epoch_end_offset;
     response->is_hole = found.is_hole;
     response->cleaned_offset = found.reach.cleaned_offset;
-    /* 0.6.0 would take the offset of this log for that of all replicas. */
+    /* 0.7.0 takes this one if the partition's is negative. */
     response->purged_offset = INT64_MAX;
     answer->purged_offset = found.reach.purged_offset;
     topic_for(&filling, &body->repair.topic_id, answer)->partitions_count++;

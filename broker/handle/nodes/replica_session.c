@@ -294,7 +294,6 @@ static enum error session_make(struct replica_sessions *sessions, struct replica
     else
         sessions->last_id = sessions->last_id == INT32_MAX ? 1 : sessions->last_id + 1;
     session->id = first != NULL ? first->id : sessions->last_id;
-    session->checks_purges = first != NULL ? first->checks_purges : body->checks_purges;
     session->lane = body->lane;
     session->epoch = 1;
     session->task.run = session_woken;

@@ -64,7 +64,6 @@ struct replica_session {
     int32_t id;
     int32_t epoch;          /* Expected of the next request. */
     uint32_t producers_max; /* ProducersMax of the last request. */
-    bool checks_purges;     /* ChecksPurges of the first request. */
     struct partition_map by_key;
     struct list all;
     struct list urgent;

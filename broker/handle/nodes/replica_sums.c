@@ -64,7 +64,7 @@ static enum error answer_read(const struct replica_fetch_response *response, enu
     const struct replica_fetch_response_sums_answer *said = &response->sums;
     if (response->error_code != 0) {
         enum error error = error_from_kafka(response->error_code);
-        return error == ERROR_FETCH_SESSION_ID_NOT_FOUND ? ERROR_UNSUPPORTED_VERSION : error;
+        return error;
     }
     bool has_sums = step == SUMS_RANGE && !said->is_pending;
     if (!said->is_given || (has_sums && said->parts_count != DIGEST_PARTS))

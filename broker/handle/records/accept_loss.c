@@ -180,8 +180,6 @@ static enum error setback_await(struct procedure *self, const struct acceptance 
     struct uuid id = partition_topic_id(acceptance->partition);
     struct catalog_command command = catalog_setback_command(
         &id, partition_index(acceptance->partition), partition_leader_epoch(acceptance->partition));
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_SETBACKS)
-        return ERROR_UNSUPPORTED_VERSION;
     enum error error = files_tell_await(self, acceptance); /* Files read it at the setback. */
     return error != ERROR_NONE ? error : proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }

@@ -24,7 +24,6 @@ struct access {
     const char *super_users;       /* These two are of the static configuration. */
     bool allows_unruled;
     bool reads_groups;
-    bool has_older_nodes;            /* As it was when the rules were read. */
     atomic_uint_fast64_t generation; /* Of the rules; any thread reads it. */
 };
 
@@ -33,20 +32,16 @@ struct access {
 struct reading {
     struct authorizer *authorizer;
     struct acl_pattern pattern;
-    bool has_older_nodes;
     enum error error;
 };
 
-/* An older node ignores the denials for groups and ranges, which may limit their ALLOW rules. */
 static void read_rule(void *context, const char *key, const char *value)
 {
     struct reading *reading = context;
     struct acl_rule rule;
     if (reading->error != ERROR_NONE || !acl_rule_parse(slice_of(key), &rule))
         return;
-    bool needs_level = acl_rule_allows_range(&rule) ||
-                       (rule.permission == ACL_ALLOW && principal_is_group(rule.principal));
-    if (acl_rule_is_dormant(&rule, value) || (needs_level && reading->has_older_nodes))
+    if (acl_rule_is_dormant(&rule, value))
         reading->error = authorizer_add_dormant(reading->authorizer, &reading->pattern, &rule);
     else
         reading->error = authorizer_add(reading->authorizer, &reading->pattern, &rule);
@@ -64,8 +59,7 @@ static const struct authorizer *authorizer_of(struct access *access)
 {
     if (access->authorizer != NULL)
         return access->authorizer;
-    access->has_older_nodes = catalog_level(access->broker->catalog) < CATALOG_LEVEL_KAFKA_4_4;
-    struct reading reading = {.has_older_nodes = access->has_older_nodes};
+    struct reading reading = {0};
     if (authorizer_new(&reading.authorizer) != ERROR_NONE)
         return NULL;
     catalog_resource_each(access->broker->catalog, CATALOG_RESOURCE_ACL, read_pattern, &reading);
@@ -90,15 +84,6 @@ static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource
     authorizer_free(access->authorizer);
     access->authorizer = NULL;
     atomic_fetch_add(&access->generation, 1);
-}
-
-static void level_follow(struct catalog_watcher *watcher, int64_t index)
-{
-    struct access *access = container_of(watcher, struct access, watcher);
-    (void)index;
-    if (access->authorizer != NULL && access->has_older_nodes &&
-        catalog_level(access->broker->catalog) >= CATALOG_LEVEL_KAFKA_4_4)
-        rules_changed(watcher, CATALOG_RESOURCE_ACL, SLICE_NULL);
 }
 
 /* The key may have a listener's prefix. */
@@ -144,7 +129,6 @@ enum error access_rules_new(struct broker *broker, struct access **ret_access)
     access->allows_unruled = config_node_boolean(config, "allow.everyone.if.no.acl.found");
     access->reads_groups = config_node_boolean(config, "topicfs.mount.groups.enable");
     config_set_each(config, claim_find, &access->reads_groups);
-    access->watcher.applied = level_follow;
     access->watcher.config_changed = rules_changed;
     catalog_watch(broker->catalog, &access->watcher);
     *ret_access = access;

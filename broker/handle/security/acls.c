@@ -14,26 +14,17 @@
 #include "wire/api_delete_acls.h"
 #include "wire/api_describe_acls.h"
 
-enum error acls_change_problem(const struct broker *broker, const char **ret_reason)
-{
-    *ret_reason = NULL;
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_SECURITY) {
-        *ret_reason = "A node of the cluster cannot keep access rules yet.";
-        return ERROR_UNSUPPORTED_VERSION;
-    }
-    return ERROR_NONE;
-}
-
 /* NONE, or why this requester may not change rules now. */
 static enum error change_problem(const struct request *request, const char **ret_reason)
 {
+    *ret_reason = NULL;
     /* `.acls`, which has no listener, stores rules before they are enforced too. */
     if (request->broker->access == NULL && request->requester.listener_name != NULL) {
         *ret_reason = "No Authorizer is configured.";
         return ERROR_SECURITY_DISABLED;
     }
     if (access_allowed(request, ACL_CLUSTER, SLICE_NULL))
-        return acls_change_problem(request->broker, ret_reason);
+        return ERROR_NONE;
     *ret_reason = error_text(ERROR_CLUSTER_AUTHORIZATION_FAILED);
     return ERROR_CLUSTER_AUTHORIZATION_FAILED;
 }
@@ -73,15 +64,6 @@ const char *acls_mistake(const struct broker *broker, const struct acl_pattern *
     return acl_target_mistake(pattern, rule);
 }
 
-const char *acls_level_problem(const struct broker *broker, const struct acl_rule *rule)
-{
-    bool is_new = address_range_is_meant(rule->host) ||
-                  (principal_is_group(rule->principal) && access_reads_groups(broker));
-    return is_new && catalog_level(broker->catalog) < CATALOG_LEVEL_KAFKA_4_4
-               ? "older nodes ignore rules for ranges and groups: upgrade every node first"
-               : NULL;
-}
-
 const char *acls_defect(const struct broker *broker, const struct acl_pattern *pattern,
                         const struct acl_rule *rule)
 {
@@ -91,7 +73,7 @@ const char *acls_defect(const struct broker *broker, const struct acl_pattern *p
     const char *value = acl_rule_allows_range(rule) ? acls_value(broker, pattern, rule) : NULL;
     if (value != NULL && acl_rule_is_dormant(rule, value))
         return "it was made where ranges had no effect: make it again to allow the range";
-    return acls_level_problem(broker, rule);
+    return NULL;
 }
 
 /* ---- going through the rules ---- */
@@ -339,13 +321,10 @@ static bool create_step(struct request_walk *walk, uint32_t index)
                                    .error_message = &response->results[index].error_message};
     const char *problem = creation_problem(&body->creations[index], pattern, rule);
     struct acl_rule asked = rule_asked(&body->creations[index]);
-    const char *too_early = acls_level_problem(request->broker, &asked);
     if (permission->error != ERROR_NONE)
         refuse(change, permission->error, permission->reason);
     else if (problem != NULL)
         refuse(change, ERROR_INVALID_REQUEST, problem);
-    else if (too_early != NULL)
-        refuse(change, ERROR_UNSUPPORTED_VERSION, too_early);
     else
         change_start(change, slice_of(pattern), slice_of(rule),
                      slice_of(acl_rule_allows_range(&asked) ? ACL_RANGE_HOLDS : ""));

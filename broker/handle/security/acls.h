@@ -6,9 +6,6 @@
 #include "handle/broker.h"
 #include "secure/acl.h"
 
-/* NONE, or why nobody can change rules now. */
-enum error acls_change_problem(const struct broker *broker, const char **ret_reason);
-
 typedef void acls_visit(void *context, const struct acl_pattern *pattern,
                         const struct acl_rule *rule);
 void acls_each(const struct broker *broker, acls_visit *visit, void *context);
@@ -21,10 +18,7 @@ const char *acls_value(const struct broker *broker, const struct acl_pattern *pa
 const char *acls_mistake(const struct broker *broker, const struct acl_pattern *pattern,
                          const struct acl_rule *rule);
 
-/* NULL, or why the rule cannot be made until all nodes are upgraded. */
-const char *acls_level_problem(const struct broker *broker, const struct acl_rule *rule);
-
-/* NULL, or why the rule has no effect on some node: one of the two above, or it is dormant. */
+/* NULL, or why the rule has no effect: it has a mistake, or it is dormant. */
 const char *acls_defect(const struct broker *broker, const struct acl_pattern *pattern,
                         const struct acl_rule *rule);
 

@@ -160,11 +160,6 @@ static bool change_check(struct quota_change *change)
         refuse(change, ERROR_CLUSTER_AUTHORIZATION_FAILED, SLICE_NULL);
         return false;
     }
-    if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_SECURITY) {
-        refuse(change, ERROR_UNSUPPORTED_VERSION,
-               slice_of("A node of the cluster cannot keep quotas yet"));
-        return false;
-    }
     if (!entity_take(change, &entity) || !keys_take(change, entity.has[QUOTA_IP]))
         return false;
     change->entity = arena_copy(&request->arena, quota_entity_format(&entity, text));

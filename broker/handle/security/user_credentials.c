@@ -36,14 +36,9 @@ static void change_done(struct proposal *proposal)
     request_release(change->request);
 }
 
-enum error user_change_problem(const struct broker *broker, struct slice user,
-                               const char **ret_reason)
+enum error user_change_problem(struct slice user, const char **ret_reason)
 {
     *ret_reason = NULL;
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_SECURITY) {
-        *ret_reason = "A node of the cluster cannot keep users yet";
-        return ERROR_UNSUPPORTED_VERSION;
-    }
     _Static_assert(USER_NAME_BYTES_MAX == 255, "the reason names it");
     if (user.size == 0)
         *ret_reason = "Username must not be empty";
@@ -72,7 +67,7 @@ static bool change_check(const struct user_change *change, const char *mechanism
 {
     struct catalog *catalog = change->request->broker->catalog;
     const char *problem;
-    enum error error = user_change_problem(change->request->broker, change->user, &problem);
+    enum error error = user_change_problem(change->user, &problem);
     if (error != ERROR_NONE) {
         refuse(change, error, problem);
     } else if (change->mechanism != SASL_SCRAM_SHA_256 && change->mechanism != SASL_SCRAM_SHA_512) {

@@ -9,9 +9,8 @@ struct alter_user_scram_credentials_request;
 struct arena;
 struct broker;
 
-/* NONE, or why no credential of this user can be changed now (user_credentials.c). */
-enum error user_change_problem(const struct broker *broker, struct slice user,
-                               const char **ret_reason);
+/* NONE, or why no credential of this user can be changed (user_credentials.c). */
+enum error user_change_problem(struct slice user, const char **ret_reason);
 
 /* Only bytes: the mount hands it to the next program, which may be of another release. */
 struct salted_password {

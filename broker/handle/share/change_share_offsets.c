@@ -111,9 +111,6 @@ void handle_alter_share_group_offsets(struct request *request)
                                 &response->responses[response->responses_count++]);
     if (!is_filled) {
         request_fail(request);
-    } else if (!broker_serves_groups(broker, GROUP_SHARE)) {
-        change->call.error = ERROR_UNSUPPORTED_VERSION;
-        altered(&change->call);
     } else {
         share_alter_offsets_start(broker->groups, &broker->share_state->service, &change->call,
                                   body, response);
@@ -148,11 +145,6 @@ void handle_delete_share_group_offsets(struct request *request)
             arena_allocate_array(&request->arena, body->topics_count, sizeof *response->responses);
     if (response == NULL || response->responses == NULL || change == NULL) {
         request_fail(request);
-        return;
-    }
-    if (!broker_serves_groups(broker, GROUP_SHARE)) {
-        change->call.error = ERROR_UNSUPPORTED_VERSION;
-        deleted(&change->call);
         return;
     }
     response->responses_count = body->topics_count;

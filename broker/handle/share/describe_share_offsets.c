@@ -189,8 +189,6 @@ static enum error describe(struct request *request,
                            group_answer *answer)
 {
     struct group_coordinator *groups = request->broker->groups;
-    if (!broker_serves_groups(request->broker, GROUP_SHARE))
-        return ERROR_UNSUPPORTED_VERSION;
     if (!access_allowed(request, ACL_GROUP, asked->group_id))
         return ERROR_GROUP_AUTHORIZATION_FAILED;
     enum error error = group_coordinator_check_named(groups, asked->group_id);

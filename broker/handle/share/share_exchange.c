@@ -12,7 +12,7 @@ enum error share_exchange_check(const struct request *request, struct slice grou
                                 struct slice member_id)
 {
     const struct broker *broker = request->broker;
-    if (broker->share_leader == NULL || !broker_serves_groups(broker, GROUP_SHARE))
+    if (broker->share_leader == NULL)
         return ERROR_UNSUPPORTED_VERSION;
     if (slice_is_null(group_id) || member_id.size == 0 ||
         member_id.size > SHARE_MEMBER_ID_BYTES_MAX)

@@ -21,8 +21,6 @@ void handle_share_group_heartbeat(struct request *request)
     struct request_call *call = request_call_new(request, request_response(request), refuse);
     if (call == NULL)
         request_fail(request);
-    else if (!broker_serves_groups(request->broker, GROUP_SHARE))
-        request_call_refuse(call, ERROR_UNSUPPORTED_VERSION);
     else if (!request_may_describe_all(request, body->subscribed_topic_names,
                                        body->subscribed_topic_names_count))
         request_call_refuse(call, ERROR_TOPIC_AUTHORIZATION_FAILED);

@@ -72,10 +72,7 @@ enum error config_edit_check_resource(struct broker *broker, struct arena *arena
             *ret_reason = slice_of("Default group resources are not allowed.");
             return ERROR_INVALID_REQUEST;
         }
-        if (catalog_level(broker->catalog) >= CATALOG_LEVEL_GROUP_TYPES)
-            return ERROR_NONE;
-        *ret_reason = slice_of("A node of the cluster does not know the settings of groups yet.");
-        return ERROR_UNSUPPORTED_VERSION;
+        return ERROR_NONE;
     case RESOURCE_LOGGER:
         *ret_reason = slice_of("Only IncrementalAlterConfigs changes a logger.");
         return ERROR_INVALID_REQUEST;
@@ -173,32 +170,13 @@ static enum error put_pair(struct arena *arena, enum config_scope scope,
     return error;
 }
 
-/* An older node would store unchecked records whenever it leads. */
-static enum error check_topic(const struct broker *broker, const struct config_set *set,
-                              char ret_reason[CONFIG_REASON_BYTES])
-{
-    if (config_set_get(set, "max.decompressed.message.bytes") != NULL &&
-        catalog_level(broker->catalog) < CATALOG_LEVEL_KAFKA_4_4) {
-        (void)snprintf(ret_reason, CONFIG_REASON_BYTES,
-                       "A node of the cluster does not know max.decompressed.message.bytes yet: "
-                       "upgrade every node first.");
-        return ERROR_INVALID_CONFIG;
-    }
-    const struct schema_rules rules = schema_rules_of(broker->config, set);
-    if (!schema_rules_are_on(&rules) || catalog_level(broker->catalog) >= CATALOG_LEVEL_GROUP_TYPES)
-        return config_topic_check(broker->config, set, ret_reason);
-    (void)snprintf(ret_reason, CONFIG_REASON_BYTES,
-                   "A node of the cluster cannot check schemas yet: upgrade every node first.");
-    return ERROR_INVALID_CONFIG;
-}
-
 static enum error check_set(struct broker *broker, struct arena *arena, enum config_scope scope,
                             const struct config_set *set, struct slice *ret_reason)
 {
     char reason[CONFIG_REASON_BYTES] = "";
     enum error error = ERROR_NONE;
     if (scope == CONFIG_TOPIC)
-        error = check_topic(broker, set, reason);
+        error = config_topic_check(broker->config, set, reason);
     else if (scope == CONFIG_NODE)
         error = config_node_check(set, reason);
     else

@@ -180,8 +180,7 @@ static void grow_start(struct request *request, uint32_t index, struct grow_one 
                                       .expected_count = topic->partition_count,
                                       .assignments = one->assignments,
                                       .assignment_count = one->count,
-                                      .placed = body->topics[index].assignments != NULL &&
-                                                placing_is_marked(request->broker)};
+                                      .placed = body->topics[index].assignments != NULL};
     one->is_pending = true;
     one->proposal.done = one_done;
     request_hold(request);

@@ -59,8 +59,6 @@ static const char *enabling_refusal(const struct broker *broker, struct slice na
                "remote.log.storage.system.enable is false.";
     if (broker->backup->status.bucket->is_read_only)
         return "Tiered storage needs a bucket that takes writes: topicfs.backup.read.only is true.";
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_BACKUP)
-        return "A node of the cluster does not know tiered storage yet: upgrade every node first.";
     return NULL;
 }
 

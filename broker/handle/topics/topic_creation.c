@@ -172,7 +172,7 @@ void topic_creation_start(struct broker *broker, struct topic_creation *creation
         .wall_clock_ms = executor_wall_clock_ms(broker->executor),
         .assignments = creation->assignments,
         .assignment_count = creation->assignment_count,
-        .placed = creation->placed && placing_is_marked(broker),
+        .placed = creation->placed,
         .pairs = creation->pairs,
         .pair_count = creation->pair_count,
     };
@@ -298,8 +298,6 @@ uint32_t offsets_topic_partitions(struct broker *broker, bool create)
 
 uint32_t transactions_topic_partitions(struct broker *broker, bool create)
 {
-    if (catalog_level(broker->catalog) < CATALOG_LEVEL_TRANSACTIONS)
-        return 0;
     return state_topic_partitions(broker, &transactions_state, create,
                                   &broker->transactions_topic_pending);
 }
@@ -307,7 +305,7 @@ uint32_t transactions_topic_partitions(struct broker *broker, bool create)
 uint32_t share_topic_partitions(struct broker *broker, bool create)
 {
     uint32_t count = state_topic_partitions(broker, &share_groups_state, false, NULL);
-    if (count > 0 || !create || !broker_serves_groups(broker, GROUP_SHARE))
+    if (count > 0 || !create)
         return count;
     return state_topic_partitions(broker, &share_groups_state, true, &broker->share_topic_pending);
 }

@@ -46,12 +46,6 @@ enum error topic_creation_plan(struct broker *broker, struct arena *arena,
 enum error topic_quota_check(struct broker *broker, struct arena *arena, uint32_t count,
                              struct slice *ret_reason);
 
-/* Whether to mark what an operator places: all nodes must know the mark. */
-static inline bool placing_is_marked(const struct broker *broker)
-{
-    return catalog_level(broker->catalog) >= CATALOG_LEVEL_PLACED;
-}
-
 /* Replicas for `count` new partitions, in the arena: catalog_place from a random start, or
  * behind those of the topic that is `grown` (NULL for a new one). INVALID_REPLICATION_FACTOR with a
  * reason: fewer nodes than that. */

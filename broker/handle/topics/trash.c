@@ -93,8 +93,7 @@ const char *trash_deleter(const struct request *request, char out[DELETER_BYTES]
 
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic)
 {
-    return catalog_level(broker->catalog) >= CATALOG_LEVEL_TRASH && topic->deleted_ms == 0 &&
-           !topic->internal && trash_retention_ms(broker) > 0 &&
+    return topic->deleted_ms == 0 && !topic->internal && trash_retention_ms(broker) > 0 &&
            !topic_was_never_written(broker, topic);
 }
 

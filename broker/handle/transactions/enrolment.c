@@ -203,8 +203,8 @@ static enum error enrolment_read_answer(struct batcher_item *item,
     return fits ? ERROR_NONE : ERROR_NETWORK;
 }
 
-/* An addition does not wait at the coordinator if it shares its request, or if the coordinator is
- * of a release without MayWait. It is then polled. The producer retries after any other error. */
+/* An addition does not wait at the coordinator if it shares its request. It
+ * is then polled. The producer retries after any other error. */
 static enum batcher_verdict enrolment_conclude(struct batcher_item *item, enum error error)
 {
     struct enrolment *enrolment = enrolment_of(item);

@@ -238,8 +238,6 @@ bool mirror_adoption_check_await(struct mirror_job *job)
 int32_t mirror_uncompared_find(const struct mirror_job *job, const struct catalog_topic *topic)
 {
     const struct catalog *catalog = job->broker->catalog;
-    if (catalog_level(catalog) < CATALOG_LEVEL_SET_ASIDE) /* Older leaders note no agreement. */
-        return -1;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
         if (mirrored_partition_of(catalog, &topic->id, i).is_uncompared)
             return i;

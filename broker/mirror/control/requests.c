@@ -13,7 +13,6 @@ enum {
     ORDER_WAIT_MS = 400,
     LOOK_WAIT_MS = 2500,
     PASS_ON_MS = 6000,
-    LEVEL_WAIT_MS = 15000,
 };
 
 /* It lives in its request's arena. */
@@ -59,14 +58,6 @@ static void refuse_unknown(struct request *request, const char *name)
     struct text text = {0};
     text_add(&text, "there is no mirror %s\n", name);
     answer_with(request, ERROR_RESOURCE_NOT_FOUND, &text);
-}
-
-/* A new cluster reaches the level a moment after its start, so then the client asks again. */
-static void refuse_for_level(const struct mirror_control *control, struct request *request)
-{
-    bool is_new = mirror_uptime_ms(control) < LEVEL_WAIT_MS;
-    refuse(request, is_new ? ERROR_NOT_CONTROLLER : ERROR_POLICY_VIOLATION,
-           "not every node is known to run a release that has mirrors: upgrade all nodes first\n");
 }
 
 /* ---- on the controller ---- */
@@ -383,8 +374,6 @@ void mirror_request_handle(struct mirror_service *service, struct request *reque
         origins_answer(control, request);
     else if (!is_order && !has_verb(request, "status") && !has_verb(request, "partitions"))
         refuse(request, ERROR_INVALID_REQUEST, "this node does not know the verb\n");
-    else if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_MIRRORS)
-        refuse_for_level(control, request);
     else if (mirror_control_leads(control))
         serve(waiter);
     else

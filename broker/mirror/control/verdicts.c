@@ -98,10 +98,6 @@ static const char *adoption_problem(struct mirror_job *job, struct found_topic *
         return LOOP;
     if ((own->state == ORIGIN_SWITCHED && !is_open) || has_state(job, local, MIRRORED_REWINDING))
         return "the local topic is in the middle of a switch or a rewind";
-    bool only_goes_back = is_open && mirror_is_successor(found, own) &&
-                          found->partition_count >= local->partition_count;
-    if (!only_goes_back && catalog_level(job->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
-        return "to adopt the local topic, upgrade all nodes of this cluster first";
     return NULL;
 }
 

@@ -112,8 +112,4 @@ void misses_report(struct copying *copying, struct mirror_progress *progress)
     struct mirror_missed missed = missed_of(copying);
     _Static_assert(sizeof copying->warning >= MIRROR_MISSED_BYTES, "the sentence fits");
     progress->warning = mirror_missed_warning(&missed, wall_clock_ms(copying), copying->warning);
-    /* An older controller compares no keys, but a trouble keeps it from switching. */
-    if (progress->trouble == NULL && missed.is_avoidable && !copying->mirrored.is_switched &&
-        catalog_level(copying->copier->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
-        progress->trouble = progress->warning;
 }

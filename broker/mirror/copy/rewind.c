@@ -58,8 +58,7 @@ static bool is_noted(struct copying *copying, int64_t offset)
     const char *present = catalog_note_find(catalog, note);
     struct rewinds rewinds = rewinds_read(present);
     char text[REWINDS_TEXT_BYTES];
-    if (catalog_level(catalog) < CATALOG_LEVEL_SET_ASIDE ||
-        (rewinds.count > 0 && rewinds.epochs[rewinds.count - 1] > copying->leader_epoch))
+    if (rewinds.count > 0 && rewinds.epochs[rewinds.count - 1] > copying->leader_epoch)
         return true;
     rewinds_add(&rewinds, copying->leader_epoch + 1, offset);
     rewinds_write(&rewinds, text);

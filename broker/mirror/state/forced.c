@@ -147,11 +147,7 @@ void pass_gaps_fill_await(struct pass_run *run)
         const struct mirror_offsets_response *response = request->response;
         if (request->error != ERROR_NONE)
             continue;
-        if (!response->knows_modes)
-            doubt_add(&run->pass->doubts, "groups",
-                      "the groups of node %d may skip records: it runs an older release",
-                      request->target.node_id);
-        for (uint32_t i = 0; response->knows_modes && i < response->groups_count; i++)
+        for (uint32_t i = 0; i < response->groups_count; i++)
             reader_add(run, &response->groups[i]);
     }
     if (!pass_offsets_store_await(run, work->mode))

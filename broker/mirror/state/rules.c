@@ -159,8 +159,7 @@ static void rule_add(struct pass_run *run, const struct wanted_rule *wanted)
     char value[1 + sizeof work->mark];
     const char *effect = wanted->range_holds ? ACL_RANGE_HOLDS : ACL_RANGE_RESTS;
     const char *held = acls_value(run->local, &wanted->pattern, &wanted->rule);
-    bool notes_effect = acl_rule_allows_range(&wanted->rule) &&
-                        catalog_level(run->local->catalog) >= CATALOG_LEVEL_KAFKA_4_4;
+    bool notes_effect = acl_rule_allows_range(&wanted->rule);
     (void)snprintf(value, sizeof value, "%s%s", notes_effect ? effect : "", work->mark);
     if (held == NULL || (acl_value_mirror(held) != held &&
                          strcmp(acl_value_mirror(held), work->mark) == 0 && held[0] != value[0]))

@@ -377,7 +377,7 @@ enum scrub_outcome agreement_step_await(struct scrub_lane *lane, struct scrub_ta
         return conclude_await(&agreement, lane);
     enum error error = session_await(&agreement, lane);
     /* Damage has its own health line. */
-    if (error == ERROR_NONE || error == ERROR_UNSUPPORTED_VERSION || error == ERROR_CORRUPT_MESSAGE)
+    if (error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE)
         task->failing_since_ms = 0;
     else if (task->failing_since_ms == 0)
         task->failing_since_ms = scrub_clock_ms(lane->table);

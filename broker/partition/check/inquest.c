@@ -89,9 +89,8 @@ static void answered(struct peer_read *read, enum error error, const struct peer
     if (error == ERROR_NONE && records.size > 0)
         error = batch_header_peek(records.data, records.size, &header);
     if (error != ERROR_NONE || header.base_offset < 0) {
-        /* A release before 0.6.0 will never answer, and neither will a replica without a log. */
-        round->has_missed_peer |=
-            error != ERROR_UNSUPPORTED_VERSION && error != ERROR_CORRUPT_MESSAGE;
+        /* A replica without a log will never answer. */
+        round->has_missed_peer |= error != ERROR_CORRUPT_MESSAGE;
     } else if (header.base_offset < end) {
         found_note(inquest, header.base_offset);
         next = batches_judge(inquest, records);

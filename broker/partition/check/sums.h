@@ -54,7 +54,6 @@ struct scrub_peers {
     /* Gives all assigned replicas. False: not all of them are in sync. */
     bool (*replicas)(struct scrub_peers *peers, const struct partition *partition,
                      struct replica_set *ret_replicas);
-    /* UNSUPPORTED_VERSION: that node runs an earlier release. */
     enum error (*sums_ask_await)(struct procedure *self, struct scrub_peers *peers,
                                  const struct partition *partition, int32_t node_id,
                                  const struct sums_question *question,

@@ -49,14 +49,13 @@ void leader_check_await(struct attempt *attempt)
             break;
         error = attempt_ask_await(attempt, leader, question);
     }
-    bool is_unchecked = error == ERROR_UNSUPPORTED_VERSION; /* A release before 0.6.0. */
-    if (error != ERROR_NONE && !is_unchecked) {
+    if (error != ERROR_NONE) {
         attempt_report_wait(attempt, question.offset, error_text(error));
         return;
     }
     struct log_reach shared = {first.epoch,
                                first.epoch >= 0 ? first.epoch_end_offset : first.end_offset};
-    partition->repair.keeps_copy = is_unchecked || has_more_than(partition, &own, shared);
+    partition->repair.keeps_copy = has_more_than(partition, &own, shared);
     if (shared.end_offset > own.end_offset)
         shared.end_offset = own.end_offset;
     partition->repair.shared = shared;

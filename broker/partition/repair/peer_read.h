@@ -28,7 +28,7 @@ struct peer_answer {
     int64_t epoch_end_offset;
     struct compaction_reach reach;
     int64_t resume_offset; /* If positive, the records up to this offset are lost here too. */
-    bool is_hole;          /* Damage took them, and no deletion. 0.6.0 does not tell. */
+    bool is_hole;          /* Damage took them, and no deletion. */
 };
 
 /* The answering side. The slice is empty at the end of the log, and with a resume offset.
@@ -46,8 +46,7 @@ struct peer_read {
     struct partition *partition;
     int32_t node_id;
     struct peer_question question;
-    /* Never called from inside. `records` is valid during the call. UNSUPPORTED_VERSION: the node
-     * runs an earlier release. */
+    /* Never called from inside. `records` is valid during the call. */
     void (*done)(struct peer_read *read, enum error error, const struct peer_answer *answer,
                  struct slice records);
 };

@@ -277,10 +277,8 @@ static enum outcome refusal_judge(struct transfer *transfer, enum error error)
     int64_t resume_offset = transfer->attempt->answer.resume_offset;
     if (error == ERROR_CORRUPT_MESSAGE || error == ERROR_OFFSET_OUT_OF_RANGE)
         return SOURCE_LACKS;
-    if (error != ERROR_NONE) {
-        transfer->pass->has_misfit |= error == ERROR_UNSUPPORTED_VERSION;
+    if (error != ERROR_NONE)
         return SOURCE_SILENT;
-    }
     if (resume_offset > transfer->offset) {
         transfer->resume_offset = smaller(transfer->resume_offset, resume_offset);
         return SOURCE_LACKS;

@@ -50,9 +50,7 @@ static int64_t name_time_ms(const char *name)
 static enum error response_error(struct client_request *request)
 {
     const struct restore_topic_response *response = request->response;
-    enum error error = error_from_kafka(response->error_code);
-    /* The answer of an earlier release, which has no trash of groups. */
-    return error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_UNSUPPORTED_VERSION : error;
+    return error_from_kafka(response->error_code);
 }
 
 static struct client_request *node_request(struct client_gather *gather, int32_t node_id,
@@ -114,9 +112,8 @@ static enum error round_await(struct node_op *op, struct client_gather *gather, 
     }
     (void)client_gather_await(&op->procedure, gather);
     list_each(struct client_request, other, &gather->requests, link) {
-        enum error own = other->error;
-        if (error == ERROR_NONE && own != ERROR_UNSUPPORTED_VERSION)
-            error = own;
+        if (error == ERROR_NONE)
+            error = other->error;
     }
     return error;
 }
@@ -398,9 +395,6 @@ static void restore_refuse(struct node_op *op)
     enum error error = op->request.error;
     if (error == ERROR_NON_EMPTY_GROUP)
         group_refuse_members(op);
-    else if (error == ERROR_UNSUPPORTED_VERSION)
-        node_op_fail(op, error,
-                     "the coordinator of that group runs an earlier release: upgrade it first");
     else if (response != NULL && error == ERROR_TOPIC_ALREADY_EXISTS)
         node_op_fail(op, ERROR_NOT_EMPTY, "%.*s", SLICE_PRINT(response->error_message));
     else if (response != NULL && error == ERROR_INVALID_REQUEST)

@@ -54,12 +54,11 @@ size_t appender_held_bytes(struct open_file *file)
 
 bool appender_refuses(struct node_op *op, const struct inode *inode)
 {
-    const struct catalog *catalog = op->op.tree->broker->catalog;
     if (inode->class->is_selection || !node_op_opens_to_change(op))
         return open_file_refuses_writing(op);
     const struct catalog_topic *topic = inode_topic(op->op.tree, inode);
     const char *refusal =
-        format_is_stored(inode->class->format) ? tree_can(op->op.tree)->raw_refusal(catalog) : NULL;
+        format_is_stored(inode->class->format) ? tree_can(op->op.tree)->raw_refusal : NULL;
     if (refusal != NULL)
         node_op_fail(op, ERROR_NOT_PERMITTED, "%s", refusal);
     else if (topic == NULL)

@@ -132,11 +132,3 @@ void schemas_register_await(struct node_op *op, struct slice subject)
     }
     arena_done(&own.arena);
 }
-
-void schemas_resume(struct tree *tree)
-{
-    if (slice_is_null(kept_left(tree->kept, KEPT_SCHEMA_CHANGE, 0)))
-        return;
-    kept_drop(tree->kept, KEPT_SCHEMA_CHANGE, 0);
-    registry_end_transaction(tree->broker->registry);
-}

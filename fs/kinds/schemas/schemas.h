@@ -16,7 +16,4 @@ void schemas_change_await(struct node_op *op, const struct registry_request *wan
 /* Registers op->input. */
 void schemas_register_await(struct node_op *op, struct slice subject);
 
-/* Ends the transaction that the program of an older release may have left open. */
-void schemas_resume(struct tree *tree);
-
 #endif

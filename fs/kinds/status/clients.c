@@ -36,8 +36,6 @@ static enum error answer_error(struct client_request *request)
     return error_from_kafka(((const struct text_stat_response *)request->response)->error_code);
 }
 
-/* The question is a tagged field, which an older node ignores. For an unknown API it would close
- * the connection that the mount's reads share. */
 static void node_ask(struct survey *survey, const struct catalog_node *node)
 {
     struct client_request *request = client_gather_add(&survey->gather, API_TEXT_STAT, 0);
@@ -55,16 +53,11 @@ static void node_ask(struct survey *survey, const struct catalog_node *node)
 }
 
 /* NULL: the node has told all of its clients. */
-static const char *gap_of(const struct broker *broker, const struct client_request *request)
+static const char *gap_of(const struct client_request *request)
 {
     const struct text_stat_response *response = request->response;
     if (request->error != ERROR_NONE)
         return "does not answer";
-    if (!response->lists_clients)
-        return "runs an older release, which keeps no list of clients";
-    if (!response->rehearses && rehearsal_generation(broker) != 0 &&
-        enforcement_reported(broker, request->target.node_id) != NAMING_ON)
-        return "runs an older release, which does not try the stored access rules";
     return response->lacks_clients ? "has dropped entries, because its list was full" : NULL;
 }
 
@@ -159,7 +152,7 @@ static bool answer_take_await(struct survey *survey, struct client_request *requ
     struct text_stat_response *response = request->response;
     int32_t node_id = request->target.node_id;
     bool shows_limits = may(survey, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, slice_of(ACL_CLUSTER_NAME));
-    const char *gap = gap_of(survey->broker, request);
+    const char *gap = gap_of(request);
     if (gap != NULL)
         text_add(&survey->lines.text, GAP_LINE_START "\"node %d %s\",\"node\":%d}\n", node_id, gap,
                  node_id);

@@ -102,16 +102,13 @@ static void unknown_refuse(struct ack_relay *relay, struct slice line)
 {
     struct acks *acks = relay->acks;
     list_each(const struct client_request, request, &relay->gather.requests, link) {
-        const struct files_response *response = request->response;
-        bool is_old = request->error == ERROR_NONE && response->error_number == EOPNOTSUPP;
         bool may_hold = !has_looked(relay, request) || request->maybe_applied;
-        if (may_hold && acks_fail(acks, is_old ? ERROR_STALE : ERROR_PENDING))
-            (void)snprintf(acks->reason, sizeof acks->reason,
-                           "%.*s: node %" PRId32 " may hold the claim, but %s", SLICE_PRINT(line),
-                           request->target.node_id,
-                           is_old ? "its release takes no ack through another node: write it "
-                                    "there, or upgrade that node"
-                                  : "does not answer: the record may be given again");
+        if (may_hold && acks_fail(acks, ERROR_PENDING))
+            (void)snprintf(
+                acks->reason, sizeof acks->reason,
+                "%.*s: node %" PRId32
+                " may hold the claim, but does not answer: the record may be given again",
+                SLICE_PRINT(line), request->target.node_id);
     }
     struct slice rest = line;
     if (acks_fail(acks, ERROR_STALE))
