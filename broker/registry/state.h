@@ -94,7 +94,6 @@ struct registry_writer {
     struct list queue;     /* struct change: they wait for their turn. */
     struct change *change; /* It has the turn. */
     struct client_transaction transaction;
-    enum error transaction_error;
     bool is_fenced; /* No older producer of the transactional id can write any more. */
     uint32_t conflicts;
     int64_t conflict_end,

@@ -176,18 +176,6 @@ static bool needs_fence(const struct registry *registry)
            executor_monotonic_ms(executor_of(registry)) - writer->conflict_ms >= STALL_MS;
 }
 
-static void transaction_answered(struct client_transaction *transaction, enum error error)
-{
-    struct registry_writer *writer = container_of(transaction, struct registry_writer, transaction);
-    writer->transaction_error = error;
-    procedure_resume(&writer->change->procedure);
-}
-
-static void transaction_cancel(void *transaction)
-{
-    client_transaction_cancel(transaction);
-}
-
 /* Only TRANSACTION_SEND has a batch. */
 static enum error transaction_await(struct change *change, enum transaction_call call,
                                     const struct transaction_batch *batch)
@@ -202,9 +190,7 @@ static enum error transaction_await(struct change *change, enum transaction_call
         client_transaction_commit(&writer->transaction, timeout_ms);
     else
         client_transaction_abort(&writer->transaction, timeout_ms);
-    enum error error =
-        operation_await(&change->procedure, transaction_cancel, &writer->transaction);
-    return error != ERROR_NONE ? error : writer->transaction_error;
+    return client_transaction_await(&change->procedure, &writer->transaction);
 }
 
 static enum error fence_await(struct change *change)
@@ -414,11 +400,8 @@ void registry_writer_leave(struct change *change)
 void registry_writer_init(struct registry *registry)
 {
     list_init(&registry->writer.queue);
-    registry->writer.transaction =
-        (struct client_transaction){.broker = registry->broker,
-                                    .id = ACCESS_SCHEMAS_ID,
-                                    .is_stopping = &registry->is_stopping,
-                                    .done = transaction_answered};
+    registry->writer.transaction = (struct client_transaction){
+        .broker = registry->broker, .id = ACCESS_SCHEMAS_ID, .is_stopping = &registry->is_stopping};
 }
 
 /* The other changes wait for this one, for a round or for the pool, and then see the stop. */
