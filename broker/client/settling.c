@@ -191,9 +191,8 @@ static int by_producer(const void *left, const void *right)
 }
 
 /* A node that is left out only keeps the answers from being complete. */
-static void node_ask(void *context, const struct catalog_node *node)
+static void node_ask(struct settling *settling, const struct catalog_node *node)
 {
-    struct settling *settling = context;
     if (node->fenced && node->id != settling->broker->node_id)
         return;
     struct client_request *request = client_gather_add(&settling->gather, API_TRANSACTION_FATES, 0);
@@ -232,7 +231,8 @@ static void round_begin(struct timer *timer)
     }
     settling->is_asking = true;
     client_gather_init(&settling->gather, settling->broker, SLICE_NULL);
-    catalog_node_each(settling->broker->catalog, node_ask, settling);
+    catalog_for_nodes(node, settling->broker->catalog)
+        node_ask(settling, node);
     client_gather_wait(&settling->gather, round_answered);
 }
 
