@@ -16,6 +16,7 @@
 #include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
 #include "handle/groups/offset_names.h"
+#include "handle/links/prober.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
 #include "handle/share/share_state.h"
@@ -336,6 +337,7 @@ void core_stop_cluster(struct core *core)
     core_agreement_stop(core);
     listeners_stop(&core->listeners);
     timekeeper_stop(core->timekeeper);
+    prober_stop(core->prober);
     if (core->heartbeat != NULL)
         heartbeat_stop(core->heartbeat);
     if (core->controller != NULL)
@@ -362,7 +364,7 @@ bool core_quiet(const struct core *core)
            schema_checks_idle(core->broker.write_checks) && backup_idle(core->backup) &&
            mirrors_idle(core->mirrors) && group_logs_idle(core->group_logs) &&
            settling_idle(core->settling) && timekeeper_idle(core->timekeeper) &&
-           core->sums.under_way == 0 && core->broker.page_waiters == 0;
+           prober_idle(core->prober) && core->sums.under_way == 0 && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -443,6 +445,7 @@ enum error core_close(struct core *core, bool clean)
     ASSERT(broker->groups == NULL);
     core_leftovers_done(core);
     timekeeper_free(core->timekeeper);
+    prober_free(core->prober);
     core->timekeeper = NULL;
     broker->clock = NULL;
     schema_checks_free(broker->write_checks);

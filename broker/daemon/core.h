@@ -38,6 +38,7 @@ struct deleted_topic;
 struct group_logs;
 struct group_moves;
 struct takeover;
+struct prober;
 struct timekeeper;
 struct trash_keeper;
 
@@ -165,6 +166,7 @@ struct core {
     bool stopping;           /* Coordinators take nothing new. */
     bool cluster_stopped;    /* No start, heartbeat or controller any more. */
     struct core_leftovers leftovers;
+    struct prober *prober;         /* NULL in a cluster of one. */
     struct timekeeper *timekeeper; /* NULL in a core that only reads. */
 
     /* In a cluster only, else NULL: */

@@ -18,8 +18,8 @@
 #include "base/report.h"
 #include "catalog/roles.h"
 #include "daemon/core.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/links/bad_links.h"
 #include "log/set_aside.h"
 
 #include <string.h>

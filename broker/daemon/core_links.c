@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gives the watch over the links its conditions, and acts on the controller's judgement. */
 #include "daemon/core.h"
-#include "handle/cluster/bad_links.h"
+#include "handle/links/bad_links.h"
 #include "partition/handover.h"
 #include "partition/step_back.h"
 
@@ -26,8 +26,7 @@ void core_links_look(struct core *core)
                                   .lag_max_ms = explicit_lag_max_ms(core->options.config),
                                   .is_stalled = executor_write_stall_ms(core->options.executor) >=
                                                 session_ms / 4,
-                                  .is_cut_off = standing.lease_is_lost,
-                                  .is_unanswered = standing.is_unanswered});
+                                  .is_unleased = standing.lease_is_lost});
     /* By now other nodes lead, and a client with a request here would wait for its own timeout. */
     bool is_replaced = standing.unleased_ms >= session_ms;
     if (is_replaced && !core->verdict.has_dismissed_appends)

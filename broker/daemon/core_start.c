@@ -7,6 +7,7 @@
 #include "daemon/core.h"
 #include "daemon/takeover/takeover.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/links/prober.h"
 #include "handle/proposal.h"
 #include "handle/topics/catch_up.h"
 #include "mirror/mirrors.h"
@@ -481,6 +482,8 @@ enum error core_start(struct core *core, const struct core_options *options)
     enum error error = cluster_view_new(options->executor, options->catalog, &broker->cluster_view);
     if (error == ERROR_NONE && options->caller != NULL)
         error = cluster_parts_make(core);
+    if (error == ERROR_NONE && options->caller != NULL)
+        error = prober_new(broker, &core->prober);
     if (error == ERROR_NONE)
         error = timekeeper_make(core);
     if (error == ERROR_NONE)

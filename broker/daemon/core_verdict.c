@@ -6,7 +6,7 @@
 #include "base/report.h"
 #include "catalog/roles.h"
 #include "daemon/core.h"
-#include "handle/cluster/bad_links.h"
+#include "handle/links/bad_links.h"
 #include "partition/step_back.h"
 
 #include <errno.h>

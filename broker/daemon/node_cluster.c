@@ -6,7 +6,6 @@
 #include "base/report.h"
 #include "daemon/node.h"
 #include "daemon/tokenless.h"
-#include "handle/cluster/link_probe.h"
 #include "replicate/recovery/changeover.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -88,12 +87,6 @@ static void node_lost(void *context, int32_t node_id, enum peer_loss loss)
         core_node_unreachable(&node->core, node_id);
     else
         core_connection_ended(&node->core, node_id, loss == PEER_CLOSED);
-}
-
-static void node_resends(void *context)
-{
-    struct node *node = context;
-    link_probe_begin(node->core.broker.cluster_view);
 }
 
 void node_cluster_peer_left(struct broker *broker, int32_t node_id, bool has_closed)
@@ -190,7 +183,6 @@ static enum error links_open(struct node *node)
         .prover = node_prover_init(&cluster->prover, node->control.monitor, &cluster->doorkeeper),
         .address = address_of,
         .lost = node_lost,
-        .resends = node_resends,
         .context = node,
     };
     enum error error = lane_threads_open(&cluster->links, &options, &node->failure);

@@ -3,7 +3,7 @@
 #include "health/link_state.h"
 
 #include "handle/broker.h"
-#include "handle/cluster/bad_links.h"
+#include "handle/links/bad_links.h"
 
 static void add_link(struct health_lines *lines, const struct broker *broker,
                      const struct bad_link *link)
@@ -23,6 +23,7 @@ static void add_link(struct health_lines *lines, const struct broker *broker,
              "Their own health tells of names that do not resolve");
 }
 
+/* A controller of release 0.7.0 lists both directions. */
 static bool is_repeated(const struct bad_links *links, uint32_t at)
 {
     for (uint32_t i = 0; i < at; i++) {
@@ -39,7 +40,7 @@ void link_state_health(struct health_lines *lines, const struct broker *broker)
     if (cluster_goes_on_without(broker, &own.to))
         add_link(lines, broker, &own);
     for (uint32_t i = 0; i < links->count; i++) {
-        if (links->each[i].kind != BAD_LINK_FENCED_RUNS && !is_repeated(links, i))
+        if (!is_repeated(links, i))
             add_link(lines, broker, &links->each[i]);
     }
 }

@@ -175,7 +175,7 @@ void connection_close(struct connection *connection)
         return;
     int descriptor = connection->descriptor;
     struct net *net = connection->loop->net;
-    if (net->peer_left != NULL && connection_peer(connection) >= 0) {
+    if (net->peer_left != NULL && connection_peer(connection) >= 0 && !connection->ends_for_probe) {
         monitor_enter(net->monitor);
         net->peer_left(net->broker, connection_peer(connection),
                        connection->peer_finished && connection->door->is_direct);

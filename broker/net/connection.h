@@ -35,6 +35,7 @@ struct connection {
     char *principal;         /* "User:ann" by its certificate; NULL: nobody knows. Owned. */
     bool peer_hung_up;       /* Seen while not reading: it sends no more. */
     bool peer_finished;      /* Everything it sent has been read. */
+    bool ends_for_probe;     /* A probe has asked for its end, so that is no sign of a death. */
     uint32_t holds; /* The poll handle, every exchange that is STARTED or deferred, and a load. */
     uint64_t id;
     uint8_t peer_key[16];

@@ -222,6 +222,7 @@ static void exchange_settle(struct exchange *exchange)
         arrival_watch(connection);
     enum error error = exchange_respond(exchange);
     bool closes = exchange->closes;
+    bool is_heartbeat = exchange->request.api->key == API_NODE_HEARTBEAT;
     bool knocked = exchange->knocked;
     bool logs_in = exchange->logs_in;
     int32_t throttle_ms = exchange->throttle_ms;
@@ -233,6 +234,8 @@ static void exchange_settle(struct exchange *exchange)
         connection_login_moved(connection);
     if (knocked)
         connection_door_moved(connection);
+    if (closes && is_heartbeat)
+        connection->ends_for_probe = true;
     if (closes)
         connection_finish(connection);
     connection_release(connection);

@@ -116,7 +116,8 @@ int64_t partition_votes(const struct partition *partition)
             /* A copy that gains arrives anyway, and it may be yielding the disk. */
             counts = vote >= 0 && follower->gain.state != GAIN_ENOUGH &&
                      follower_caught_up(partition, follower, now_ms) &&
-                     follower_may_join(partition, follower);
+                     follower_may_join(partition, follower) &&
+                     !step_back_is_unreached(partition, follower->node_id);
         }
         if (counts)
             lowest = vote;

@@ -36,8 +36,8 @@ bool step_back_excludes(const struct partition *partition, int32_t node_id);
 bool step_back_is_for_link(const struct partition *partition, int32_t node_id);
 /* Whether this node's link to that one is bad, so that one of the two steps back. */
 bool step_back_is_unreached(const struct partition *partition, int32_t node_id);
-/* Whether this node steps back, and has such a link to a replica. One outside the ISR counts too:
- * it cannot join, and commits wait for it while it seems about to. */
+/* Whether this node steps back, and has such a link to a replica. One outside the ISR counts too,
+ * because it cannot join. */
 bool step_back_is_cut(const struct partition *partition);
 /* True: this node is giving the leadership up. */
 bool step_back_consider(struct partition *partition);

@@ -131,7 +131,7 @@ static void link_idle(struct link *link)
     if (link->greeter != NULL)
         greeter_cancel(link->greeter);
     link->greeter = NULL;
-    link->is_retiring = false;
+    link->is_retiring = link->expects_close = false;
     link->is_login_old = false;
     link->next_login_ms = 0;
     link_throttle_end(link);
@@ -139,7 +139,6 @@ static void link_idle(struct link *link)
     peers_timer_stop(link->peers, &link->expiry);
     peers_timer_stop(link->peers, &link->watchdog);
     peers_timer_stop(link->peers, &link->trickle);
-    peers_timer_stop(link->peers, &link->resend_check);
 }
 
 static void waiting_end(struct link *link, enum error error)
@@ -361,6 +360,10 @@ void link_failed(struct link *link, const char *why)
         client_link_failed(link, why);
         return;
     }
+    if (link->expects_close && link->stream->was_closed) {
+        link_renew(link, false);
+        return;
+    }
     link_lost(link, link->stream->was_closed && link->outcome.is_direct ? PEER_CLOSED : PEER_LOST);
     /* With a reset: a close in order would tell the other node that this process has ended. */
     const struct linger reset = {.l_onoff = 1};
@@ -470,6 +473,7 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
     enum error error = answer_take(outbound, frame, &call->arena, &response);
     if (call->ends_lane && link->lane != 0)
         link->is_retiring = true;
+    link->expects_close = call->ends_lane && link->channel == CALL_PROBE;
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
         client_link_answered(link, outbound->api);
     if (error == ERROR_NONE) {

@@ -69,9 +69,6 @@ struct peers_options {
     /* Once for every connection that ends or is refused; NULL for nobody. Inside the monitor, on
      * the peers' thread, before the calls that it ended are done. */
     void (*lost)(void *context, int32_t node_id, enum peer_loss loss);
-    /* A node has not acknowledged a large packet, although it was sent three times. It comes again
-     * while that lasts, as `lost` does. May be NULL. */
-    void (*resends)(void *context);
     void *context;
     /* For a name, and for the proof; 0: PEER_ATTEMPT_TIMEOUT_MS or PEER_CLIENT_TIMEOUT_MS. */
     int64_t attempt_timeout_ms;

@@ -132,13 +132,13 @@ struct link {
     int64_t retry_at_ms;         /* No attempt before. */
     int64_t ready_ms;            /* READY since. */
     struct timer trickle;        /* READY: reads what is too little to wake the thread. */
-    struct timer resend_check;   /* READY: runs until a large request is acknowledged. */
     int64_t received_ms;         /* Last byte. */
     struct list waiting;         /* struct outbound.link: not encoded. */
     struct list sending;         /* struct outbound.link: encoded, not all of it with the system. */
     struct outbound *on_way;     /* Table: sending and sent, by correlation id. */
     uint64_t unsent_bytes;       /* Of sending. */
     int32_t correlation_id;      /* The last one given. */
+    bool expects_close;          /* The last probe has asked for it, so it is no sign of a death. */
 
     /* A client's. */
     struct throttle throttle;

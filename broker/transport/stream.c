@@ -31,8 +31,6 @@ enum {
     RECEIVE_SHARE_BYTES = 4 << 20, /* Of one stream in one turn of the loop. */
     LOW_WATER_BYTES_MAX = 256 * 1024,
     TRICKLE_MS = 250,
-    RESEND_CHECK_MS = 350,    /* TCP sends again after 200 ms, and after 400 more. */
-    SMALL_PACKET_BYTES = 512, /* Every link carries it. */
     /* More would clamp the receive window, which a link with delay needs to grow. */
     CLIENT_LOW_WATER_BYTES_MAX = 48 * 1024,
     ENCODED_BYTES_MAX = 1 << 20, /* Beyond it no more is encoded before it is sent. */
@@ -149,31 +147,6 @@ static ssize_t send_encrypted(struct stream *stream, const struct iovec *pieces,
     return tls_session_send(stream->tls, record, size);
 }
 
-static void resend_check_due(struct timer *timer)
-{
-    struct link *link = container_of(timer, struct link, resend_check);
-    struct peers *peers = link->peers;
-    struct tcp_info info = {0};
-    socklen_t size = sizeof info;
-    if (getsockopt(link->stream->descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
-        info.tcpi_unacked == 0)
-        return;
-    peers_timer_start(peers, timer, RESEND_CHECK_MS);
-    if (info.tcpi_retransmits < 2)
-        return;
-    monitor_enter(peers->monitor);
-    peers->options.resends(peers->options.context);
-    monitor_leave(peers->monitor);
-}
-
-static void resend_check_start(struct link *link)
-{
-    if (link->peers->options.resends == NULL || timer_running(&link->resend_check))
-        return;
-    link->resend_check.fire = resend_check_due;
-    peers_timer_start(link->peers, &link->resend_check, RESEND_CHECK_MS);
-}
-
 void stream_pump(struct stream *stream)
 {
     struct link *link = stream->owner;
@@ -200,8 +173,6 @@ void stream_pump(struct stream *stream)
             sent(link, (size_t)taken);
             window_watch(link);
         }
-        if (taken > SMALL_PACKET_BYTES && link->channel != CALL_REPLICA)
-            resend_check_start(link);
     }
     stream_poll(stream);
 }

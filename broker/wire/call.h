@@ -26,6 +26,7 @@ enum call_channel {
     CALL_REPLICA, /* REPLICA_FETCH. */
     CALL_PRODUCE, /* Forwarded appends. */
     CALL_READ,    /* Forwarded reads, also such as wait for news. */
+    CALL_PROBE,   /* Probes of the link, which may hang on purpose. */
     CALL_CHANNELS
 };
 
@@ -45,7 +46,8 @@ struct call {
     /* 0: the channel's shared connection. Calls with another number have a connection of their own,
      * because a Kafka broker answers in order and one request that waits holds up all others. */
     uint32_t lane;
-    bool ends_lane; /* That connection is closed after the answer. */
+    /* That connection is closed after the answer. On CALL_PROBE the other node may close it. */
+    bool ends_lane;
     const struct api *api;
     int16_t version;
     const void *body;   /* struct <api>_request; what it points to is borrowed until done. */

@@ -6,9 +6,9 @@
 #include "catalog/ids.h"
 #include "fs/sources/leader_end.h"
 #include "fs/sources/rows.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/node_address.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 #include "partition/handover.h"
 
 /* A follower hears of a commit within HEARING_MS, unless something is wrong. */

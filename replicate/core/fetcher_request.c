@@ -6,8 +6,6 @@
 #include "partition/stale_producers.h"
 #include "replicate/core/fetcher_state.h"
 
-#include "handle/cluster/link_probe.h"
-
 enum {
     NAMED_MAX = 2000, /* Partitions in one request. */
 
@@ -190,9 +188,6 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->checks_purges = fetcher->session_id == 0; /* Else 0.7.0 makes this replica copy anew. */
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
-    if (lane->number == 0)
-        body->padding =
-            link_probe_padding(options->view, fetcher->node_id, &body->asks_for_padding);
     return true;
 }
 
@@ -202,7 +197,8 @@ void fetcher_expect_answer(const struct fetcher *fetcher)
 {
     const struct fetchers_options *options = &fetcher->fetchers->options;
     if (fetcher->unanswered > 0 && fetcher->by_key.count > 0)
-        link_wait_for_answer(options->view, fetcher->node_id, options->config.wait_max_ms);
+        link_wait_for_answer(options->view, fetcher->node_id, LINK_FETCHES,
+                             options->config.wait_max_ms);
 }
 
 static void landing_note(struct fetch_lane *lane, const struct call *call)
@@ -213,14 +209,12 @@ static void landing_note(struct fetch_lane *lane, const struct call *call)
     lane->unanswered--;
     if (call->error == ERROR_INTERRUPTED) /* A cancelled call says nothing about the link. */
         return;
-    link_wait_note_call(options->view, fetcher->node_id, call->error == ERROR_NONE);
+    link_wait_note_call(options->view, fetcher->node_id, LINK_FETCHES, call->error == ERROR_NONE);
     if (call->error != ERROR_NONE)
         return;
     atomic_store_explicit(&lane->flows, false, memory_order_relaxed);
     fetcher->answered_ms = lane->waits_since_ms = executor_monotonic_ms(options->executor);
     fetcher_expect_answer(fetcher);
-    if (((const struct replica_fetch_response *)call->response)->asks_for_padding)
-        link_probe_join(options->view);
 }
 
 static void flight_landed(struct call *call)

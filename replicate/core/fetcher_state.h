@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
-#include "handle/cluster/link_waits.h"
+#include "handle/links/link_waits.h"
 #include "partition/copy_pace.h"
 #include "partition/purge.h"
 #include "partition/repair/peer_read.h"

@@ -273,8 +273,7 @@ static void call_ended(struct call *call)
         if (!heartbeat->stopped)
             take_nodes(heartbeat, response);
         if (!heartbeat->stopped && answer.error == ERROR_NONE)
-            node_news_take_troubles(heartbeat->options.view, heartbeat->options.catalog,
-                                    call->node_id, response);
+            node_news_take_troubles(heartbeat->options.view, heartbeat->options.catalog, response);
         if (answer.error != ERROR_NOT_CONTROLLER)
             heartbeat->silent_id = -1;
     }

@@ -3,8 +3,8 @@
 #include "replicate/core/node_news.h"
 
 #include "base/report.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 
 #include <stdio.h>
 
@@ -20,16 +20,23 @@ void node_news_add_own(const struct cluster_view *view, struct node_heartbeat_re
     request->complaints_count = complaints.count;
     for (uint32_t i = 0; i < complaints.count; i++)
         request->complaints[i] = (struct node_heartbeat_request_link_complaint){
-            .node_id = complaints.each[i].node_id, .signs = (int8_t)complaints.each[i].signs};
+            .node_id = complaints.each[i].node_id,
+            .probe_signs = (int8_t)complaints.each[i].signs[LINK_PROBES],
+            .fetch_signs = (int8_t)complaints.each[i].signs[LINK_FETCHES],
+            .is_cut_off = complaints.each[i].is_cut_off};
 }
 
 void node_news_take_complaints(struct cluster_view *view, int32_t controller_id,
                                int64_t interval_ms, const struct node_heartbeat_request *request)
 {
     struct link_complaints complaints = {0};
-    for (uint32_t i = 0; i < request->complaints_count && i < LINK_COMPLAINTS_MAX; i++)
-        complaints.each[complaints.count++] = (struct link_complaint){
-            request->complaints[i].node_id, (uint8_t)request->complaints[i].signs};
+    for (uint32_t i = 0; i < request->complaints_count && i < LINK_COMPLAINTS_MAX; i++) {
+        const struct node_heartbeat_request_link_complaint *told = &request->complaints[i];
+        complaints.each[complaints.count++] =
+            (struct link_complaint){told->node_id,
+                                    {(uint8_t)told->probe_signs, (uint8_t)told->fetch_signs},
+                                    told->is_cut_off};
+    }
     bad_links_judge(view, controller_id, interval_ms, request->node_id, &complaints);
 }
 
@@ -101,7 +108,7 @@ static void verdict_take(void *context, const struct catalog_node *node)
 }
 
 void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
-                             int32_t controller_id, const struct node_heartbeat_response *response)
+                             const struct node_heartbeat_response *response)
 {
     if (view == NULL)
         return;
@@ -113,8 +120,9 @@ void node_news_take_troubles(struct cluster_view *view, const struct catalog *ca
     struct bad_links links = {0};
     for (uint32_t i = 0; i < response->bad_links_count && i < BAD_LINKS_MAX; i++) {
         const struct node_heartbeat_response_bad_link *told = &response->bad_links[i];
-        links.each[links.count++] = (struct bad_link){told->from, told->to, told->blamed_id,
-                                                      (enum bad_link_kind)told->kind};
+        if (told->kind >= BAD_LINK_SILENT && told->kind <= BAD_LINK_TO_CONTROLLER)
+            links.each[links.count++] = (struct bad_link){told->from, told->to, told->blamed_id,
+                                                          (enum bad_link_kind)told->kind};
     }
-    bad_links_set(view, controller_id, &links);
+    bad_links_set(view, &links);
 }

@@ -4,7 +4,7 @@
 #define REPLICATE_CORE_NODE_NEWS_H
 
 #include "handle/cluster/cluster_view.h"
-#include "handle/cluster/link_waits.h"
+#include "handle/links/link_waits.h"
 #include "wire/api_node_heartbeat.h"
 
 void node_news_take_reports(struct cluster_view *view,
@@ -23,6 +23,6 @@ void node_news_take_heartbeat(struct cluster_view *view,
                               const struct node_heartbeat_request *request, int64_t heard_ms);
 /* Obstacles, verdicts and bad links. A node that the answer does not list has none. */
 void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
-                             int32_t controller_id, const struct node_heartbeat_response *response);
+                             const struct node_heartbeat_response *response);
 
 #endif

@@ -8,7 +8,6 @@
  * Each proposal carries the registration's epoch, so that it cannot meet a later incarnation. */
 #include "base/assertion.h"
 #include "base/report.h"
-#include "handle/cluster/link_probe.h"
 #include "replicate/core/controller_state.h"
 #include "replicate/core/lease.h"
 #include "replicate/core/node_news.h"
@@ -307,7 +306,6 @@ static void report_standstill(struct controller *controller, struct session *ses
         silent_due_ms(controller, session) <= now_ms)
         return;
     session->stands_still = true;
-    link_probe_begin(controller->options.view); /* A large entry may not have arrived. */
     char subject[32];
     snprintf(subject, sizeof subject, "node=%d", session->node_id);
     report(REPORT_WARNING, "node_stands_still", subject,

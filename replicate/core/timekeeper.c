@@ -5,8 +5,8 @@
 
 #include "base/memory.h"
 #include "base/report.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 #include "replicate/core/clock_vote.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -15,8 +15,7 @@ enum {
     PAUSE_MS = 2000,
     HASTY_PAUSE_MS = 200, /* During the first HASTE_MS without a confirmed time. */
     HASTE_MS = 30000,
-    READ_ATTEMPTS = 3,
-    QUESTIONS = 2 * CLOCKS_MAX
+    READ_ATTEMPTS = 3
 };
 
 struct question {
@@ -37,8 +36,8 @@ struct timekeeper {
     bool had_majority, has_judged, is_stopped;
     struct procedure *waiter;
     struct timer timer;
-    struct node_heartbeat_request request, request_to_fenced;
-    struct question questions[QUESTIONS]; /* The second half is for fenced nodes. */
+    struct node_heartbeat_request request;
+    struct question questions[CLOCKS_MAX];
 };
 
 static int64_t now_ms(const struct timekeeper *keeper)
@@ -149,9 +148,6 @@ static void answered(struct call *call)
     bool counts = !keeper->is_stopped && question->round_number == keeper->round_number;
     if (counts && call->error == ERROR_NONE)
         reading_add(keeper, call);
-    if (!keeper->is_stopped && call->error == ERROR_NONE &&
-        ((const struct node_heartbeat_response *)call->response)->is_unanswered)
-        link_note_cut_off(keeper->options.view, call->node_id);
     call_done(call);
     question->is_open = false;
     if (!counts)
@@ -162,37 +158,27 @@ static void answered(struct call *call)
         judge(keeper); /* A start does not wait for a silent node. */
 }
 
-/* A node that owes an earlier answer is left out. The round does not wait for an answer that does
- * not count. */
-static void ask(struct timekeeper *keeper, int32_t node_id, bool counts)
+/* A node that owes an earlier answer is left out. */
+static void ask(struct timekeeper *keeper, int32_t node_id)
 {
     const struct timekeeper_options *options = &keeper->options;
-    struct question *half = &keeper->questions[counts ? 0 : CLOCKS_MAX], *question = NULL;
+    struct question *question = NULL;
     for (uint32_t i = 0; i < CLOCKS_MAX; i++) {
-        if (!half[i].is_open)
-            question = &half[i];
-        else if (half[i].call.node_id == node_id)
+        if (!keeper->questions[i].is_open)
+            question = &keeper->questions[i];
+        else if (keeper->questions[i].call.node_id == node_id)
             return;
     }
     if (question == NULL)
         return;
-    *question = (struct question){.keeper = keeper,
-                                  .is_open = true,
-                                  .round_number = counts ? keeper->round_number : UINT64_MAX};
+    *question =
+        (struct question){.keeper = keeper, .is_open = true, .round_number = keeper->round_number};
     call_init(&question->call, options->caller, api_find(API_NODE_HEARTBEAT), node_id, CALL_CONTROL,
               options->call_timeout_ms);
-    question->call.body = counts ? &keeper->request : &keeper->request_to_fenced;
+    question->call.body = &keeper->request;
     question->call.done = answered;
-    keeper->awaited += counts;
+    keeper->awaited++;
     call_start(options->executor, &question->call);
-}
-
-/* A node that can make no connection looks dead, unless the controller asks it. */
-static void fenced_node_ask(void *context, const struct catalog_node *node)
-{
-    struct timekeeper *keeper = context;
-    if (node->fenced && !node->shutting_down && node->id != keeper->options.node_id)
-        ask(keeper, node->id, false);
 }
 
 static bool has_answered(const struct clock_round *round, int32_t node_id)
@@ -218,7 +204,7 @@ static void node_add(struct timekeeper *keeper, int32_t node_id)
     const struct catalog_node *node = catalog_node_find(keeper->options.catalog, node_id);
     if (!keeper->had_majority || (node != NULL && !node->fenced) ||
         has_answered(&keeper->last_round, node_id))
-        ask(keeper, node_id, true);
+        ask(keeper, node_id);
 }
 
 static void serving_node_add(void *context, const struct catalog_node *node)
@@ -245,8 +231,6 @@ static void round_begin(struct timekeeper *keeper)
                 node_add(keeper, members[i].node_id);
         }
         catalog_node_each(options->catalog, serving_node_add, keeper);
-        if (keeper->had_majority && quorum_leads(options->quorum))
-            catalog_node_each(options->catalog, fenced_node_ask, keeper);
         /* A cluster of two has one voter. If that starts first, it must wait for the other clock.
          */
         bool starts = !keeper->has_judged || keeper->vote.state.doubt == CLOCK_DOUBT_UNCONFIRMED;
@@ -283,8 +267,6 @@ enum error timekeeper_new(const struct timekeeper_options *options, struct timek
     keeper->request.node_epoch = -1;
     keeper->request.software_version = SLICE_EMPTY;
     keeper->request.wants_clock = true;
-    keeper->request_to_fenced = keeper->request;
-    keeper->request_to_fenced.leased_from = options->node_id;
     keeper->vote.origin_ms = own_origin_ms(keeper);
     keeper->vote.young_until_ms = now_ms(keeper) + CLOCK_WAIT_MS;
     publish(keeper);
@@ -314,7 +296,7 @@ void timekeeper_stop(struct timekeeper *keeper)
         return;
     keeper->is_stopped = true;
     executor_timer_stop(keeper->options.executor, &keeper->timer);
-    for (uint32_t i = 0; i < QUESTIONS; i++) {
+    for (uint32_t i = 0; i < CLOCKS_MAX; i++) {
         if (keeper->questions[i].is_open)
             call_cancel(&keeper->questions[i].call);
     }
@@ -322,7 +304,7 @@ void timekeeper_stop(struct timekeeper *keeper)
 
 bool timekeeper_idle(const struct timekeeper *keeper)
 {
-    for (uint32_t i = 0; keeper != NULL && i < QUESTIONS; i++) {
+    for (uint32_t i = 0; keeper != NULL && i < CLOCKS_MAX; i++) {
         if (keeper->questions[i].is_open)
             return false;
     }

@@ -5,8 +5,8 @@
  * Each node asks for itself, so the controller's clock counts no more than another. The question is
  * a heartbeat without a registration, which earlier releases answer with their clock too.
  *
- * These are the only requests between all nodes. So the answers also tell the watch over the links
- * which nodes have a controller, and the controller asks the fenced nodes for that alone. */
+ * The answers also say which nodes have a controller. They are small, so they tell that where
+ * padded probes are lost. */
 #ifndef REPLICATE_CORE_TIMEKEEPER_H
 #define REPLICATE_CORE_TIMEKEEPER_H
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Nodes that all follow each other over links of given qualities, and whom the controller blames.
- */
-#include "handle/cluster/bad_links.h"
+/* Nodes that probe and follow each other over given links, and whom the controller blames. */
+#include "handle/links/bad_links.h"
 
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
@@ -14,12 +13,13 @@
 
 enum { NODES = 5, CONTROLLER = 0, STEP_MS = 50, BEAT_MS = 500, SESSION_MS = 2000 };
 
-/* From a leader to a follower. */
+/* The calls of one node to another. */
 struct link {
     int64_t transfer_ms; /* How long an answer takes. */
     int64_t bytes;       /* Of each answer. */
     bool is_cut;
     bool follower_is_busy; /* It has its answer, and asks for no more. */
+    bool loses_fetches;    /* The probes get through. */
     int64_t left_ms;
 };
 
@@ -30,6 +30,8 @@ struct fixture {
     struct link links[NODES][NODES]; /* By follower and leader. */
     struct link_conditions conditions[NODES];
     bool is_paused[NODES];
+    bool sends_no_probes[NODES]; /* It runs release 0.7.0, and its complaints are ignored. */
+    bool shares_no_partitions;
     int32_t count;
     int64_t index, now_ms;
     unsigned ever_blamed; /* A bit for each node. */
@@ -55,27 +57,45 @@ static void fence(struct fixture *f, int32_t id, bool fenced)
 static void link_step(struct fixture *f, int32_t follower, int32_t leader)
 {
     struct link *link = &f->links[follower][leader];
-    if (link->is_cut || f->is_paused[follower] || f->is_paused[leader])
+    if (f->shares_no_partitions || link->is_cut || link->loses_fetches || f->is_paused[follower] ||
+        f->is_paused[leader])
         return;
     if ((link->left_ms -= STEP_MS) > 0) {
         link_wait_note_flow(f->views[follower], leader);
         return;
     }
-    link_wait_note_call(f->views[follower], leader, true);
+    link_wait_note_call(f->views[follower], leader, LINK_FETCHES, true);
     if (link->follower_is_busy)
         return;
     link->left_ms = link->transfer_ms;
-    link_wait_for_answer(f->views[follower], leader, BEAT_MS);
-    link_wait_end_request(f->views[leader], follower);
-    link_wait_for_request(f->views[leader], follower, 0, link->bytes);
+    link_wait_for_answer(f->views[follower], leader, LINK_FETCHES, BEAT_MS);
+    link_wait_end_request(f->views[leader], follower, LINK_FETCHES);
+    link_wait_for_request(f->views[leader], follower, LINK_FETCHES, 0, link->bytes);
+}
+
+static void probe(struct fixture *f, int32_t id, int32_t other)
+{
+    link_wait_for_answer(f->views[id], other, LINK_PROBES, BEAT_MS);
+    if (f->links[id][other].is_cut || f->is_paused[other])
+        return;
+    link_wait_note_call(f->views[id], other, LINK_PROBES, true);
+    link_note_standing(f->views[id], other, f->conditions[other].is_unleased);
+    link_note_standing(f->views[other], id, f->conditions[id].is_unleased);
+    link_wait_end_request(f->views[other], id, LINK_PROBES);
+    link_wait_for_request(f->views[other], id, LINK_PROBES, BEAT_MS, 0);
 }
 
 static void beat(struct fixture *f, int32_t id)
 {
-    struct link_complaints complaints;
+    struct link_complaints complaints = {0};
     link_waits_look(f->views[id], &f->conditions[id]);
-    link_waits_complain(f->views[id], &complaints);
-    if (!f->conditions[id].is_unanswered)
+    for (int32_t other = 0; !f->sends_no_probes[id] && other < f->count; other++) {
+        if (other != id)
+            probe(f, id, other);
+    }
+    if (!f->sends_no_probes[id])
+        link_waits_complain(f->views[id], &complaints);
+    if (!f->conditions[id].is_unleased)
         bad_links_judge(f->views[CONTROLLER], CONTROLLER, BEAT_MS, id, &complaints);
 }
 
@@ -104,7 +124,7 @@ static void run(struct fixture *f, int64_t ms)
     }
 }
 
-static struct fixture *begin(void **state, int32_t count)
+static struct fixture *make(void **state, int32_t count)
 {
     struct fixture *f = *state = calloc(1, sizeof *f);
     f->events = simulated_executor_new(3, NULL);
@@ -124,6 +144,12 @@ static struct fixture *begin(void **state, int32_t count)
         verdict_set_own(f->views[id], id, (struct verdict){0}, 3 * (int64_t)SESSION_MS);
         f->conditions[id].session_ms = SESSION_MS;
     }
+    return f;
+}
+
+static struct fixture *begin(void **state, int32_t count)
+{
+    struct fixture *f = make(state, count);
     run(f, 5000);
     return f;
 }
@@ -178,80 +204,66 @@ TEST(the_blame_stays_when_the_direction_changes)
     f->links[1][2].is_cut = false;
     f->links[2][1].is_cut = true;
     run(f, 3000);
-    assert_int_equal(blamed(f), 1 << 1);
-    assert_int_equal(f->ever_blamed, 1 << 1);
+    assert_int_equal(blamed(f), 1 << 2);
+    assert_int_equal(f->ever_blamed, 1 << 2);
+}
+
+TEST(a_link_without_replication_is_judged_too)
+{
+    struct fixture *f = make(state, 3);
+    f->shares_no_partitions = true;
+    run(f, 5000);
+    cut(f, 1, 2, true);
+    run(f, 3000);
+    assert_int_equal(blamed(f), 1 << 2);
+}
+
+TEST(a_node_that_sends_no_probes_is_no_fault)
+{
+    struct fixture *f = make(state, 3);
+    f->sends_no_probes[2] = true;
+    run(f, 10000);
+    cut(f, 1, 2, true);
+    run(f, 10000);
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+static void controller_cut(struct fixture *f, int32_t id, bool is_cut)
+{
+    cut(f, id, CONTROLLER, is_cut);
+    f->conditions[id].is_unleased = is_cut;
+    fence(f, id, is_cut);
 }
 
 TEST(a_controller_that_has_fenced_one_peer_and_misses_the_other_is_blamed)
 {
     struct fixture *f = begin(state, 3);
-    fence(f, 2, true);
-    link_note_heard(f->views[CONTROLLER], 2);
-    cut(f, 1, CONTROLLER, true);
-    run(f, 3000);
-    assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
-}
-
-/* Node 1 was the controller, and has blamed itself for the same two links. */
-TEST(a_fenced_peer_counts_against_only_one_controller)
-{
-    struct fixture *f = begin(state, 3);
-    const struct bad_links earlier = {1, {{2, 1, -1, BAD_LINK_TO_CONTROLLER}}};
-    fence(f, 2, true);
-    bad_links_set(f->views[CONTROLLER], 1, &earlier);
-    link_note_heard(f->views[CONTROLLER], 2);
-    cut(f, 1, CONTROLLER, true);
-    run(f, 3000);
-    assert_int_equal(f->ever_blamed, 1 << 1);
-
-    /* The next fence begins a new count. */
-    cut(f, 1, CONTROLLER, false);
-    fence(f, 2, false);
-    run(f, 10000);
-    fence(f, 2, true);
-    link_note_heard(f->views[CONTROLLER], 2);
+    controller_cut(f, 2, true);
+    run(f, 4000);
+    assert_int_equal(blamed(f), 1 << 2);
     cut(f, 1, CONTROLLER, true);
     run(f, 3000);
     assert_int_equal(blamed(f), 1 << CONTROLLER);
 }
 
-/* The complaints about one node's links may come seconds apart. */
-TEST(a_node_for_which_one_peer_has_stepped_back_is_blamed_for_the_next)
-{
-    struct fixture *f = begin(state, 3);
-    const struct verdict resting = {
-        .cause = VERDICT_NETWORK, .steps_back = true, .detail = CONTROLLER};
-    verdict_set_heard(f->views[CONTROLLER], 2, resting);
-    cut(f, 1, CONTROLLER, true);
-    run(f, 3000);
-    assert_int_equal(f->ever_blamed, 1 << CONTROLLER);
-}
-
-/* Node 2 rests for a link that has healed, and node 1 was blamed before both links were known. */
-TEST(a_former_peer_weighs_less_than_a_present_one)
-{
-    struct fixture *f = begin(state, 3);
-    struct verdict resting = {.cause = VERDICT_NETWORK, .steps_back = true, .detail = 1};
-    verdict_set_heard(f->views[CONTROLLER], 2, resting);
-    resting.detail = CONTROLLER;
-    verdict_set_heard(f->views[CONTROLLER], 1, resting);
-    cut(f, 1, CONTROLLER, true);
-    cut(f, 2, CONTROLLER, true);
-    run(f, 3000);
-    assert_int_equal(blamed(f), 1 << CONTROLLER);
-}
-
-/* Nodes 1 and 3 each have two bad links, and node 1 has stepped back already. */
-TEST(a_silent_link_weighs_more_than_a_slow_one)
+TEST(a_controller_that_has_fenced_two_running_nodes_is_blamed)
 {
     struct fixture *f = begin(state, 5);
-    f->links[1][4].transfer_ms = 3000;
-    run(f, 12000);
-    assert_int_equal(blamed(f), 1 << 1);
-    cut(f, 1, 3, true);
-    cut(f, 2, 3, true);
-    run(f, 3000);
-    assert_int_equal(blamed(f), 1 << 1 | 1 << 3);
+    controller_cut(f, 3, true);
+    controller_cut(f, 4, true);
+    run(f, 4000);
+    assert_int_equal(blamed(f), 1 << CONTROLLER);
+}
+
+TEST(dead_nodes_do_not_count_against_the_controller)
+{
+    struct fixture *f = begin(state, 5);
+    f->is_paused[3] = f->is_paused[4] = true;
+    controller_cut(f, 3, true);
+    controller_cut(f, 4, true);
+    run(f, 10000);
+    assert_int_equal(f->ever_blamed, 0);
+    assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 0);
 }
 
 TEST(five_nodes_give_up_two_and_no_more)
@@ -265,7 +277,7 @@ TEST(five_nodes_give_up_two_and_no_more)
     cut(f, 2, 3, true);
     run(f, 3000);
     assert_int_equal(blamed(f), 0);
-    assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 8);
+    assert_int_equal(bad_links_of(f->views[CONTROLLER])->count, 4);
 }
 
 TEST(a_slow_link_is_blamed_beside_a_fast_one)
@@ -274,7 +286,7 @@ TEST(a_slow_link_is_blamed_beside_a_fast_one)
     f->links[1][2] = (struct link){.transfer_ms = 4000, .bytes = 1 << 20};
     f->links[0][2].bytes = 1 << 16;
     run(f, 4000);
-    assert_int_equal(blamed(f), 1 << 1);
+    assert_int_equal(blamed(f), 1 << 2);
 }
 
 TEST(equally_slow_links_are_no_fault)
@@ -325,14 +337,23 @@ TEST(an_overloaded_node_is_more_patient)
 TEST(a_new_connection_gets_time_for_its_handshake)
 {
     struct fixture *f = begin(state, 3);
-    f->links[1][2].is_cut = true;
+    f->links[1][2].loses_fetches = true;
     for (int attempt = 0; attempt < 4; attempt++) {
         assert_int_equal(f->ever_blamed, 0);
-        link_wait_note_call(f->views[1], 2, false);
+        link_wait_note_call(f->views[1], 2, LINK_FETCHES, false);
         run(f, 1300);
     }
     run(f, 500);
-    assert_int_equal(blamed(f), 1 << 1);
+    assert_int_equal(blamed(f), 1 << 2);
+}
+
+TEST(a_fetch_without_a_connection_makes_the_probes_dial_once)
+{
+    struct fixture *f = begin(state, 3);
+    assert_false(link_take_dial_test(f->views[1], 2));
+    link_wait_note_call(f->views[1], 2, LINK_FETCHES, false);
+    assert_true(link_take_dial_test(f->views[1], 2));
+    assert_false(link_take_dial_test(f->views[1], 2));
 }
 
 TEST(a_refusal_for_an_old_epoch_counts_as_late_for_a_session)
@@ -360,6 +381,22 @@ TEST(short_cuts_add_up)
     assert_int_equal(blamed(f), 0);
 }
 
+/* The partitions move away during the cut, and come back. */
+TEST(one_long_cut_is_no_relapse)
+{
+    struct fixture *f = begin(state, 3);
+    cut(f, 1, 2, true);
+    run(f, 4000);
+    link_wait_end_answer(f->views[1], 2);
+    link_wait_end_request(f->views[2], 1, LINK_FETCHES);
+    link_wait_for_answer(f->views[1], 2, LINK_FETCHES, BEAT_MS);
+    link_wait_for_request(f->views[2], 1, LINK_FETCHES, 0, 0);
+    run(f, 4000);
+    cut(f, 1, 2, false);
+    run(f, 1500);
+    assert_int_equal(blamed(f), 0);
+}
+
 TEST(an_explicit_lag_time_is_obeyed)
 {
     struct fixture *f = begin(state, 3);
@@ -372,62 +409,37 @@ TEST(an_explicit_lag_time_is_obeyed)
     assert_int_equal(blamed(f), 1 << 2);
 }
 
-static void lose_controller(struct fixture *f, int32_t id, bool is_fenced)
+TEST(a_node_that_keeps_losing_the_controller_stays_blamed)
 {
-    f->conditions[id].is_cut_off = f->conditions[id].is_unanswered = true;
-    fence(f, id, is_fenced);
-    run(f, 3000);
-    f->conditions[id].is_cut_off = f->conditions[id].is_unanswered = false;
-    fence(f, id, false);
-    run(f, 3000);
-}
-
-TEST(a_node_that_keeps_losing_the_controller_is_blamed)
-{
-    struct fixture *f = begin(state, 3);
-    lose_controller(f, 2, false);
-    lose_controller(f, 2, false);
-    lose_controller(f, 1, true);
-    assert_int_equal(f->ever_blamed, 0);
-    lose_controller(f, 1, true);
+    struct fixture *f = make(state, 3);
+    f->shares_no_partitions = true;
+    run(f, 5000);
+    for (int outage = 0; outage < 2; outage++) {
+        controller_cut(f, 1, true);
+        run(f, 3000);
+        controller_cut(f, 1, false);
+        run(f, 1500);
+    }
     assert_int_equal(blamed(f), 1 << 1);
-}
-
-TEST(a_new_controller_is_not_blamed_for_outages_under_the_last_one)
-{
-    struct fixture *f = begin(state, 5);
-    for (int outage = 0; outage < 4; outage++)
-        lose_controller(f, 3 + outage % 2, true);
-    assert_int_not_equal(blamed(f), 0);
-    /* The answer to the controller's own heartbeat must not reset the outages. */
-    bad_links_set(f->views[CONTROLLER], CONTROLLER, &(struct bad_links){0});
-    run(f, 2000);
-    assert_int_not_equal(blamed(f), 0);
-    bad_links_set(f->views[CONTROLLER], 1, &(struct bad_links){0});
-    run(f, 2000);
+    run(f, 30000);
     assert_int_equal(blamed(f), 0);
-    lose_controller(f, 4, true);
-    assert_int_equal(blamed(f), 1 << 4);
 }
 
 TEST(a_fenced_node_runs_while_another_hears_it)
 {
     struct fixture *f = begin(state, 3);
     const struct cluster_view *view = f->views[CONTROLLER];
-    link_note_heard(f->views[2], 1);
     f->is_paused[1] = true;
-    fence(f, 1, true);
-    run(f, 2000);
+    controller_cut(f, 1, true);
+    run(f, 3000);
     assert_false(bad_links_node_runs(view, 1));
-    link_note_heard(f->views[2], 1);
+    f->is_paused[1] = false;
     run(f, 2000);
     assert_true(bad_links_node_runs(view, 1));
     assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
-    run(f, 5000);
+    f->is_paused[1] = true;
+    run(f, 6000);
     assert_false(bad_links_node_runs(view, 1));
-    link_note_cut_off(f->views[CONTROLLER], 1);
-    run(f, 2000);
+    link_note_heard(f->views[CONTROLLER], 1);
     assert_true(bad_links_node_runs(view, 1));
-    assert_int_equal(bad_links_of(view)->each[0].kind, BAD_LINK_TO_CONTROLLER);
-    assert_int_equal(f->ever_blamed, 0);
 }

@@ -4,9 +4,9 @@
 
 #include "base/memory.h"
 #include "handle/broker.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
+#include "handle/links/bad_links.h"
 #include "sim/simulated_executor.h"
 #include "tests/test.h"
 

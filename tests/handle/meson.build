@@ -85,7 +85,8 @@ foreach name : ['cluster_query_test', 'group_takeover_test', 'node_heartbeat_tes
     test(name, executable(name, name + '.c', 'membership_fixture.c', include_directories: include_directories('..'),
         dependencies: handle_fixture_dep), suite: 'unit')
 endforeach
-foreach name : ['bad_links_test', 'cluster_cause_test', 'cluster_events_test', 'cluster_partition_test', 'cluster_view_test', 'disk_level_test']
+foreach name : ['bad_links_test', 'cluster_cause_test', 'cluster_events_test', 'cluster_partition_test', 'cluster_view_test', 'disk_level_test',
+                'link_cover_test', 'prober_test']
     test(name, executable(name, name + '.c', dependencies: handle_fixture_dep), suite: 'unit')
 endforeach
 test('login_test', executable('login_test', 'login_test.c', dependencies: [handle_fixture_dep, secure_fixture_dep]),

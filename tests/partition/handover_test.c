@@ -140,3 +140,29 @@ TEST(a_blamed_leader_does_not_wait_for_its_last_follower)
 
     assert_true(partition_hand_over(partition, HANDOVER_CATCH_UP, EPOCH, 1));
 }
+
+/* Node 1 has missed one record while it was fenced, so it seems about to join. */
+TEST(commits_do_not_wait_for_an_unreached_replica_outside_the_isr)
+{
+    struct partition_fixture *f = *state;
+    const struct partition_assignment without = fixture_assignment(0, EPOCH, EPOCH + 1, "02");
+    struct step_back cut = {.nodes = {0}, .node_count = 1, .unreached = {1}, .unreached_count = 1};
+    struct fixture_append append;
+    struct partition *partition = lead_with_records(f);
+    fixture_progress(f, partition, 1, RECORDS, RECORDS);
+    f->quorum.may_not_join[1] = true;
+    (void)fixture_take(f, &without);
+    for (int64_t end = RECORDS + 1; end <= RECORDS + 2; end++) {
+        fixture_append_queue(partition, &append, 1, 1, FIXTURE_WAIT_MS);
+        expect_answer(f, &append, ERROR_NONE, end - 1);
+        fixture_progress(f, partition, 2, end, end);
+        simulated_executor_run_for(f->events, MOMENT_MS);
+        assert_int_equal(fixture_high_watermark(partition), RECORDS + 1);
+        f->quorum.may_not_join[1] = false;
+    }
+
+    partition_table_step_back(f->table, &cut);
+    simulated_executor_run_for(f->events, MOMENT_MS);
+
+    assert_int_equal(fixture_high_watermark(partition), RECORDS + 2);
+}

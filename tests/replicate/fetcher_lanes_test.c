@@ -2,7 +2,7 @@
 /* One leader's partitions spread over lanes with the load. */
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
-#include "handle/cluster/link_waits.h"
+#include "handle/links/link_waits.h"
 #include "replicate/replicas_fixture.h"
 #include "tests/test.h"
 

@@ -4,12 +4,12 @@
  *   a sound node's mount writes and commits after a few sessions, wherever a majority of nodes that
  *     all reach each other holds two replicas
  *   health names a bad link that has made a node leave
- *   only a node with a bad link steps back, so none does when all links are equally slow
+ *   a node steps back only for a link that is bad, so none does when all links are equally slow
  *   after the last round the cluster becomes whole, and has each acknowledged record once */
 #include "sim/cuts.h"
 
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 #include "health/lines_text.h"
 #include "sim/process_memory.h"
 
@@ -27,29 +27,35 @@ enum {
     PROBE_MS = 2000, /* The loss of large parcels may show only after a probe. */
     FLAPPING_MS = 40000,
     RELAPSES_MS_MAX = 4000, /* Further stalls in all. A flapping link is down most of the time. */
+    LINGER_MS = 5000,       /* A connection may hang so long after its link has healed. */
+    RELAPSE_MS = 16000,     /* A link that keeps failing counts as bad for so long. */
+    LAST_SECONDS_MS = 8000, /* A leader that is cut off may lose these records with acks=1. */
     HEALING_MS = 120000
 };
 
 enum harm { HARM_CUT, HARM_ONE_WAY, HARM_BLOCKED, HARM_LARGE, HARM_FLAPPING, HARMS };
 
-/* The last bad links. A set of nodes has one bit for each slot. */
-struct lingering {
-    uint32_t unreached[CLUSTER_NODES];
-    int64_t until_ms;
+/* What outlasts a round. A set of nodes has one bit for each slot. */
+struct past {
+    uint32_t unreached[CLUSTER_NODES]; /* The last bad links, */
+    int64_t healed_ms;                 /* and when they were mended. */
+    uint32_t relapsed[CLUSTER_NODES];  /* Those of them that kept failing. */
+    /* These are as of the last turn. */
+    uint32_t stepped_back;
+    uint32_t leaders[CLUSTER_PARTITIONS];
+    bool was_alone[CLUSTER_PARTITIONS]; /* Its leader reached no follower that was in sync. */
 };
 
 struct cuts {
     struct cluster *cluster;
     struct cut_mounts *mounts;
-    uint32_t suspects; /* Nodes that have had a bad link. */
-    struct lingering lingering;
+    struct past past;
     /* The rest is about the current round. */
     enum harm harm;
-    bool is_second;   /* It began before the cluster had recovered. */
-    uint32_t resting; /* They had stepped back before it. */
+    bool is_second;      /* It began before the cluster had recovered. */
+    uint32_t controller; /* As of its start. */
+    uint32_t resting;    /* They had stepped back before it. */
     uint32_t unreached[CLUSTER_NODES];
-    uint32_t leaders[CLUSTER_PARTITIONS], fenced;
-    bool was_alone[CLUSTER_PARTITIONS]; /* Its leader reached no follower that was in sync. */
     int64_t excused_ms[CLUSTER_NODES][CUTS_TARGETS];
     int64_t flap_ms;
     char state[192]; /* As changes_say has printed it last. */
@@ -126,22 +132,6 @@ static uint32_t stepped_back_nodes(const struct cluster *cluster)
     return set;
 }
 
-/* Both sets have one node. */
-static bool follows_anywhere(const struct cluster *cluster, uint32_t follower, uint32_t leader)
-{
-    const struct catalog *catalog = newest_catalog(cluster);
-    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
-         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
-        struct catalog_partition found;
-        for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &found); i++) {
-            if (set_of(cluster, &found.leader, 1) == leader &&
-                (set_of(cluster, found.replicas, found.replica_count) & follower) != 0)
-                return true;
-        }
-    }
-    return false;
-}
-
 /* A controller that reaches a majority stays in office, so no other majority can act. */
 static bool majority_holds_two(const struct cuts *cuts, uint32_t member, uint32_t replicas)
 {
@@ -170,7 +160,6 @@ static void link_harm(struct cuts *cuts, uint32_t one, uint32_t other)
     cluster_say(cuts->cluster, "the link from %u to %u %s", one, other, texts[cuts->harm]);
     for (int i = 0; i < 2; i++) {
         cuts->unreached[ends[i]] |= 1U << ends[i + 1];
-        cuts->suspects |= 1U << ends[i];
         if (cuts->harm == HARM_CUT || (cuts->harm == HARM_ONE_WAY && i == 0))
             simulated_network_cut(network, ends[i], ends[i + 1], true);
         else if (cuts->harm == HARM_BLOCKED && i == 0)
@@ -194,6 +183,8 @@ static void links_harm(struct cuts *cuts)
     uint64_t shape = random_below(random, count == 3 ? 3 : 4);
     int64_t peers = shape == 2 ? random_between(random, 2, count - 1) : 1;
     bool is_incoming = random_chance(random, 1, 2);
+    int32_t controller = cluster_controller(cluster);
+    cuts->controller = controller < 0 ? 0 : 1U << controller;
     cuts->resting = stepped_back_nodes(cluster);
     cuts->is_second =
         cuts->resting != 0 || !cluster_is_whole(cluster) || cut_mounts_wait(cuts->mounts, 1000);
@@ -270,15 +261,7 @@ static void changes_say(struct cuts *cuts)
     memcpy(cuts->state, state, sizeof state);
 }
 
-/* A link that takes no connections from one end still carries those of the other. */
-static bool is_watched(const struct cuts *cuts, uint32_t mount, uint32_t leader)
-{
-    return follows_anywhere(cuts->cluster, mount, leader) ||
-           (cuts->harm != HARM_BLOCKED && follows_anywhere(cuts->cluster, leader, mount));
-}
-
-/* A mount may wait for a leader behind a bad link while its own node is out. It may also wait while
- * that link carries no replication, because the nodes do not watch it then. */
+/* A mount may wait for a leader behind a bad link while its own node is out. */
 static void excuses_count(struct cuts *cuts)
 {
     struct cluster *cluster = cuts->cluster;
@@ -287,48 +270,85 @@ static void excuses_count(struct cuts *cuts)
         struct catalog_partition partition = partition_of(cluster, target);
         uint32_t leader = set_of(cluster, &partition.leader, 1);
         for (uint32_t slot = 0; slot < cluster->node_count; slot++) {
-            if ((cuts->unreached[slot] & leader) != 0 &&
-                (has(out, slot) || !is_watched(cuts, 1U << slot, leader)))
+            if ((cuts->unreached[slot] & leader) != 0 && has(out, slot))
                 cuts->excused_ms[slot][target] += TURN_MS;
         }
     }
 }
 
-/* A node may also step back for a link of the last round, whose waits it has added up. */
-static bool steps_back_for_present_link(const struct cuts *cuts, uint32_t slot)
+/* The node at the other end of the link for which this one steps back, as a set. It may be empty.
+ */
+static uint32_t link_named_by(const struct cluster *cluster, uint32_t slot)
 {
-    const struct cluster_node *node = &cuts->cluster->nodes[slot];
+    const struct cluster_node *node = &cluster->nodes[slot];
     struct verdict verdict = verdict_of(node->core.broker.cluster_view, node->founding.node_id);
-    return verdict.steps_back && verdict.cause == VERDICT_NETWORK &&
-           has(cuts->unreached[slot], (uint32_t)cuts->cluster->slots[verdict.detail]);
+    return verdict.steps_back && verdict.cause == VERDICT_NETWORK
+               ? 1U << cluster->slots[verdict.detail]
+               : 0;
 }
 
 static uint32_t lately_unreached(const struct cuts *cuts, int slot)
 {
-    bool lingers = cluster_now_ms(cuts->cluster) < cuts->lingering.until_ms;
-    return cuts->unreached[slot] | (lingers ? cuts->lingering.unreached[slot] : 0);
+    const struct past *past = &cuts->past;
+    int64_t healed_for_ms = cluster_now_ms(cuts->cluster) - past->healed_ms;
+    return cuts->unreached[slot] | (healed_for_ms < LINGER_MS ? past->unreached[slot] : 0) |
+           (healed_for_ms < LINGER_MS + RELAPSE_MS ? past->relapsed[slot] : 0);
 }
 
-static void look(struct cuts *cuts)
+/* A link keeps failing if it flaps, or fails again soon after the last round. */
+static void links_remember(struct cuts *cuts)
+{
+    struct past *past = &cuts->past;
+    int64_t now_ms = cluster_now_ms(cuts->cluster);
+    bool was_soon = now_ms - CUT_MS - past->healed_ms < LINGER_MS + RELAPSE_MS;
+    for (uint32_t i = 0; i < cuts->cluster->node_count; i++) {
+        uint32_t again = was_soon ? cuts->unreached[i] & past->unreached[i] : 0;
+        past->relapsed[i] = cuts->harm == HARM_FLAPPING ? cuts->unreached[i] : again;
+        past->unreached[i] = cuts->unreached[i];
+    }
+    past->healed_ms = now_ms;
+}
+
+/* A node may rest long after its link has healed, but it may not begin to. */
+static void steps_back_judge(struct cuts *cuts)
 {
     struct cluster *cluster = cuts->cluster;
-    uint32_t stepped_back = stepped_back_nodes(cluster), wronged = stepped_back & ~cuts->suspects;
-    if (wronged != 0)
-        cluster_fail(cluster, "node %d steps back without a bad link", __builtin_ctz(wronged));
-    if (cluster->verbose)
-        changes_say(cuts);
-    cuts->fenced |= fenced_nodes(cluster);
-    excuses_count(cuts);
-    for (uint32_t slot = 0; slot < cluster->node_count; slot++)
-        cuts->is_second |= has(stepped_back, slot) && !steps_back_for_present_link(cuts, slot);
+    uint32_t stepped_back = stepped_back_nodes(cluster);
+    for (uint32_t slot = 0; slot < cluster->node_count; slot++) {
+        if (has(stepped_back & ~cuts->past.stepped_back, slot) &&
+            (link_named_by(cluster, slot) & lately_unreached(cuts, (int)slot)) == 0)
+            cluster_fail(cluster, "node %u steps back without a bad link", slot);
+    }
+    cuts->past.stepped_back = stepped_back;
+}
+
+/* A leader that is fenced, or reaches no follower in sync, cannot hand its last records over. */
+static void leaders_follow(struct cuts *cuts)
+{
+    struct cluster *cluster = cuts->cluster;
+    struct past *past = &cuts->past;
+    int64_t now_ms = cluster_now_ms(cluster);
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         struct catalog_partition partition = partition_of(cluster, i);
         uint32_t leader = set_of(cluster, &partition.leader, 1);
         uint32_t followers = set_of(cluster, partition.isr, partition.isr_count) & ~leader;
-        cuts->leaders[i] |= leader;
-        cuts->was_alone[i] |=
+        if (leader != past->leaders[i]) {
+            if (past->was_alone[i] || (past->leaders[i] & fenced_nodes(cluster)) != 0)
+                cut_mounts_excuse(cuts->mounts, i, now_ms - LAST_SECONDS_MS);
+            past->leaders[i] = leader;
+        }
+        past->was_alone[i] =
             leader != 0 && (followers & ~lately_unreached(cuts, __builtin_ctz(leader))) == 0;
     }
+}
+
+static void look(struct cuts *cuts)
+{
+    if (cuts->cluster->verbose)
+        changes_say(cuts);
+    steps_back_judge(cuts);
+    excuses_count(cuts);
+    leaders_follow(cuts);
 }
 
 static void run_for(struct cuts *cuts, int64_t ms)
@@ -353,10 +373,14 @@ static void run_for(struct cuts *cuts, int64_t ms)
 static bool last_replica_is_cut_off(const struct cuts *cuts,
                                     const struct catalog_partition *partition)
 {
-    uint32_t leader = set_of(cuts->cluster, &partition->leader, 1);
-    return leader == 0 || (partition->isr_count == 1 && partition->elr_count == 0 &&
-                           cuts->unreached[__builtin_ctz(leader)] != 0 &&
-                           (stepped_back_nodes(cuts->cluster) & leader) != 0);
+    const struct cluster *cluster = cuts->cluster;
+    uint32_t leader = set_of(cluster, &partition->leader, 1);
+    uint32_t eligible = set_of(cluster, partition->isr, partition->isr_count) |
+                        set_of(cluster, partition->elr, partition->elr_count);
+    if (leader == 0)
+        return (eligible & ~fenced_nodes(cluster)) == 0;
+    return eligible == leader && cuts->unreached[__builtin_ctz(leader)] != 0 &&
+           (stepped_back_nodes(cluster) & leader) != 0;
 }
 
 /* Of the two ends of a bad link, the one that the cluster has kept is sound too. */
@@ -367,10 +391,12 @@ static bool must_go_on(const struct cuts *cuts, uint32_t slot, int32_t target)
     uint32_t out = fenced_nodes(cuts->cluster) | stepped_back_nodes(cuts->cluster);
     bool is_kept =
         !has(out, slot) && (cuts->unreached[slot] & ~out) == 0 && size_of(replicas & ~out) >= 2;
-    if (cuts->is_second && last_replica_is_cut_off(cuts, &partition))
+    /* A controller fences the nodes that it does not reach, so it may be left as the last one. */
+    bool misses_controller = (cuts->unreached[slot] & cuts->controller &
+                              set_of(cuts->cluster, &partition.leader, 1)) != 0;
+    if ((cuts->is_second || misses_controller) && last_replica_is_cut_off(cuts, &partition))
         return false;
-    return (cuts->unreached[slot] == 0 || (is_kept && cuts->harm != HARM_FLAPPING)) &&
-           majority_holds_two(cuts, slot, replicas);
+    return (cuts->unreached[slot] == 0 || is_kept) && majority_holds_two(cuts, slot, replicas);
 }
 
 static int64_t stalls_judge(struct cuts *cuts)
@@ -411,28 +437,22 @@ static void health_judge(struct cuts *cuts)
         uint32_t peers = size_of(cuts->unreached[i]);
         naming |= (uint32_t)health_names_link(cuts, &cluster->nodes[i]) << i;
         is_owed |= has(fenced, i) ? peers < cluster->node_count - 1
-                                  : !has(cuts->resting, i) && steps_back_for_present_link(cuts, i);
+                                  : !has(cuts->resting, i) &&
+                                        (link_named_by(cluster, i) & cuts->unreached[i]) != 0;
     }
     bool may_be_heard = cuts->harm != HARM_CUT;
-    if (!is_owed || cuts->harm == HARM_FLAPPING || (may_be_heard && (naming & fenced) != 0))
+    if (!is_owed || (may_be_heard && (naming & fenced) != 0))
         return;
     for (uint32_t i = 0; i < cluster->node_count; i++)
         if (!has(out | naming, i))
             cluster_fail(cluster, "the health of node %u names no bad link", i);
 }
 
-/* A leader that is fenced cannot hand over, so the next one may lack its last records. */
 static void round_end(struct cuts *cuts)
 {
-    for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++)
-        if (cuts->was_alone[i] || (cuts->leaders[i] & cuts->fenced) != 0)
-            cut_mounts_excuse(cuts->mounts, i);
     cluster_say(cuts->cluster, "the links are whole");
     cluster_faults_rest(cuts->cluster);
-    *cuts = (struct cuts){.cluster = cuts->cluster,
-                          .mounts = cuts->mounts,
-                          .suspects = cuts->suspects,
-                          .lingering = cuts->lingering};
+    *cuts = (struct cuts){.cluster = cuts->cluster, .mounts = cuts->mounts, .past = cuts->past};
     cut_mounts_begin_round(cuts->mounts);
 }
 
@@ -498,8 +518,7 @@ void cluster_cuts_run(struct cluster *cluster)
         run_for(&cuts, has_flapped ? FLAPPING_MS : CUT_MS);
         health_judge(&cuts);
         printf(" %" PRId64, stalls_judge(&cuts));
-        memcpy(cuts.lingering.unreached, cuts.unreached, sizeof cuts.unreached);
-        cuts.lingering.until_ms = cluster_now_ms(cluster) + CUTS_LINGER_MS;
+        links_remember(&cuts);
         round_end(&cuts);
     }
     become_whole(&cuts, false);

@@ -11,7 +11,6 @@ enum {
     CUT_SEEDS_END = 30000,
     CUTS_COORDINATOR = CLUSTER_PARTITIONS, /* A mount's targets are the partitions, and this. */
     CUTS_TARGETS,
-    CUTS_LINGER_MS = 5000,       /* A connection may hang so long after its link has healed. */
     CUTS_PARCEL_BYTES_MAX = 1400 /* On a link that loses large parcels. Some records are larger. */
 };
 
@@ -52,8 +51,8 @@ void cut_mounts_act(struct cut_mounts *all);
 /* Stalls count from now on. */
 void cut_mounts_begin_round(struct cut_mounts *all);
 struct cut_stalls cut_mounts_stalls(const struct cut_mounts *all, uint32_t slot, int32_t target);
-/* The partition may lose what was acknowledged with acks=1 in this round, or just before it. */
-void cut_mounts_excuse(struct cut_mounts *all, int32_t partition);
+/* The partition may lose what was acknowledged with acks=1 since then, or is under way. */
+void cut_mounts_excuse(struct cut_mounts *all, int32_t partition, int64_t since_ms);
 /* Whether a write or a commit has been under way for that long. */
 bool cut_mounts_wait(const struct cut_mounts *all, int64_t ms);
 /* The mounts must be idle, and the node's replica in sync. Fails if it lacks a record. */

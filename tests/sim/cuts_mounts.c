@@ -43,6 +43,7 @@ struct user {
     struct client_request request;
     uint64_t value;
     bool is_busy;
+    bool is_excused; /* The write under way may be lost. */
     int64_t began_ms, next_ms;
     struct cut_stalls stalls;
 };
@@ -90,7 +91,7 @@ static void user_rest(struct user *user)
         cluster_say(cluster, "node %u: user %td has waited %" PRId64 " ms", user->node->number,
                     user - user->all->users[user->node->number], now_ms - user->began_ms);
     user->stalls = stalls_of(user);
-    user->is_busy = false;
+    user->is_busy = user->is_excused = false;
     user->next_ms = now_ms + random_between(&cluster->random, 0, PAUSE_MS_MAX);
     cluster->trace = simulated_hash(cluster->trace, &now_ms, sizeof now_ms);
 }
@@ -106,7 +107,8 @@ static void receipt_add(const struct user *user)
         (struct receipt){.value = user->value,
                          .acknowledged_ms = cluster_now_ms(all->cluster),
                          .partition = user->batch.partition,
-                         .acks = user->batch.append.acks};
+                         .acks = user->batch.append.acks,
+                         .is_excused = user->is_excused};
 }
 
 /* A new leader that lacks a producer's earlier record cannot tell whether it has this one. */
@@ -257,12 +259,16 @@ bool cut_mounts_wait(const struct cut_mounts *all, int64_t ms)
     return false;
 }
 
-void cut_mounts_excuse(struct cut_mounts *all, int32_t partition)
+void cut_mounts_excuse(struct cut_mounts *all, int32_t partition, int64_t since_ms)
 {
+    for (uint32_t slot = 0; slot < all->cluster->node_count; slot++) {
+        struct user *user = &all->users[slot][HASTY];
+        user->is_excused |= user->is_busy && user->batch.partition == partition;
+    }
     for (size_t i = 0; i < all->receipt_count; i++) {
         struct receipt *receipt = &all->receipts[i];
         receipt->is_excused |= receipt->partition == partition && receipt->acks == 1 &&
-                               receipt->acknowledged_ms >= all->round_ms - CUTS_LINGER_MS;
+                               receipt->acknowledged_ms >= since_ms;
     }
 }
 

@@ -4,7 +4,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "handle/cluster/link_probe.h"
 #include "handle/nodes/peer_door.h"
 #include "handle/request.h"
 #include "sim/process_memory.h"
@@ -14,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SIZE_BYTES = 4, KEEPALIVE_MS = 11000, RESENDS_MS = 700, SMALL_PACKET_BYTES = 512 };
+enum { SIZE_BYTES = 4, KEEPALIVE_MS = 11000 };
 
 /* A frame on its way, of the simulation's memory. */
 struct frame_parcel {
@@ -37,7 +36,7 @@ struct pending {
     struct list link;
     struct simulated_caller *caller;
     struct call *call;
-    struct timer timer, keepalive, resends;
+    struct timer timer, keepalive;
     uint32_t to;
     uint64_t incarnation; /* Of `to`. */
     bool is_lost;
@@ -97,7 +96,6 @@ static void pending_end(struct pending *pending, enum error error)
     struct call *call = pending->call;
     executor_timer_stop(caller->executor, &pending->timer);
     executor_timer_stop(caller->executor, &pending->keepalive);
-    executor_timer_stop(caller->executor, &pending->resends);
     list_remove(&pending->link);
     call->implementation = NULL;
     memory_free(pending);
@@ -154,18 +152,6 @@ static void keepalive_due(struct timer *timer)
         connection_break(caller, pending->connection);
     else
         executor_timer_start(caller->executor, timer, KEEPALIVE_MS);
-}
-
-/* The real transport notices that TCP keeps sending a large request again. */
-static void resends_due(struct timer *timer)
-{
-    struct pending *pending = container_of(timer, struct pending, resends);
-    struct simulated_caller *caller = pending->caller;
-    struct broker *broker = caller->world->broker_of(caller->world, caller->node);
-    if (!pending->is_lost || broker == NULL)
-        return;
-    link_probe_begin(broker->cluster_view);
-    executor_timer_start(caller->executor, timer, RESENDS_MS);
 }
 
 static void connection_lose_frame(struct simulated_caller *caller, uint64_t connection)
@@ -490,10 +476,6 @@ static void call_begins(struct caller *base, struct call *call)
     frame->parcel.from = caller->node;
     frame->parcel.to = to;
     frame_take(frame, &outgoing);
-    pending->resends.fire = resends_due;
-    if (caller->stalls_behind_loss && frame->size > SMALL_PACKET_BYTES &&
-        call->channel != CALL_REPLICA)
-        executor_timer_start(caller->executor, &pending->resends, RESENDS_MS);
     frame_send(caller->network, frame);
 }
 

@@ -3,10 +3,10 @@
 #include "handle/cluster/cluster_cause.h"
 
 #include "handle/broker.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -137,11 +137,13 @@ static void see_node(void *context, const struct catalog_node *now)
     node->seen = *now;
     if (now->fenced != was.fenced) {
         node->obstacle = OBSTACLE_NONE;
-        node->link.heard_ms = node->link.cut_off_ms = 0;
-        link_outages_note(view, &node->link.fences, now->fenced);
+        node->link.heard_ms = 0;
     }
-    if (now->epoch != was.epoch) /* The waits for a node that restarts are no fault of the link. */
+    if (now->epoch !=
+        was.epoch) { /* The waits for a node that restarts are no fault of the link. */
         node->link = (struct link_peer){0};
+        node->complaints.count = 0;
+    }
     if (!now->fenced)
         node->fenced_since_ms = -1;
     else if (node->fenced_since_ms < 0)

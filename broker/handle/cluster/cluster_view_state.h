@@ -5,9 +5,9 @@
 #define BROKER_HANDLE_CLUSTER_VIEW_STATE_H
 
 #include "base/table.h"
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/cluster_events.h"
 #include "handle/cluster/verdict.h"
+#include "handle/links/bad_links.h"
 
 struct known_node {
     int32_t id;
@@ -21,8 +21,8 @@ struct known_node {
     int64_t verdict_heard_ms; /* Monotonic. */
     struct link_peer link;
     struct link_complaints complaints; /* On the controller: from its last heartbeat. */
-    int64_t complained_ms, blamed_ms;
-    struct missed_controllers missed;
+    int64_t complained_ms;
+    int64_t cut_off_until_ms; /* On the controller: another node has passed that on. */
     enum disk_level disk;
     int64_t disk_since_ms;   /* Wall clock of the last change of `disk`; 0: none. */
     int64_t fenced_since_ms; /* Wall clock; -1: it is not. */

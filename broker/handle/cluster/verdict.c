@@ -30,7 +30,7 @@ static const struct cause_words {
         {"directory_gone", "its log.dirs was deleted, moved or replaced, so it takes no writes",
          "move the directory back; otherwise restart the node with an empty one, and restore the "
          "records that had no other replica"},
-    [VERDICT_NETWORK] = {"network", "replication has stalled between it and node",
+    [VERDICT_NETWORK] = {"network", "the link is bad between it and node",
                          "check the network between them: firewalls, routes, the MTU and lost "
                          "packets"},
     [VERDICT_CAUSES] = {"other", "it reports a cause that this release does not know",

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* NodeHeartbeat: a node is alive. The controller's opinion of it is the answer, and with WantsNodes
  * what the controller has heard of all. */
-#include "handle/cluster/bad_links.h"
 #include "handle/cluster/clock_state.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/verdict.h"
 #include "handle/handlers.h"
+#include "handle/links/bad_links.h"
+#include "handle/links/prober.h"
 #include "handle/nodes/membership.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -146,11 +147,7 @@ void handle_node_heartbeat(struct request *request)
         const struct clock_state *clock = broker->clock;
         if (clock != NULL && clock->is_confirmed && clock->doubt == CLOCK_DOUBT_NONE)
             response->agreed_clock_ms = executor_expiry_clock_ms(broker->executor);
-        if (membership != NULL && broker->partitions != NULL &&
-            partition_table_is_leased(broker->partitions))
-            response->leased_from = membership->ops->leader_id(membership);
-        response->is_unanswered = cluster_standing_of(broker).is_unanswered;
-        bad_links_note_witness(broker->cluster_view, body->leased_from);
+        probe_answer(request, response);
         request_complete(request);
         return;
     }

@@ -8,9 +8,8 @@
  *
  * Records go out as ranges of the log's files. */
 #include "base/assertion.h"
-#include "handle/cluster/link_probe.h"
-#include "handle/cluster/link_waits.h"
 #include "handle/handlers.h"
+#include "handle/links/link_waits.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/nodes/replica_sums.h"
 #include "partition/copy_pace.h"
@@ -265,8 +264,8 @@ static void request_expect(const struct replica_fetch *fetch, int64_t hold_ms)
 {
     const struct replica_session *session = fetch->session;
     if (!list_empty(&session->all) || !list_empty(&session->lanes))
-        link_wait_for_request(fetch->request->broker->cluster_view, session->node_id, hold_ms,
-                              fetch->bytes);
+        link_wait_for_request(fetch->request->broker->cluster_view, session->node_id, LINK_FETCHES,
+                              hold_ms, fetch->bytes);
 }
 
 static void attempt(struct replica_fetch *fetch, bool may_wait)
@@ -287,10 +286,6 @@ static void attempt(struct replica_fetch *fetch, bool may_wait)
     session->soft_soon = !list_empty(&session->soft);
     request_expect(fetch, 0);
     if (responded) {
-        const struct replica_fetch_request *body = request->body;
-        if (body->lane == 0)
-            response->padding = link_probe_padding(request->broker->cluster_view, body->node_id,
-                                                   &response->asks_for_padding);
         request_complete(request);
         return;
     }
@@ -444,9 +439,7 @@ void handle_replica_fetch(struct request *request)
         replica_sums_handle(request);
         return;
     }
-    link_wait_end_request(broker->cluster_view, body->node_id);
-    if (body->asks_for_padding)
-        link_probe_join(broker->cluster_view);
+    link_wait_end_request(broker->cluster_view, body->node_id, LINK_FETCHES);
     struct replica_session *session;
     enum error error = replica_session_enter(broker->replica_sessions, body, &session);
     if (error != ERROR_NONE) {
@@ -465,7 +458,8 @@ void handle_replica_fetch(struct request *request)
     /* The one that waits goes first, with what it waited for: answers keep the requests' order. */
     if (session->parked != NULL)
         replica_fetch_answer(session->parked);
-    link_wait_end_request(broker->cluster_view, body->node_id); /* That answer began a wait. */
+    /* That answer began a wait. */
+    link_wait_end_request(broker->cluster_view, body->node_id, LINK_FETCHES);
     if (replica_session_take(session, body) != ERROR_NONE) {
         request_fail(request);
         return;
