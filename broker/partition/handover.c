@@ -51,7 +51,7 @@ static struct follower *successor_find(const struct partition *partition)
     return NULL;
 }
 
-/* A successor that hangs counts as lagging. Once it has left the ISR, the controller chooses
+/* A successor that hangs has to catch up anew, so it leaves the ISR. The controller then chooses
  * another one or calls the move off. */
 static void successor_watch(struct partition *partition, struct follower *successor, int64_t now_ms)
 {
@@ -63,7 +63,7 @@ static void successor_watch(struct partition *partition, struct follower *succes
     if (now_ms - handover->copied_ms < HANDOVER_STALL_MS &&
         now_ms - handover->begun_ms < HANDOVER_WAIT_MS)
         return;
-    successor->caught_up_ms = now_ms - partition->table->options.replica_lag_time_max_ms - 1;
+    successor->caught_up_ms = CAUGHT_UP_NEVER;
     isr_consider(partition);
 }
 

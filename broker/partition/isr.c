@@ -36,22 +36,44 @@ void isr_retry_later(struct partition *partition)
         executor_timer_start(table->options.executor, &table->retry_timer, table->retry_ms);
 }
 
-/* Whether the follower belongs into the ISR; *blocked when only its node stands in the way. */
+enum follower_exit {
+    FOLLOWER_STAYS,
+    FOLLOWER_LOST_RECORDS, /* It lacks some that are committed. */
+    FOLLOWER_HANGS,        /* It was to lead next, and has held the handover up. */
+    FOLLOWER_LAGS,
+    FOLLOWER_STEPS_BACK /* Its node is sick or has a bad link, and the others can spare it. */
+};
+
+/* Why this leader takes a member out of the ISR. The catalog also drops fenced nodes, and a damaged
+ * replica leaves by itself (renewal.c). */
+static enum follower_exit follower_exit_reason(const struct partition *partition,
+                                               const struct follower *follower, int64_t now_ms)
+{
+    if (follower->node_id == partition->table->options.node_id)
+        return FOLLOWER_STAYS;
+    if (follower->end_offset >= 0 && follower->end_offset < partition->high_watermark)
+        return FOLLOWER_LOST_RECORDS;
+    if (!follower_caught_up(partition, follower, now_ms)) {
+        if (follower->caught_up_ms == CAUGHT_UP_NEVER)
+            return FOLLOWER_HANGS;
+        /* One that has not come to fetch since this node leads gets the same time. */
+        if (now_ms - follower->caught_up_ms > partition->table->options.replica_lag_time_max_ms)
+            return FOLLOWER_LAGS;
+    }
+    return step_back_excludes(partition, follower->node_id) ? FOLLOWER_STEPS_BACK : FOLLOWER_STAYS;
+}
+
+/* Whether the follower belongs into the ISR; *blocked when only its node stands in the way. A
+ * member that steps back is left to sick_followers_remove. */
 static bool belongs(const struct partition *partition, const struct follower *follower,
                     int64_t now_ms, bool *blocked)
 {
-    if (follower->node_id == partition->table->options.node_id)
-        return true;
-    bool keeps_up = follower_caught_up(partition, follower, now_ms);
-    if (follower->in_isr) {
-        bool lost = follower->end_offset >= 0 && follower->end_offset < partition->high_watermark;
-        int64_t lag_max_ms = partition->table->options.replica_lag_time_max_ms;
-        /* It may not have come to fetch yet since this node leads. */
-        bool new = follower->end_offset < 0 && now_ms - follower->caught_up_ms <= lag_max_ms;
-        return !lost && (keeps_up || new);
+    if (follower->in_isr || follower->node_id == partition->table->options.node_id) {
+        enum follower_exit reason = follower_exit_reason(partition, follower, now_ms);
+        return reason == FOLLOWER_STAYS || reason == FOLLOWER_STEPS_BACK;
     }
-    if (!keeps_up || !follower_in_sync(partition, follower) ||
-        step_back_excludes(partition, follower->node_id))
+    if (!follower_caught_up(partition, follower, now_ms) ||
+        !follower_in_sync(partition, follower) || step_back_excludes(partition, follower->node_id))
         return false;
     bool may = follower_may_join(partition, follower);
     *blocked = *blocked || !may;
@@ -61,12 +83,14 @@ static bool belongs(const struct partition *partition, const struct follower *fo
 /* Removes the sick followers from an ISR that has no other change, and returns its new size. Beside
  * another change, step_back_excludes could count on a member that is leaving too. */
 static uint32_t sick_followers_remove(const struct partition *partition, int32_t *isr,
-                                      uint32_t count)
+                                      uint32_t count, int64_t now_ms)
 {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        if (isr[i] == partition->table->options.node_id || !step_back_excludes(partition, isr[i]))
-            isr[kept++] = isr[i];
+    const struct followers *followers = partition->followers;
+    uint32_t kept = followers == NULL ? count : 0;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
+        const struct follower *follower = &followers->each[i];
+        if (follower->in_isr && follower_exit_reason(partition, follower, now_ms) == FOLLOWER_STAYS)
+            isr[kept++] = follower->node_id;
     }
     return kept;
 }
@@ -136,7 +160,7 @@ void isr_consider(struct partition *partition)
         if (in)
             isr[count++] = follower->node_id;
     }
-    uint32_t kept = changed ? count : sick_followers_remove(partition, isr, count);
+    uint32_t kept = changed ? count : sick_followers_remove(partition, isr, count, now_ms);
     changed = changed || kept < count;
     if (!changed && step_back_consider(partition))
         return;
