@@ -37,7 +37,7 @@ static bool becomes_raft(const struct connection *connection)
 /* The proof is answered in clear; what follows is not. */
 static bool becomes_encrypted(const struct connection *connection)
 {
-    return door_open(connection) && connection->door->encrypts && connection->tls == NULL;
+    return door_open(connection) && connection->tls == NULL;
 }
 
 bool connection_may_read(const struct connection *connection)

@@ -130,7 +130,6 @@ int64_t partition_votes(const struct partition *partition)
 static void follower_forget(struct follower *follower, int64_t end_offset, int64_t now_ms)
 {
     follower->node_epoch = -1;
-    follower->is_covered = false;
     follower->end_offset = -1;
     follower->synced_offset = -1;
     follower->log_start_offset = -1;

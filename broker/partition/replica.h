@@ -31,7 +31,6 @@ struct follower {
     int32_t node_id;
     bool in_isr;        /* Of the committed ISR. */
     bool joining;       /* Of an ISR proposed since: counts from the moment it is sent. */
-    bool is_covered;    /* Unused. */
     int64_t node_epoch; /* The registration that reported the rest; -1: none has, in this epoch. */
     int64_t end_offset; /* -1: nothing reported. */
     int64_t synced_offset;

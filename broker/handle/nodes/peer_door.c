@@ -98,7 +98,6 @@ static void hello_take(struct request *request, struct peer_hello_response *resp
     struct peer_door *door = request->door;
     const struct peer_doorkeeper *keeper = request->broker->doorkeeper;
     door_greet(door, body, &keeper->identity);
-    door->encrypts = true;
     door->certificates = body->certifies ? keeper->certificates : NULL;
     if (peer_nonce_make(door->transcript.answering_nonce) != ERROR_NONE) {
         request_fail(request);

@@ -34,7 +34,6 @@ struct peer_door {
     uint16_t source_port; /* Set by the connection; 0: not known. */
     bool is_direct; /* The peer names the same port. A proxy would have dialled from its own. */
     struct peer_transcript transcript;
-    bool encrypts;                     /* Set by the hello. */
     struct tls_context *certificates;  /* Of the TLS after the proofs; NULL: the cluster's. */
     const struct peer_token *token;    /* OPEN: the one that the peer proved. */
     uint8_t secret[PEER_SECRET_BYTES]; /* OPEN: proved inside TLS. */

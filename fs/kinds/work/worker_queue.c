@@ -168,7 +168,7 @@ const char *worker_queue_decide(struct worker *worker, struct client_delivery *d
     if (verdict.ends_in_delay && line_end_is_added(verdict.sum_before, delivery->record.value))
         return BAD_DELAY_REASON;
     if (verdict.delay_ms > 0 && !client_share_can_delay(share, delivery))
-        return "the partition's leader cannot delay a record: that needs topicfs 0.6.0 or later. "
+        return "the partition's leader cannot delay a record: that needs topicfs. "
                "The record is still held, so wait and then release it without a delay";
     if (worker->mode == WORKER_NEXT && worker->current.delivery == delivery)
         worker_current_drop(worker);
@@ -185,7 +185,7 @@ const char *worker_queue_explain(enum error error)
     if (error == ERROR_STALE)
         return "the record's lock was lost, as in a restart or an election: it may be given again";
     if (error == ERROR_UNSUPPORTED_VERSION)
-        return "the record is released without its delay: a delay needs topicfs 0.6.0 or later on "
+        return "the record is released without its delay: a delay needs topicfs on "
                "the partition's leader";
     return NULL;
 }
