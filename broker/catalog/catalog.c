@@ -129,17 +129,6 @@ bool catalog_partition_is_held_without(const struct catalog *catalog,
     return election_held_without(&election, partition, node_id);
 }
 
-void catalog_topic_each(const struct catalog *catalog,
-                        bool (*each)(void *context, const struct catalog_topic *topic),
-                        void *context)
-{
-    for (uint32_t i = 0; i < catalog->image->topics.count; i++) {
-        const struct catalog_topic *topic = &image_topic_at(catalog->image, i)->topic;
-        if (topic->deleted_ms == 0 && !each(context, topic))
-            return;
-    }
-}
-
 const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, struct slice name)
 {
     uint32_t at = image_topic_after(catalog->image, name);
@@ -168,29 +157,9 @@ uint32_t catalog_partition_count(const struct catalog *catalog)
 
 /* ---- the trash ---- */
 
-void catalog_held_each(const struct catalog *catalog,
-                       bool (*each)(void *context, const struct catalog_topic *topic),
-                       void *context)
-{
-    for (uint32_t i = 0; i < catalog->image->topics.count; i++)
-        if (!each(context, &image_topic_at(catalog->image, i)->topic))
-            return;
-}
-
 const struct catalog_topic *catalog_trash_find(const struct catalog *catalog, struct slice name)
 {
     return topic_of(image_trash_find(catalog->image, name));
-}
-
-void catalog_trash_each(const struct catalog *catalog,
-                        bool (*each)(void *context, const struct catalog_topic *topic),
-                        void *context)
-{
-    for (uint32_t i = 0; i < catalog->image->apart.count; i++) {
-        const struct topic_entry *entry = catalog->image->apart.items[i];
-        if (entry->topic.deleted_ms != 0 && !each(context, &entry->topic))
-            return;
-    }
 }
 
 const struct catalog_topic *catalog_trash_former(const struct catalog *catalog, struct slice name)
@@ -237,13 +206,6 @@ const struct catalog_listener *catalog_listener_find(const struct catalog_node *
             return &node->listeners[i];
     }
     return NULL;
-}
-
-void catalog_node_each(const struct catalog *catalog,
-                       void (*each)(void *context, const struct catalog_node *node), void *context)
-{
-    for (uint32_t i = 0; i < catalog->image->nodes.count; i++)
-        each(context, image_node_at(catalog->image, i));
 }
 
 const struct catalog_node *catalog_node_step(const struct catalog *catalog, uint32_t *at)

@@ -106,6 +106,8 @@ void catalog_free(struct catalog *catalog);
 
 /* ---- reading the image; pointers are valid until the next apply ---- */
 
+/* Whatever finds, counts or lists "topics" leaves out those in the trash. */
+
 const struct catalog_topic *catalog_topic_find(const struct catalog *catalog, struct slice name);
 const struct catalog_topic *catalog_topic_find_id(const struct catalog *catalog,
                                                   const struct uuid *id);
@@ -120,11 +122,6 @@ bool catalog_partition_is_held_without(const struct catalog *catalog,
  * or nothing could be written until they are copied. None while replicas outside the ISR are
  * eligible to lead: the high watermark must not leave them behind. */
 uint32_t catalog_partition_arriving(const struct catalog_partition *partition);
-/* In name order. `each` returns false to stop; must not change the catalog. Like everything that
- * finds, counts and lists topics, it leaves out those in the trash. */
-void catalog_topic_each(const struct catalog *catalog,
-                        bool (*each)(void *context, const struct catalog_topic *topic),
-                        void *context);
 /* The first topic whose name is > `name` in byte order (null slice: the first), NULL at the end:
  * for resumable listings. */
 const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, struct slice name);
@@ -141,29 +138,20 @@ const struct catalog_topic *catalog_held_find_id(const struct catalog *catalog,
 /* By the name of its files. */
 const struct catalog_topic *catalog_held_find_directory(const struct catalog *catalog,
                                                         struct slice directory);
-/* Also those in the trash, in name order. */
-void catalog_held_each(const struct catalog *catalog,
-                       bool (*each)(void *context, const struct catalog_topic *topic),
-                       void *context);
-/* Only those in the trash: by the name they have there; and each. */
+/* Only those in the trash: by the name they have there. */
 const struct catalog_topic *catalog_trash_find(const struct catalog *catalog, struct slice name);
-void catalog_trash_each(const struct catalog *catalog,
-                        bool (*each)(void *context, const struct catalog_topic *topic),
-                        void *context);
 /* The last one deleted that was called `name`. NULL: there is none. */
 const struct catalog_topic *catalog_trash_former(const struct catalog *catalog, struct slice name);
 uint32_t catalog_trash_count(const struct catalog *catalog);
 uint32_t catalog_trash_partition_count(const struct catalog *catalog);
 
 uint32_t catalog_partition_count(const struct catalog *catalog);
-/* All that are registered, fenced ones too: as many as catalog_node_each goes through. */
+/* All that are registered, fenced ones too: as many as catalog_for_nodes goes through. */
 uint32_t catalog_node_count(const struct catalog *catalog);
 const struct catalog_node *catalog_node_find(const struct catalog *catalog, int32_t id);
 /* By its name, as Kafka has them in upper case; NULL: the node has none of that name. */
 const struct catalog_listener *catalog_listener_find(const struct catalog_node *node,
                                                      const char *name);
-void catalog_node_each(const struct catalog *catalog,
-                       void (*each)(void *context, const struct catalog_node *node), void *context);
 
 /* The steps of the loops below. Each gives the next item from place *at on, and NULL at the end. */
 const struct catalog_node *catalog_node_step(const struct catalog *catalog, uint32_t *at);

@@ -42,16 +42,12 @@ static bool has_room(const struct core *core, const struct catalog_node *node)
            view.disk != DISK_FULL;
 }
 
-struct search {
-    const struct core *core;
-    bool found;
-};
-
-static void look_for_room(void *context, const struct catalog_node *node)
+static bool some_broker_has_room(const struct core *core)
 {
-    struct search *search = context;
-    search->found = search->found || (roles_is_broker(search->core->options.catalog, node->id) &&
-                                      has_room(search->core, node));
+    catalog_for_nodes(node, core->options.catalog)
+        if (roles_is_broker(core->options.catalog, node->id) && has_room(core, node))
+            return true;
+    return false;
 }
 
 /* After a refusal the next look tries again. */
@@ -65,9 +61,7 @@ static void left(struct catalog_proposal *proposal)
 static void leave(struct core *core)
 {
     struct core_disk *disk = &core->disk;
-    struct search search = {.core = core};
-    catalog_node_each(core->options.catalog, look_for_room, &search);
-    if (disk->proposing || disk->transferring || !search.found)
+    if (disk->proposing || disk->transferring || !some_broker_has_room(core))
         return;
     struct catalog_command command = {.kind = CATALOG_NODE_SHUTDOWN,
                                       .node_id = core->options.node_id,

@@ -110,9 +110,8 @@ struct survey {
     struct step_back step_back;
 };
 
-static void peer_survey(void *context, const struct catalog_node *node)
+static void peer_survey(struct survey *survey, const struct catalog_node *node)
 {
-    struct survey *survey = context;
     const struct core *core = survey->core;
     struct verdict verdict = verdict_of(core->broker.cluster_view, node->id);
     if (node->id == core->options.node_id || node->fenced || node->shutting_down)
@@ -134,9 +133,8 @@ static bool is_known_to_all(const struct core *core)
            2 * beat_ms + CORE_LOOK_MS;
 }
 
-static void step_back_survey(void *context, const struct catalog_node *node)
+static void step_back_survey(struct survey *survey, const struct catalog_node *node)
 {
-    struct survey *survey = context;
     struct step_back *state = &survey->step_back;
     const struct cluster_view *view = survey->core->broker.cluster_view;
     struct verdict verdict = verdict_of(view, node->id);
@@ -186,7 +184,8 @@ void core_verdict_update(struct core *core)
         own->controller_seen_ms = now_ms;
     /* Without a controller nobody is fenced, so this node may be the last one. */
     if (now_ms - own->controller_seen_ms <= lifetime_ms)
-        catalog_node_each(core->options.catalog, peer_survey, &survey);
+        catalog_for_nodes(node, core->options.catalog)
+            peer_survey(&survey, node);
     if (core->options.probe != NULL)
         disk_symptoms_add(core, &survey.symptoms, now_ms);
     if (verdict_clock_is_wrong(view, &ahead_ms))
@@ -202,7 +201,8 @@ void core_verdict_update(struct core *core)
         own->stepped_back_ms = now_ms;
     change_report(&before, &own->diagnosis);
     verdict_set_own(view, core->options.node_id, own->diagnosis.verdict, lifetime_ms);
-    catalog_node_each(core->options.catalog, step_back_survey, &survey);
+    catalog_for_nodes(node, core->options.catalog)
+        step_back_survey(&survey, node);
     core_links_add_unreached(core, &survey.step_back);
     partition_table_step_back(core->broker.partitions, &survey.step_back);
     probe_start(core, now_ms);

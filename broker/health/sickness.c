@@ -6,11 +6,6 @@
 #include "handle/broker.h"
 #include "handle/cluster/verdict.h"
 
-struct writing {
-    struct health_lines *lines;
-    const struct broker *broker;
-};
-
 static enum health_kind kind_of(enum verdict_cause cause)
 {
     switch (cause) {
@@ -32,19 +27,19 @@ static enum health_kind kind_of(enum verdict_cause cause)
     }
 }
 
-static void add_verdict(void *context, const struct catalog_node *node)
+static void add_verdict(struct health_lines *lines, const struct broker *broker,
+                        const struct catalog_node *node)
 {
-    const struct writing *writing = context;
-    struct verdict verdict = verdict_of(writing->broker->cluster_view, node->id);
+    struct verdict verdict = verdict_of(broker->cluster_view, node->id);
     char name[CLUSTER_NODE_NAME_BYTES], when[TIME_TEXT_BYTES], finding[VERDICT_TEXT_BYTES];
     if (verdict.cause == VERDICT_WELL || verdict.cause == VERDICT_CLOCK) /* See clocks.c. */
         return;
-    text_add(health_add(writing->lines, kind_of(verdict.cause)), "%s%s since %s: %s",
-             cluster_node_name(writing->broker->catalog, node->id, name),
+    text_add(health_add(lines, kind_of(verdict.cause)), "%s%s since %s: %s",
+             cluster_node_name(broker->catalog, node->id, name),
              verdict.steps_back ? " has stepped back" : "", text_time(verdict.since_ms, when),
              verdict_finding(&verdict, finding));
     /* This health line stays while the node rests, also after the link has healed. */
-    text_add(health_remedy(writing->lines, "; "), "%s%s", verdict_remedy(verdict.cause),
+    text_add(health_remedy(lines, "; "), "%s%s", verdict_remedy(verdict.cause),
              verdict.cause == VERDICT_NETWORK
                  ? ". If the link works again, the node returns by itself within six minutes"
                  : "");
@@ -52,7 +47,8 @@ static void add_verdict(void *context, const struct catalog_node *node)
 
 void sickness_write_health(struct health_lines *lines, const struct broker *broker)
 {
-    catalog_node_each(broker->catalog, add_verdict, &(struct writing){lines, broker});
+    catalog_for_nodes(node, broker->catalog)
+        add_verdict(lines, broker, node);
 }
 
 bool sickness_explains(const struct broker *broker, const struct catalog_topic *topic,

@@ -87,24 +87,19 @@ void node_news_take_reports(struct cluster_view *view,
     }
 }
 
-struct news {
-    struct cluster_view *view;
-    const struct node_heartbeat_response *response;
-};
-
-static void verdict_take(void *context, const struct catalog_node *node)
+static void verdict_take(struct cluster_view *view, const struct node_heartbeat_response *response,
+                         const struct catalog_node *node)
 {
-    const struct news *news = context;
     struct verdict verdict = {0};
-    for (uint32_t i = 0; i < news->response->verdicts_count; i++) {
-        const struct node_heartbeat_response_node_verdict *told = &news->response->verdicts[i];
+    for (uint32_t i = 0; i < response->verdicts_count; i++) {
+        const struct node_heartbeat_response_node_verdict *told = &response->verdicts[i];
         if (told->node_id == node->id)
             verdict = (struct verdict){.cause = (enum verdict_cause)told->cause,
                                        .detail = told->cause_detail,
                                        .steps_back = told->steps_back,
                                        .sync_ms = told->sync_ms};
     }
-    verdict_set_heard(news->view, node->id, verdict);
+    verdict_set_heard(view, node->id, verdict);
 }
 
 void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
@@ -116,7 +111,8 @@ void node_news_take_troubles(struct cluster_view *view, const struct catalog *ca
     for (uint32_t i = 0; i < response->obstacles_count; i++)
         cluster_view_set_obstacle(view, response->obstacles[i].node_id,
                                   (enum write_obstacle)response->obstacles[i].obstacle);
-    catalog_node_each(catalog, verdict_take, &(struct news){view, response});
+    catalog_for_nodes(node, catalog)
+        verdict_take(view, response, node);
     struct bad_links links = {0};
     for (uint32_t i = 0; i < response->bad_links_count && i < BAD_LINKS_MAX; i++) {
         const struct node_heartbeat_response_bad_link *told = &response->bad_links[i];

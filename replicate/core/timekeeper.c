@@ -207,12 +207,6 @@ static void node_add(struct timekeeper *keeper, int32_t node_id)
         ask(keeper, node_id);
 }
 
-static void serving_node_add(void *context, const struct catalog_node *node)
-{
-    if (!node->fenced)
-        node_add(context, node->id);
-}
-
 /* The clocks of the voters count, and then those of the other nodes that serve. */
 static void round_begin(struct timekeeper *keeper)
 {
@@ -230,7 +224,9 @@ static void round_begin(struct timekeeper *keeper)
             if (members[i].role == QUORUM_VOTER)
                 node_add(keeper, members[i].node_id);
         }
-        catalog_node_each(options->catalog, serving_node_add, keeper);
+        catalog_for_nodes(node, options->catalog)
+            if (!node->fenced)
+                node_add(keeper, node->id);
         /* A cluster of two has one voter. If that starts first, it must wait for the other clock.
          */
         bool starts = !keeper->has_judged || keeper->vote.state.doubt == CLOCK_DOUBT_UNCONFIRMED;

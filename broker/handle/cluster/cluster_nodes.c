@@ -120,9 +120,8 @@ static void compare_node(struct cluster_view *view, const struct catalog_node *w
     }
 }
 
-static void see_node(void *context, const struct catalog_node *now)
+static void see_node(struct cluster_view *view, const struct catalog_node *now)
 {
-    struct cluster_view *view = context;
     struct known_node *node = view_node_find(view, now->id);
     if (node == NULL) {
         char name[CLUSTER_NODE_NAME_BYTES];
@@ -156,7 +155,8 @@ void view_nodes_compare(struct cluster_view *view)
     struct known_node *node;
     struct known_node *next;
     HASH_ITER(hh, view->nodes, node, next) node->registered = false;
-    catalog_node_each(view->catalog, see_node, view);
+    catalog_for_nodes(now, view->catalog)
+        see_node(view, now);
     HASH_ITER(hh, view->nodes, node, next)
     {
         char name[CLUSTER_NODE_NAME_BYTES];

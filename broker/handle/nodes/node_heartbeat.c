@@ -16,9 +16,8 @@ struct told_nodes {
     bool refused;
 };
 
-static void tell_node(void *context, const struct catalog_node *node)
+static void tell_node(struct told_nodes *nodes, const struct catalog_node *node)
 {
-    struct told_nodes *nodes = context;
     struct cluster_node_report report;
     if (!cluster_view_reported(nodes->request->broker->cluster_view, node->id, &report))
         return;
@@ -54,13 +53,13 @@ static bool tell_nodes(struct request *request, struct node_heartbeat_response *
         arena_allocate_array(&request->arena, catalog_node_count(catalog), sizeof *response->nodes);
     if (response->nodes == NULL)
         return false;
-    catalog_node_each(catalog, tell_node, &nodes);
+    catalog_for_nodes(node, catalog)
+        tell_node(&nodes, node);
     return !nodes.refused;
 }
 
-static void tell_obstacle(void *context, const struct catalog_node *node)
+static void tell_obstacle(struct told_nodes *nodes, const struct catalog_node *node)
 {
-    struct told_nodes *nodes = context;
     struct node_heartbeat_response *response = nodes->response;
     const struct broker *broker = nodes->request->broker;
     enum write_obstacle obstacle = cluster_view_obstacle(broker->cluster_view, node->id);
@@ -80,9 +79,8 @@ static void tell_obstacle(void *context, const struct catalog_node *node)
     told->obstacle = (int8_t)obstacle;
 }
 
-static void tell_verdict(void *context, const struct catalog_node *node)
+static void tell_verdict(struct told_nodes *nodes, const struct catalog_node *node)
 {
-    struct told_nodes *nodes = context;
     struct node_heartbeat_response *response = nodes->response;
     const struct broker *broker = nodes->request->broker;
     struct verdict verdict = verdict_of(broker->cluster_view, node->id);
@@ -125,8 +123,10 @@ static bool tell_bad_links(struct request *request, struct node_heartbeat_respon
 static bool tell_obstacles(struct request *request, struct node_heartbeat_response *response)
 {
     struct told_nodes nodes = {.request = request, .response = response};
-    catalog_node_each(request->broker->catalog, tell_obstacle, &nodes);
-    catalog_node_each(request->broker->catalog, tell_verdict, &nodes);
+    catalog_for_nodes(node, request->broker->catalog)
+        tell_obstacle(&nodes, node);
+    catalog_for_nodes(node, request->broker->catalog)
+        tell_verdict(&nodes, node);
     return !nodes.refused && tell_bad_links(request, response);
 }
 
