@@ -215,9 +215,14 @@ void disaster_send_away(struct side *side, struct cluster_node *node)
 /* Sends the follower of some log away, while transactions are open. Returns that log's leader. */
 static struct cluster_node *follower_lag(struct side *side)
 {
+    enum { LAG_MAX_MS = 4000 }; /* The simulated nodes' replica.lag.time.max.ms. */
     struct mirroring *all = side->all;
     const struct side_log *chosen = &side->logs[random_below(&all->random, IDLE)];
     switch_await_copies(all);
+    /* A follower may still wait for an answer that the last faults have lost. A handover would take
+     * it out of the ISR, and the absent node would be the only one that can lead. */
+    mirroring_calm(all);
+    mirroring_pass(all, LAG_MAX_MS);
     mirroring_calm(all);
     logs_for_each(log, all->source)
     {
