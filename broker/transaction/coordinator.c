@@ -4,6 +4,7 @@
 #include "transaction/state.h"
 
 #include "base/assertion.h"
+#include "partition/handover.h"
 #include "transaction/hold.h"
 
 enum { DROPS_A_TURN = 1000 };
@@ -233,6 +234,11 @@ enum error transaction_coordinator_check(struct transaction_coordinator *coordin
     if (!partition_table_is_leased(coordinator->options.partitions))
         return ERROR_NOT_COORDINATOR;
     int32_t partition = state_log_partition_of(transactional_id, count);
+    /* Behind a bad link this node may keep its lease, and hear late of its successor. */
+    const struct partition *log =
+        partition_table_find(coordinator->options.partitions, slice_of(state_topic), partition);
+    if (log != NULL && partition_may_be_succeeded(log))
+        return ERROR_NOT_COORDINATOR;
     enum shard_state state = coordinator->shards.each[partition].state;
     if (state == SHARD_ACTIVE)
         return ERROR_NONE;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who coordinates what, and looking at it. */
+#include "partition/handover.h"
 #include "tests/test.h"
 #include "transaction/transaction_fixture.h"
 
@@ -57,6 +58,32 @@ TEST(verifying_tells_which_partitions_belong)
     assert_error(end(node, &producer, true), ERROR_NONE);
     transaction_verify(node->coordinator, copier(), producer.id, 0, asked, 2, errors);
     assert_error(errors[0], ERROR_TRANSACTION_ABORTABLE);
+}
+
+static void hand_over(struct node *node, enum handover_step step)
+{
+    for (int32_t i = 0; i < (int32_t)node->partition_count; i++)
+        (void)partition_hand_over(
+            partition_table_find(node->table, slice_of("__transaction_state"), i), step,
+            node->epoch, 9);
+}
+
+/* The producer may have begun its next transaction at the successor. A refusal would be fatal. */
+TEST(a_coordinator_that_may_have_a_successor_refuses_nothing_for_good)
+{
+    struct node *node = *state;
+    struct producer producer = nobody;
+    const struct transaction_partition asked = {slice_of("orders"), 0};
+    enum error error;
+    assert_error(initialise(node, &producer), ERROR_NONE);
+    assert_error(add(node, &producer, "orders", 0), ERROR_NONE);
+    assert_error(end(node, &producer, true), ERROR_NONE);
+    hand_over(node, HANDOVER_SWITCH);
+    transaction_verify(node->coordinator, copier(), producer.id, 0, &asked, 1, &error);
+    assert_error(error, ERROR_NOT_COORDINATOR);
+    assert_error(end(node, &producer, false), ERROR_NOT_COORDINATOR);
+    hand_over(node, HANDOVER_NONE);
+    assert_error(end(node, &producer, false), ERROR_INVALID_TXN_STATE);
 }
 
 static void count(void *context, const struct transaction_view *view)
