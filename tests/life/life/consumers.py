@@ -192,8 +192,13 @@ class Consume(User):
         [group] = self.world.client.insist(COORDINATOR, "offset_fetch", 8, {"Groups": [asked]})["Groups"]
         return {part["PartitionIndex"]: part["CommittedOffset"] for part in group["Topics"][0]["Partitions"]}
 
+    def has_committed(self) -> bool:
+        """After a restart it may still be printing repeats, and it commits nothing while its pipe is full."""
+        self.program.drain()
+        return self.reading.is_within(self.committed())
+
     def await_commit(self) -> None:
-        if not wait_until(MEMBER_SECONDS, lambda: self.reading.is_within(self.committed())):
+        if not wait_until(MEMBER_SECONDS, self.has_committed):
             raise Failed(f"has got {self.reading.reached}, and committed {self.committed()}; it says {self.program.says()!r}")
 
     def expect_event(self) -> None:
