@@ -198,7 +198,7 @@ void plan_free(struct restore_plan *plan);
 /* The controller's next step. */
 void control_step(struct restorer *restorer);
 /* False: the step has proposed as much as it may. */
-bool control_propose(struct restorer *restorer, const struct catalog_command *command);
+bool control_propose(struct restorer *restorer, const struct catalog_command *proposed);
 /* The same for a note, unless it has that value. */
 bool control_note(struct restorer *restorer, struct catalog_note note, const char *value);
 /* Whether the step has proposed nothing, and has left nothing for the next one. */
