@@ -199,6 +199,8 @@ TEST(encodings_are_read_and_other_formats_are_named)
         ROW("[\0001\0]\0", "1", .encoding = "utf-16le"),
         ROW("{\0}\0", "!line 1: there is a NUL byte, so this is no text. For UTF-16"),
         ROW("\0\"\0a\0\"\0\n", "!add --encoding utf-16le or utf-16be"),
+        ROW("\0a\0\n\0b\0\n", "!it has the other byte order", .encoding = "utf-16le"),
+        ROW("a\0\n\0b\0\n\0", "!it has the other byte order", .encoding = "utf-16be"),
         ROW("\xff\xfe\0\0[\0\0\0\x31\0\0\0]\0\0\0", "1"),
         ROW("\xef\xbb\xbf[\"é\"]", "'é'", .encoding = "Windows-1252"),
         ROW("a\n\x93\xfa\x96\x7b\n", "{'a':'日本'}", .encoding = "shift_jis"),

@@ -84,6 +84,10 @@ bool input_check_text(struct load_input *input, int64_t line, struct slice row)
                             input->mark_bytes > 0 ? ""
                                                   : ". For UTF-16 without a byte order mark, add "
                                                     "--encoding utf-16le or utf-16be");
+    /* A newline of the other byte order is U+0A00, which is no character. */
+    if (input->unit_bytes == 2 && memmem(row.data, row.size, "\xe0\xa8\x80", 3) != NULL)
+        return input_refuse(input, line, "the text is not %s: it has the other byte order",
+                            input_encoding_name(input));
     if (text_is_utf8(row))
         return true;
     if (input->encoding != NULL || input->mark_bytes > 0)
