@@ -114,10 +114,10 @@ FIXTURE(NULL, teardown);
 
 TEST(every_fourth_probe_is_padded_and_one_in_a_minute_ends_the_connection)
 {
-    struct fixture *f = begin(state, 9);
+    struct fixture *f = begin(state, 5);
     run(f, 62000);
     assert_int_equal(f->peers[0].probes, 0);
-    for (int id = 1; id < 9; id++) {
+    for (int id = 1; id < 5; id++) {
         assert_in_range(f->peers[id].probes, 123, 124);
         assert_in_range(f->peers[id].padded, 31, 32);
         assert_int_equal(f->peers[id].closing, 1);
@@ -129,8 +129,8 @@ TEST(the_rate_falls_in_a_large_cluster)
     struct fixture *f = begin(state, NODES_MAX);
     run(f, 20000);
     for (int id = 1; id < NODES_MAX; id++) {
-        assert_in_range(f->peers[id].probes, 19, 20);
-        assert_in_range(f->peers[id].next_probe_ms, 1000, 1010);
+        assert_in_range(f->peers[id].probes, 9, 10);
+        assert_in_range(f->peers[id].next_probe_ms, 2000, 2010);
     }
 }
 

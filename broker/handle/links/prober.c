@@ -12,7 +12,7 @@
 
 enum {
     TURNS_PER_SESSION = 4,
-    TURN_PROBES = 8, /* In a larger cluster a round takes several turns. */
+    TURN_PROBES = 4, /* In a larger cluster a round takes several turns. */
     PADDING_ROUNDS = 4,
     PADDING_BYTES = 9216, /* More than a jumbo frame. */
     DIAL_ROUNDS = 120     /* A firewall may stop only new connections. */
