@@ -359,13 +359,12 @@ enum error group_shard_check(struct group_coordinator *coordinator, struct slice
         coordinator->options.offsets_partition_count(coordinator->options.context, true);
     if (count == 0 || !shards_reserve(coordinator))
         return ERROR_COORDINATOR_NOT_AVAILABLE;
-    /* Another may coordinate the group by now, and know more of it (invariant 16). */
-    if (!partition_table_is_leased(coordinator->options.partitions))
+    int32_t place = group_place(coordinator, group_id);
+    if (state_log_may_be_stale(coordinator->options.partitions, "__consumer_offsets", place))
         return ERROR_NOT_COORDINATOR;
     if (rule_has_changed(coordinator))
         return ERROR_COORDINATOR_LOAD_IN_PROGRESS;
-    const struct state_shard *shard = &coordinator->shards.each[group_place(coordinator, group_id)];
-    switch (shard->state) {
+    switch (coordinator->shards.each[place].state) {
     case SHARD_ACTIVE:
         return ERROR_NONE;
     case SHARD_LOADING:

@@ -39,7 +39,7 @@ static enum error check(struct group_coordinator *coordinator, int32_t partition
 {
     if (coordinator->stopping || partition < 0 ||
         (uint32_t)partition >= coordinator->shards.count ||
-        !partition_table_is_leased(coordinator->options.partitions))
+        state_log_may_be_stale(coordinator->options.partitions, "__consumer_offsets", partition))
         return ERROR_NOT_COORDINATOR;
     const struct state_shard *shard = &coordinator->shards.each[partition];
     if (shard->state == SHARD_ABSENT)

@@ -2,6 +2,7 @@
 /* Reading a coordinator's records back in steps, and appending new ones. */
 #include "partition/state_log.h"
 
+#include "partition/handover.h"
 #include "record/walk.h"
 
 enum { STEP_BYTES = 128 << 10 };
@@ -29,6 +30,14 @@ uint32_t state_log_hash(struct slice text)
 int32_t state_log_partition_of(struct slice name, uint32_t partition_count)
 {
     return state_log_partition_of_hash(state_log_hash(name), partition_count);
+}
+
+bool state_log_may_be_stale(struct partition_table *partitions, const char *topic,
+                            int32_t partition)
+{
+    const struct partition *log = partition_table_find(partitions, slice_of(topic), partition);
+    return !partition_table_is_leased(partitions) ||
+           (log != NULL && partition_may_be_succeeded(log));
 }
 
 int32_t state_log_partition_of_hash(uint32_t hash, uint32_t partition_count)

@@ -17,6 +17,11 @@ uint32_t state_log_hash(struct slice text);
 int32_t state_log_partition_of(struct slice name, uint32_t partition_count);
 int32_t state_log_partition_of_hash(uint32_t hash, uint32_t partition_count);
 
+/* Whether another node may coordinate by now, and know more (invariant 16). Behind a bad link this
+ * node may keep its lease, and hear late of its successor. */
+bool state_log_may_be_stale(struct partition_table *partitions, const char *topic,
+                            int32_t partition);
+
 /* ---- reading ---- */
 
 struct state_log_reader {

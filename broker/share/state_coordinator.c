@@ -116,13 +116,15 @@ void state_store_reload(struct state_store *store, enum error error)
 enum error state_store_find(struct state_coordinator *coordinator, const struct state_key *key,
                             struct state_store **ret_store)
 {
-    /* Without the lease another node may coordinate the key by now (invariant 16). */
+    /* A node without a lease must not ask for the topic. */
     if (coordinator->stopping || !partition_table_is_leased(coordinator->options.partitions))
         return ERROR_NOT_COORDINATOR;
     uint32_t count = coordinator->options.shard_count(coordinator->options.context, true);
     if (count == 0)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     int32_t shard = state_key_shard(key, count);
+    if (state_log_may_be_stale(coordinator->options.partitions, SHARE_STATE_TOPIC, shard))
+        return ERROR_NOT_COORDINATOR;
     enum shard_state state = state_shards_look(&coordinator->shards, shard);
     if (state == SHARD_ACTIVE) {
         *ret_store = coordinator->stores[shard];

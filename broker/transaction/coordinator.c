@@ -4,7 +4,6 @@
 #include "transaction/state.h"
 
 #include "base/assertion.h"
-#include "partition/handover.h"
 #include "transaction/hold.h"
 
 enum { DROPS_A_TURN = 1000 };
@@ -230,14 +229,8 @@ enum error transaction_coordinator_check(struct transaction_coordinator *coordin
     uint32_t count = coordinator->options.partition_count(coordinator->options.context, true);
     if (count == 0 || !shards_reserve(coordinator))
         return ERROR_COORDINATOR_NOT_AVAILABLE;
-    /* Another may coordinate the id by now, and know more of it (invariant 16). */
-    if (!partition_table_is_leased(coordinator->options.partitions))
-        return ERROR_NOT_COORDINATOR;
     int32_t partition = state_log_partition_of(transactional_id, count);
-    /* Behind a bad link this node may keep its lease, and hear late of its successor. */
-    const struct partition *log =
-        partition_table_find(coordinator->options.partitions, slice_of(state_topic), partition);
-    if (log != NULL && partition_may_be_succeeded(log))
+    if (state_log_may_be_stale(coordinator->options.partitions, state_topic, partition))
         return ERROR_NOT_COORDINATOR;
     enum shard_state state = coordinator->shards.each[partition].state;
     if (state == SHARD_ACTIVE)

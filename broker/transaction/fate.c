@@ -9,7 +9,7 @@ bool transaction_shard_is_complete(struct transaction_coordinator *coordinator, 
     (void)transaction_shard_take_up(coordinator, shard);
     return !coordinator->stopping && (uint32_t)shard < coordinator->shards.count &&
            coordinator->shards.each[shard].state == SHARD_ACTIVE &&
-           partition_table_is_leased(coordinator->options.partitions);
+           !state_log_may_be_stale(coordinator->options.partitions, "__transaction_state", shard);
 }
 
 enum transaction_fate transaction_fate_of(struct transaction_coordinator *coordinator,

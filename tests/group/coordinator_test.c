@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What this node coordinates, and when it does not. */
 #include "group/group_fixture.h"
+#include "partition/handover.h"
 #include "tests/test.h"
 
 FIXTURE(node_setup, node_teardown);
@@ -156,5 +157,26 @@ TEST(without_the_lease_this_node_coordinates_nothing)
     assert_error(group_offset_find(node->coordinator, group_name(), slice_of("orders"), 0, &found),
                  ERROR_NOT_COORDINATOR);
     partition_table_lease(node->table, true);
+    assert_int_equal(committed(node, "orders"), 42);
+}
+
+static void hand_over(struct node *node, enum handover_step step)
+{
+    for (int32_t i = 0; i < (int32_t)node->partition_count; i++) {
+        struct partition *log =
+            partition_table_find(node->table, slice_of("__consumer_offsets"), i);
+        (void)partition_hand_over(log, step, partition_leader_epoch(log), 9);
+    }
+}
+
+TEST(a_coordinator_that_may_have_a_successor_gives_no_old_offset)
+{
+    struct node *node = *state;
+    struct group_offset found;
+    assert_error(commit(node, NULL, 42, "note"), ERROR_NONE);
+    hand_over(node, HANDOVER_SWITCH);
+    assert_error(group_offset_find(node->coordinator, group_name(), slice_of("orders"), 0, &found),
+                 ERROR_NOT_COORDINATOR);
+    hand_over(node, HANDOVER_NONE);
     assert_int_equal(committed(node, "orders"), 42);
 }

@@ -4,6 +4,7 @@
 #include "handle/memory_sweep.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
+#include "partition/handover.h"
 #include "partition/state_log.h"
 #include "tests/test.h"
 #include "wire/api_delete_share_group_state.h"
@@ -325,6 +326,11 @@ TEST(only_the_loaded_leader_answers)
     assert_string_equal(read_state(f, 0, 0), "NOT_COORDINATOR");
     partition_table_lease(f->broker.partitions, true);
     assert_string_equal(read_state(f, 0, 0), "1 0");
+
+    struct partition *log =
+        partition_table_find(f->broker.partitions, slice_of(SHARE_STATE_TOPIC), 0);
+    (void)partition_hand_over(log, HANDOVER_SWITCH, partition_leader_epoch(log), 9);
+    assert_string_equal(read_state(f, 0, 0), "NOT_COORDINATOR");
 }
 
 TEST(the_log_is_cut_behind_new_snapshots)
