@@ -98,6 +98,22 @@ void *arena_allocate(struct arena *arena, size_t size)
     return granted;
 }
 
+void *arena_new(struct arena *arena, size_t fixed_size)
+{
+    size_t rounded = (fixed_size + 15) & ~(size_t)15;
+    struct arena_block *block = arena->blocks;
+    if (block == NULL || block->size - block->used < rounded) {
+        ASSERT(rounded <= ARENA_BLOCK_BYTES);
+        block = memory_new(sizeof *block + ARENA_BLOCK_BYTES);
+        block->size = ARENA_BLOCK_BYTES;
+        block->next = arena->blocks;
+        arena->blocks = block;
+    }
+    block->used += rounded;
+    arena->used_bytes += rounded;
+    return block->bytes + block->used - rounded;
+}
+
 void *arena_allocate_array(struct arena *arena, size_t count, size_t size)
 {
     if (size != 0 && count > SIZE_MAX / size)

@@ -30,6 +30,10 @@ void arena_reset(struct arena *arena);
 /* Zero-filled, aligned to 16. NULL when the limit or the heap refuses. */
 void *arena_allocate(struct arena *arena, size_t size);
 
+/* The same, but never NULL. The argument is a sizeof. It may pass the limit, and then the next
+ * call with a size from outside is refused. */
+void *arena_new(struct arena *arena, size_t fixed_size) __attribute__((returns_nonnull));
+
 /* count * size with the overflow checked. */
 void *arena_allocate_array(struct arena *arena, size_t count, size_t size);
 

@@ -147,7 +147,10 @@
     X(READ_ONLY, 44, EROFS, 0, "mounted read-only")                                                \
     X(MIRRORED, 44, EROFS, 0, "the topic is a mirror, and is read-only until its switch")          \
     X(PENDING, 6, EAGAIN, 1, "the disk has not answered yet")                                      \
-    X(STALE, 3, ESTALE, 0, "deleted while open")
+    X(STALE, 3, ESTALE, 0, "deleted while open")                                                   \
+    X(MEMORY_LIMIT, 44, ENOMEM, 0, "the memory limit leaves no room")                              \
+    X(OVERLOADED, 56, EAGAIN, 1, "the node is short of memory for now")                            \
+    X(OUT_OF_THREADS, 56, EAGAIN, 0, "the limit of threads is reached")
 
 enum error {
 #define ERROR_ROW(name, kafka, errno_value, retriable, text) ERROR_##name,

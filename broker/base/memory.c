@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The heap with a countdown to a refusal. */
+/* The heap. The account may refuse a large block, and a test any block of a variable size. */
 #include "base/memory.h"
 
+#include "base/account.h"
+#include "base/assertion.h"
 #include "base/shortage.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Smaller blocks touch no shared counter. Their number is bounded at the entrances. */
+enum { LARGE_BYTES = 64 << 10 };
 
 static atomic_long fault_countdown = -1;
 static atomic_int fault_fired;
@@ -44,10 +50,36 @@ static int refused(void)
     return 1;
 }
 
-static void *noted(void *block)
+static int64_t counted_bytes(void *block)
+{
+    size_t size = malloc_usable_size(block);
+    return size < LARGE_BYTES ? 0 : (int64_t)size;
+}
+
+static bool is_granted(size_t size)
+{
+    if (refused())
+        return false;
+    if (size < LARGE_BYTES || account_grants_block(size))
+        return true;
+    shortage_note(ENOMEM);
+    return false;
+}
+
+static void *noted(void *block, size_t size)
 {
     if (block == NULL)
         shortage_note(ENOMEM);
+    else if (size >= LARGE_BYTES / 2) /* The allocator rounds up, by a page at most. */
+        account_count_blocks(counted_bytes(block));
+    return block;
+}
+
+void *memory_new(size_t fixed_size)
+{
+    void *block = malloc(fixed_size);
+    ASSERT(block != NULL && fixed_size < LARGE_BYTES / 2);
+    explicit_bzero(block, fixed_size);
     return block;
 }
 
@@ -56,7 +88,7 @@ void *memory_allocate(size_t size)
     /* Before glibc 2.41 calloc(3) skips the thread's cache of small blocks and takes a lock. */
     enum { CACHED_BYTES_MAX = 1032 };
     if (size > CACHED_BYTES_MAX)
-        return refused() ? NULL : noted(calloc(1, size));
+        return is_granted(size) ? noted(calloc(1, size), size) : NULL;
     void *block = memory_allocate_raw(size);
     if (block != NULL)
         explicit_bzero(block, size); /* Of memset(3) the compiler would make calloc again. */
@@ -65,7 +97,7 @@ void *memory_allocate(size_t size)
 
 void *memory_allocate_raw(size_t size)
 {
-    return refused() ? NULL : noted(malloc(size == 0 ? 1 : size));
+    return is_granted(size) ? noted(malloc(size == 0 ? 1 : size), size) : NULL;
 }
 
 void *memory_allocate_array(size_t count, size_t size)
@@ -77,7 +109,13 @@ void *memory_allocate_array(size_t count, size_t size)
 
 void *memory_resize(void *block, size_t size)
 {
-    return refused() ? NULL : noted(realloc(block, size == 0 ? 1 : size));
+    int64_t before = counted_bytes(block);
+    if (!is_granted(size > (size_t)before ? size : 0))
+        return NULL;
+    block = noted(realloc(block, size == 0 ? 1 : size), size);
+    if (block != NULL && before > 0)
+        account_count_blocks(-before);
+    return block;
 }
 
 char *memory_copy_text(const void *bytes, size_t size)
@@ -90,5 +128,10 @@ char *memory_copy_text(const void *bytes, size_t size)
 
 void memory_free(void *block)
 {
+    if (block == NULL)
+        return;
+    int64_t bytes = counted_bytes(block);
+    if (bytes > 0)
+        account_count_blocks(-bytes);
     free(block);
 }

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All heap memory of the program comes from here, so that a test can refuse the Nth request.
- * Any thread. Every function that allocates reports ERROR_OUT_OF_MEMORY to its caller. */
+/* All heap memory of the program comes from here. Any thread. A block of a fixed small size is
+ * always granted. Any other may be refused, by the account (account.h) or by a test, and the caller
+ * then reports ERROR_OUT_OF_MEMORY. */
 #ifndef BROKER_BASE_MEMORY_H
 #define BROKER_BASE_MEMORY_H
 
 #include <stddef.h>
+
+/* Zero-filled, and never NULL. The argument is a sizeof. */
+void *memory_new(size_t fixed_size) __attribute__((returns_nonnull));
 
 /* Zero-filled; NULL when refused. size 0 is allowed and gives a pointer to free. */
 void *memory_allocate(size_t size);

@@ -1,4 +1,5 @@
 base_sources = files(
+    'account.c',
     'admission.c',
     'admit_list.c',
     'advice.c',

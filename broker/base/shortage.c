@@ -14,8 +14,7 @@ static const struct {
 } rows[SHORTAGE_KINDS] = {
     [SHORTAGE_DESCRIPTORS] = {"of=descriptors",
                               "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
-    [SHORTAGE_MEMORY] = {"of=memory",
-                         "give the node more memory, or lower topicfs.clients.bytes.max"},
+    [SHORTAGE_MEMORY] = {"of=memory", "read .health, which names the largest user of memory"},
 };
 
 void shortage_note(int errno_value)

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/report_output.h"
+#include "config/node/memory_gauge.h"
 #include "config/node/settings_file.h"
 #include "daemon/confinement.h"
 #include "daemon/crash_file.h"
@@ -129,6 +130,7 @@ int node_run(const struct options *options, const struct settings *settings,
              struct background *background)
 {
     process_prepare();
+    memory_gauge_open("/proc/self");
     struct node *node = memory_allocate(sizeof *node);
     if (node == NULL) {
         background_refuse(background, "out of memory");

@@ -2,6 +2,7 @@
 /* The start of a node. node_start at the end of this file has the order of the steps. */
 #include "daemon/node.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/report_output.h"
@@ -399,6 +400,7 @@ static void serve(struct node *node)
     unused_keys_report_static(node->settings);
     settings_mistakes_report(node->settings);
     budgets_report(&node->settings->budgets, node->settings->config);
+    account_guard_heap();
     if (node->settings->kept_to_machine)
         report(REPORT_WARNING, "listener_local", "",
                "reason=\"a listener without a host serves this machine only\" lost=nothing "

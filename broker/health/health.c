@@ -19,6 +19,7 @@
 #include "health/hanging.h"
 #include "health/link_state.h"
 #include "health/login_state.h"
+#include "health/memory_state.h"
 #include "health/mirror_state.h"
 #include "health/mistakes.h"
 #include "health/name_state.h"
@@ -83,15 +84,13 @@ static void add_shortages(struct health_lines *lines, struct broker *broker)
     /* A node alone looks only every few seconds by itself. */
     shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
                   executor_wall_clock_ms(broker->executor));
-    for (enum shortage_kind kind = 0; kind < SHORTAGE_KINDS; kind++) {
-        if (broker->shortages[kind].lasts) {
-            text_add(health_add(lines, kind == SHORTAGE_MEMORY ? HEALTH_OUT_OF_MEMORY
-                                                               : HEALTH_OUT_OF_DESCRIPTORS),
-                     "node %d since %s", broker->node_id,
-                     text_time(broker->shortages[kind].since_ms, when));
-            text_add(health_remedy(lines, ": "), "%s", shortage_remedy(kind));
-        }
+    const struct shortage_watch *descriptors = &broker->shortages[SHORTAGE_DESCRIPTORS];
+    if (descriptors->lasts) {
+        text_add(health_add(lines, HEALTH_OUT_OF_DESCRIPTORS), "node %d since %s", broker->node_id,
+                 text_time(descriptors->since_ms, when));
+        text_add(health_remedy(lines, ": "), "%s", shortage_remedy(SHORTAGE_DESCRIPTORS));
     }
+    memory_write_health(lines, broker);
 }
 
 /* Clients trust nobody whose certificate has ended. */

@@ -40,6 +40,7 @@ enum health_audience {
     X(FENCED, "fenced", ALL)                                                                       \
     X(JOURNAL_FAILS, "journal fails", ALL)                                                         \
     X(LATE_WRITES, "late writes", OPERATORS)                                                       \
+    X(MEMORY_ALMOST_FULL, "memory almost full", ALL)                                               \
     X(METADATA_MALFORMED, "metadata malformed", OPERATORS)                                         \
     X(MIRROR_BEHIND, "mirror behind", OPERATORS)                                                   \
     X(MIRROR_STOPPED, "mirror stopped", OPERATORS)                                                 \

@@ -8,6 +8,7 @@ health_library = build_target('health', files(
     'health.c',
     'lines.c',
     'login_state.c',
+    'memory_state.c',
     'mirror_state.c',
     'mistakes.c',
     'name_state.c',

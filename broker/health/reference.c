@@ -61,6 +61,10 @@ static const struct reference_entry health_lines[] = {
      "A mirror's source has records that were written after the switch, or that a forced switch "
      "did not copy. The line stays until the mirror is removed: see SWITCHING in "
      "topicfs-mirror(7)."},
+    {"memory almost full",
+     "Stored state, such as partitions and groups, has nearly filled its part of the memory limit. "
+     "New state of that kind will be refused soon. Raise the limit, or delete what the line names. "
+     "See LIMITS in topicfs(1)."},
     {"metadata malformed",
      "This release cannot read a note, which is an entry in the cluster's metadata about the "
      "backup, a restore, a mirror or a deleted internal topic. The line names the note and its "

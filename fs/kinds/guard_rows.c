@@ -104,6 +104,7 @@ const struct guard_row guard_rows[] = {
     {"cluster", {FREE, FREE, FREE, ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
     /* These, the metrics and the node's configuration tell of topics, groups and users. */
     {"cluster-events", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-memory", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-quorum", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-access", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-backup", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},

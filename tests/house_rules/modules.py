@@ -94,6 +94,8 @@ OUTSIDE_WORLD = re.compile(
 # Files that keep state of their own outside any struct, and why.
 MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
+    "broker/base/account.c": "memory is the whole process's",
+    "broker/config/node/memory_gauge.c": "the account calls it from any thread, and there is one account",
     "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/crash.c": "a signal handler gets no context",
     "broker/base/disk_gate.c": "the page cache is the whole process's, and any thread may start its read-ahead",

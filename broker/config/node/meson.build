@@ -11,6 +11,7 @@ settings_library = build_target('settings', files(
     'environment_security.c',
     'environment_steps.c',
     'listener_keys.c',
+    'memory_gauge.c',
     'resources.c',
     'settings.c',
     'settings_checks.c',

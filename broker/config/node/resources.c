@@ -22,6 +22,11 @@ enum {
 /* Cgroup v1 shows "no limit" as a number just below INT64_MAX. */
 static const int64_t limit_max = INT64_C(1) << 60;
 
+struct search {
+    struct resources resources;
+    char memory_group[PATH_MAX]; /* The directory of the cgroup that sets the memory limit. */
+};
+
 static FILE *file_open(const char *directory, const char *name)
 {
     char path[PATH_MAX];
@@ -69,14 +74,18 @@ static void cores_afford(struct resources *resources, int64_t limit, int64_t eac
 }
 
 /* The two versions have different file names, so all are tried. */
-static void group_read(const char *group, struct resources *resources)
+static void group_read(const char *group, struct search *search)
 {
-    int64_t *memory = &resources->memory_bytes;
-    lower(memory, limit_read(group, "memory.max", "", 0));
-    lower(memory, limit_read(group, "memory.high", "", 0));
-    lower(memory, limit_read(group, "memory.limit_in_bytes", "", 0));
+    struct resources *resources = &search->resources;
+    int64_t memory = limit_read(group, "memory.max", "", 0);
+    lower(&memory, limit_read(group, "memory.high", "", 0));
+    lower(&memory, limit_read(group, "memory.limit_in_bytes", "", 0));
     /* This one includes ancestors that a container cannot see. */
-    lower(memory, limit_read(group, "memory.stat", "hierarchical_memory_limit ", 1));
+    lower(&memory, limit_read(group, "memory.stat", "hierarchical_memory_limit ", 1));
+    if (memory != RESOURCES_UNLIMITED && memory <= resources->memory_bytes) {
+        resources->memory_bytes = memory;
+        (void)snprintf(search->memory_group, sizeof search->memory_group, "%s", group);
+    }
     lower(&resources->cores,
           cores_of(limit_read(group, "cpu.max", "", 0), limit_read(group, "cpu.max", "", 1)));
     lower(&resources->cores, cores_of(limit_read(group, "cpu.cfs_quota_us", "", 0),
@@ -111,7 +120,7 @@ static char *unescape(char *text)
 
 /* Reads the group `path` and its ancestors, as far as the mount of `root` at `point` shows them. */
 static void ancestors_read(const char *point, const char *root, const char *path,
-                           struct resources *resources)
+                           struct search *search)
 {
     char group[PATH_MAX];
     size_t hidden = strcmp(root, "/") == 0 ? 0 : strlen(root);
@@ -121,7 +130,7 @@ static void ancestors_read(const char *point, const char *root, const char *path
     if (size < 0 || (size_t)size >= sizeof group)
         return;
     for (;;) {
-        group_read(group, resources);
+        group_read(group, search);
         char *slash = strrchr(group + strlen(point), '/');
         if (slash == NULL)
             return;
@@ -131,7 +140,7 @@ static void ancestors_read(const char *point, const char *root, const char *path
 
 /* Looks through the mounts of one hierarchy. `controller` is NULL for that of cgroup v2. */
 static void hierarchy_read(const char *proc, const char *controller, const char *path,
-                           struct resources *resources)
+                           struct search *search)
 {
     char *line = NULL;
     size_t room = 0;
@@ -147,19 +156,19 @@ static void hierarchy_read(const char *proc, const char *controller, const char 
             continue;
         if (controller == NULL ? strcmp(type, "cgroup2") == 0
                                : strcmp(type, "cgroup") == 0 && list_has(options, controller))
-            ancestors_read(unescape(point), unescape(root), path, resources);
+            ancestors_read(unescape(point), unescape(root), path, search);
     }
     free(line); /* getline's own. */
     (void)fclose(file);
 }
 
-struct resources resources_of_cgroups(const char *proc)
+static void cgroups_read(const char *proc, struct search *search)
 {
-    struct resources resources = {RESOURCES_UNLIMITED, RESOURCES_UNLIMITED};
+    *search = (struct search){.resources = {RESOURCES_UNLIMITED, RESOURCES_UNLIMITED}};
     char line[PATH_MAX];
     FILE *file = file_open(proc, "cgroup");
     if (file == NULL)
-        return resources;
+        return;
     while (fgets(line, sizeof line, file) != NULL) {
         /* id:CONTROLLERS:PATH */
         char *controllers = strchr(line, ':');
@@ -169,16 +178,30 @@ struct resources resources_of_cgroups(const char *proc)
         *path++ = '\0';
         path[strcspn(path, "\n")] = '\0';
         if (controllers[0] == '\0')
-            hierarchy_read(proc, NULL, path, &resources);
+            hierarchy_read(proc, NULL, path, search);
         if (list_has(controllers, "memory"))
-            hierarchy_read(proc, "memory", path, &resources);
+            hierarchy_read(proc, "memory", path, search);
         if (list_has(controllers, "cpu"))
-            hierarchy_read(proc, "cpu", path, &resources);
+            hierarchy_read(proc, "cpu", path, search);
         if (list_has(controllers, "pids"))
-            hierarchy_read(proc, "pids", path, &resources);
+            hierarchy_read(proc, "pids", path, search);
     }
     (void)fclose(file);
-    return resources;
+}
+
+struct resources resources_of_cgroups(const char *proc)
+{
+    struct search search;
+    cgroups_read(proc, &search);
+    return search.resources;
+}
+
+int64_t resources_memory_group(const char *proc, char ret_group[PATH_MAX])
+{
+    struct search search;
+    cgroups_read(proc, &search);
+    memcpy(ret_group, search.memory_group, PATH_MAX);
+    return search.resources.memory_bytes;
 }
 
 struct resources resources_of_process(void)

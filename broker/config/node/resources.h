@@ -4,6 +4,7 @@
 #ifndef BROKER_CONFIG_NODE_RESOURCES_H
 #define BROKER_CONFIG_NODE_RESOURCES_H
 
+#include <limits.h>
 #include <stdint.h>
 
 #define RESOURCES_UNLIMITED INT64_MAX
@@ -18,6 +19,10 @@ struct resources resources_of_process(void);
 
 /* Only the cgroups' limits. `proc` is a directory with the files cgroup and mountinfo. */
 struct resources resources_of_cgroups(const char *proc);
+
+/* The cgroups' memory limit, and the directory of the group that sets it. That is empty if none
+ * does. */
+int64_t resources_memory_group(const char *proc, char ret_group[PATH_MAX]);
 
 /* So many threads of one kind: `each_core` for each core as far as the memory allows, and at least
  * `least`. */

@@ -9,6 +9,7 @@
 #include "handle/cluster/quorum_describe.h"
 #include "health/backup_state.h"
 #include "health/login_state.h"
+#include "health/memory_state.h"
 #include "health/rack_loss.h"
 #include "health/setting_state.h"
 #include "health/token_change.h"
@@ -215,6 +216,12 @@ static void cluster_settings_render(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
+static void cluster_memory_render(struct node_op *op)
+{
+    memory_write_table(&op->text);
+    node_op_done(op, ERROR_NONE);
+}
+
 /* ---- the directory ---- */
 
 #define SMALL_FILE(variable, label, function)                                                      \
@@ -223,6 +230,7 @@ static void cluster_settings_render(struct node_op *op)
 
 SMALL_FILE(cluster_access_class, "cluster-access", cluster_access_render);
 SMALL_FILE(cluster_settings_class, "cluster-settings", cluster_settings_render);
+SMALL_FILE(cluster_memory_class, "cluster-memory", cluster_memory_render);
 SMALL_FILE(cluster_backup_class, "cluster-backup", cluster_backup_render);
 SMALL_FILE(cluster_features_class, "cluster-features", cluster_features_render);
 SMALL_FILE(cluster_quorum_class, "cluster-quorum", cluster_quorum_render);
@@ -245,6 +253,7 @@ static const struct fixed_entry cluster_entries[] = {
     {"features", &cluster_features_class, false},
     {"health-details", &health_class, true},
     {"id", &cluster_id_class, false},
+    {"memory", &cluster_memory_class, true},
     {"partitions", &cluster_partitions_class, false},
     {"quorum", &cluster_quorum_class, false},
     {"racks", &cluster_racks_class, false},

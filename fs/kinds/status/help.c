@@ -76,7 +76,7 @@ static const char others_part[] =
     "  echo drain > .brokers/2/.ctl        move its replicas away; also undrain, remove\n"
     "  cat .cluster/quorum                 the members of the metadata quorum; also\n"
     "                                      controller, id, version, features, topics, partitions,\n"
-    "                                      access, settings\n"
+    "                                      access, settings, memory\n"
     "  cat .cluster/token                  how far a change of the cluster's token is\n"
     "  cat .cluster/backup                 where the backup goes, and its age\n"
     "  cat .cluster/clients                who is connected, and what each writes and reads\n"
