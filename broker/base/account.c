@@ -108,6 +108,7 @@ static struct sums sums_take_afresh(void)
 
 void account_open(int64_t limit_bytes, int64_t (*measure)(void))
 {
+    (void)shortage_keep_reserve(); /* If it fails, each entrance tries again. */
     account.measure = measure;
     account.limit = limit_bytes;
     account.ceiling = limit_bytes - limit_bytes / 16 - smaller(limit_bytes / 8, 6 * (int64_t)MIB);
@@ -161,6 +162,8 @@ void account_follow(enum account_kind kind, size_t *counted, size_t bytes)
  */
 static int64_t free_for(enum account_kind kind, const struct sums *sums)
 {
+    if (!shortage_keep_reserve())
+        return 0;
     if (!is_stored(kind))
         return account.ceiling - sums->used;
     uint32_t peers = account.peers;
@@ -227,8 +230,8 @@ bool account_could_fit(size_t bytes)
 
 static bool fits_below(size_t bytes, int64_t top)
 {
-    return fits(bytes, top - sums_take(MEASURE_MS).used) ||
-           fits(bytes, top - sums_take_afresh().used);
+    return shortage_keep_reserve() && (fits(bytes, top - sums_take(MEASURE_MS).used) ||
+                                       fits(bytes, top - sums_take_afresh().used));
 }
 
 bool account_may_load(size_t bytes)

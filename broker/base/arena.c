@@ -64,54 +64,68 @@ void arena_reset(struct arena *arena)
     arena->used_bytes = 0;
 }
 
-static struct arena_block *block_add(struct arena *arena, size_t size)
+static size_t rounded_up(size_t size)
+{
+    return (size + 15) & ~(size_t)15;
+}
+
+static bool has_room(const struct arena *arena, size_t size)
+{
+    const struct arena_block *block = arena->blocks;
+    return block != NULL && block->size - block->used >= rounded_up(size);
+}
+
+static size_t next_block_size(const struct arena *arena, size_t size)
 {
     size_t block_size = ARENA_BLOCK_BYTES;
     if (arena->blocks != NULL && arena->blocks->size <= (1u << 20) / 2)
         block_size = arena->blocks->size * 2;
-    if (block_size < size)
-        block_size = size;
-    struct arena_block *block = memory_allocate(sizeof *block + block_size);
-    if (block == NULL)
-        return NULL;
-    block->size = block_size;
+    return block_size < rounded_up(size) ? rounded_up(size) : block_size;
+}
+
+static void block_add(struct arena *arena, struct arena_block *block, size_t size)
+{
+    block->size = size;
     block->next = arena->blocks;
     arena->blocks = block;
-    return block;
+}
+
+static void *grant(struct arena *arena, size_t size)
+{
+    struct arena_block *block = arena->blocks;
+    void *granted = block->bytes + block->used;
+    block->used += rounded_up(size);
+    arena->used_bytes += rounded_up(size);
+    ASSERT(block->used <= block->size);
+    return granted;
 }
 
 void *arena_allocate(struct arena *arena, size_t size)
 {
     if (size > arena->limit_bytes || arena->used_bytes > arena->limit_bytes - size)
         return NULL;
-    size_t rounded = (size + 15) & ~(size_t)15;
-    struct arena_block *block = arena->blocks;
-    if (block == NULL || block->size - block->used < rounded) {
-        block = block_add(arena, rounded);
+    if (!has_room(arena, size)) {
+        size_t block_size = next_block_size(arena, size);
+        struct arena_block *block = memory_allocate(sizeof *block + block_size);
         if (block == NULL)
             return NULL;
+        block_add(arena, block, block_size);
     }
-    void *granted = block->bytes + block->used;
-    block->used += rounded;
-    arena->used_bytes += rounded;
-    ASSERT(block->used <= block->size);
-    return granted;
+    return grant(arena, size);
 }
 
-void *arena_new(struct arena *arena, size_t fixed_size)
+void *arena_take_fixed(struct arena *arena, size_t size)
 {
-    size_t rounded = (fixed_size + 15) & ~(size_t)15;
-    struct arena_block *block = arena->blocks;
-    if (block == NULL || block->size - block->used < rounded) {
-        ASSERT(rounded <= ARENA_BLOCK_BYTES);
-        block = memory_new(sizeof *block + ARENA_BLOCK_BYTES);
-        block->size = ARENA_BLOCK_BYTES;
-        block->next = arena->blocks;
-        arena->blocks = block;
+    if (!has_room(arena, size)) {
+        size_t block_size = next_block_size(arena, size);
+        struct arena_block *block = memory_allocate_optional(sizeof *block + block_size);
+        if (block == NULL) {
+            block_size = ARENA_BLOCK_BYTES;
+            block = memory_new(sizeof *block + ARENA_BLOCK_BYTES);
+        }
+        block_add(arena, block, block_size);
     }
-    block->used += rounded;
-    arena->used_bytes += rounded;
-    return block->bytes + block->used - rounded;
+    return grant(arena, size);
 }
 
 void *arena_allocate_array(struct arena *arena, size_t count, size_t size)

@@ -5,6 +5,7 @@
 #ifndef BROKER_BASE_ARENA_H
 #define BROKER_BASE_ARENA_H
 
+#include "base/memory.h"
 #include "base/slice.h"
 
 #include <stddef.h>
@@ -31,8 +32,10 @@ void arena_reset(struct arena *arena);
 void *arena_allocate(struct arena *arena, size_t size);
 
 /* The same, but never NULL. The argument is a sizeof. It may pass the limit, and then the next
- * call with a size from outside is refused. */
-void *arena_new(struct arena *arena, size_t fixed_size) __attribute__((returns_nonnull));
+ * call with a size from outside is refused. So a loop that only the limit ends cannot use it. */
+#define arena_new(arena, size)                                                                     \
+    (MEMORY_CHECK_FIXED(size, ARENA_BLOCK_BYTES), arena_take_fixed(arena, size))
+void *arena_take_fixed(struct arena *arena, size_t size) __attribute__((returns_nonnull));
 
 /* count * size with the overflow checked. */
 void *arena_allocate_array(struct arena *arena, size_t count, size_t size);

@@ -58,8 +58,6 @@ static int64_t counted_bytes(void *block)
 
 static bool is_granted(size_t size)
 {
-    if (refused())
-        return false;
     if (size < LARGE_BYTES || account_grants_block(size))
         return true;
     shortage_note(ENOMEM);
@@ -75,12 +73,21 @@ static void *noted(void *block, size_t size)
     return block;
 }
 
-void *memory_new(size_t fixed_size)
+void *memory_take_fixed(size_t size)
 {
-    void *block = malloc(fixed_size);
-    ASSERT(block != NULL && fixed_size < LARGE_BYTES / 2);
-    explicit_bzero(block, fixed_size);
+    void *block = malloc(size);
+    /* Another thread may take the reserve back before this one has its block. */
+    for (bool has_hope = true; block == NULL && has_hope; block = malloc(size))
+        has_hope = shortage_spend_reserve();
+    if (block == NULL)
+        assertion_failed(__FILE__, __LINE__, "the system grants a small block of memory");
+    explicit_bzero(block, size);
     return block;
+}
+
+void *memory_allocate_optional(size_t size)
+{
+    return is_granted(size) ? noted(calloc(1, size), size) : NULL;
 }
 
 void *memory_allocate(size_t size)
@@ -88,7 +95,7 @@ void *memory_allocate(size_t size)
     /* Before glibc 2.41 calloc(3) skips the thread's cache of small blocks and takes a lock. */
     enum { CACHED_BYTES_MAX = 1032 };
     if (size > CACHED_BYTES_MAX)
-        return is_granted(size) ? noted(calloc(1, size), size) : NULL;
+        return refused() ? NULL : memory_allocate_optional(size);
     void *block = memory_allocate_raw(size);
     if (block != NULL)
         explicit_bzero(block, size); /* Of memset(3) the compiler would make calloc again. */
@@ -97,7 +104,7 @@ void *memory_allocate(size_t size)
 
 void *memory_allocate_raw(size_t size)
 {
-    return is_granted(size) ? noted(malloc(size == 0 ? 1 : size), size) : NULL;
+    return !refused() && is_granted(size) ? noted(malloc(size == 0 ? 1 : size), size) : NULL;
 }
 
 void *memory_allocate_array(size_t count, size_t size)
@@ -110,7 +117,7 @@ void *memory_allocate_array(size_t count, size_t size)
 void *memory_resize(void *block, size_t size)
 {
     int64_t before = counted_bytes(block);
-    if (!is_granted(size > (size_t)before ? size : 0))
+    if (refused() || !is_granted(size > (size_t)before ? size : 0))
         return NULL;
     block = noted(realloc(block, size == 0 ? 1 : size), size);
     if (block != NULL && before > 0)

@@ -7,8 +7,22 @@
 
 #include <stddef.h>
 
-/* Zero-filled, and never NULL. The argument is a sizeof. */
-void *memory_new(size_t fixed_size) __attribute__((returns_nonnull));
+enum { MEMORY_FIXED_BYTES_MAX = (32 << 10) - 1 };
+
+/* Compiles only if `size` is a constant of at most `most`. */
+#define MEMORY_CHECK_FIXED(size, most)                                                             \
+    ((void)(struct {                                                                               \
+        _Static_assert((size) <= (most), "too large for a block that is never refused");           \
+        char unused;                                                                               \
+    } *)NULL)
+
+/* Zero-filled, and never NULL. The argument is a sizeof. If the system refuses, the reserve of
+ * shortage.h is spent. If it refuses again, the program ends with a crash report. */
+#define memory_new(size) (MEMORY_CHECK_FIXED(size, MEMORY_FIXED_BYTES_MAX), memory_take_fixed(size))
+void *memory_take_fixed(size_t size) __attribute__((returns_nonnull));
+
+/* As memory_allocate, for a caller that can do with less. A test's fault does not hit it. */
+void *memory_allocate_optional(size_t size);
 
 /* Zero-filled; NULL when refused. size 0 is allowed and gives a pointer to free. */
 void *memory_allocate(size_t size);

@@ -5,8 +5,14 @@
 #include "base/report.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdatomic.h>
+#include <sys/mman.h>
 
+enum { RESERVE_BYTES = 8 << 20 };
+
+static void *_Atomic reserve;
+static pthread_mutex_t reserve_lock = PTHREAD_MUTEX_INITIALIZER;
 static atomic_uint refusals[SHORTAGE_KINDS];
 
 static const struct {
@@ -23,6 +29,32 @@ void shortage_note(int errno_value)
         (void)atomic_fetch_add(&refusals[SHORTAGE_DESCRIPTORS], 1);
     else if (errno_value == ENOMEM || errno_value == ENOBUFS)
         (void)atomic_fetch_add(&refusals[SHORTAGE_MEMORY], 1);
+}
+
+bool shortage_keep_reserve(void)
+{
+    if (reserve != NULL)
+        return true;
+    (void)pthread_mutex_lock(&reserve_lock);
+    if (reserve == NULL) {
+        void *pages =
+            mmap(NULL, RESERVE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        reserve = pages == MAP_FAILED ? NULL : pages;
+    }
+    (void)pthread_mutex_unlock(&reserve_lock);
+    return reserve != NULL;
+}
+
+/* The lock makes a second thread wait until the first one has given the pages back. */
+bool shortage_spend_reserve(void)
+{
+    shortage_note(ENOMEM);
+    (void)pthread_mutex_lock(&reserve_lock);
+    void *pages = atomic_exchange(&reserve, NULL);
+    if (pages != NULL)
+        (void)munmap(pages, RESERVE_BYTES);
+    (void)pthread_mutex_unlock(&reserve_lock);
+    return pages != NULL;
 }
 
 void shortage_look(struct shortage_watch shortages[SHORTAGE_KINDS], int64_t monotonic_ms,

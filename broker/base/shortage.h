@@ -13,6 +13,15 @@ enum { SHORTAGE_OVER_MS = 10000 }; /* A shortage is over after so long without a
 /* From any thread, with the errno of a call that failed. Other errors are ignored. */
 void shortage_note(int errno_value);
 
+/* The reserve is address space that is never touched. It lets blocks of a fixed small size be
+ * granted when the system refuses, as under ulimit -v. Any thread. */
+
+/* Takes the reserve unless it is held. False: the system has no room for it. */
+bool shortage_keep_reserve(void);
+
+/* Notes a shortage of memory, and gives the reserve to the system. False: it was not held. */
+bool shortage_spend_reserve(void);
+
 /* What one watcher knows of one kind; zeroed at first. */
 struct shortage_watch {
     bool lasts;

@@ -72,3 +72,32 @@ TEST(joined_memory_outlives_its_first_arena)
     assert_true(slice_equals_text(kept, "kept") && slice_equals_text(moved, "moved"));
     arena_done(&to);
 }
+
+TEST(a_fixed_grant_passes_the_limit_and_a_fault)
+{
+    struct arena arena;
+    arena_init(&arena, 100);
+    memory_fault_arm(0);
+    for (int i = 0; i < 100; i++)
+        assert_memory_equal(arena_new(&arena, 200), (char[200]){0}, 200);
+    assert_int_equal(memory_fault_fired(), 0);
+    memory_fault_arm(-1);
+    assert_null(arena_allocate(&arena, 1));
+    arena_done(&arena);
+}
+
+/* A grant that does not follow the last one begins a block. */
+TEST(fixed_grants_double_the_blocks)
+{
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    int blocks = 0;
+    const char *end = NULL;
+    for (int i = 0; i < 1 + 2 + 4 + 8; i++) {
+        const char *granted = arena_new(&arena, ARENA_BLOCK_BYTES);
+        blocks += granted != end;
+        end = granted + ARENA_BLOCK_BYTES;
+    }
+    assert_int_equal(blocks, 4);
+    arena_done(&arena);
+}

@@ -1,9 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The heap: zeroing, overflow, and the refusals that the sweeps use. */
+#include "base/account.h"
 #include "base/memory.h"
+#include "base/shortage.h"
 #include "tests/test.h"
 
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 TEST(what_it_grants_is_zeroed_and_never_null_for_nothing)
 {
@@ -70,3 +79,92 @@ TEST(a_pause_is_not_counted)
     memory_fault_arm(-1);
     memory_free(first);
 }
+
+struct link {
+    struct link *next;
+    char bytes[16 << 10];
+};
+
+TEST(a_fixed_block_is_zeroed_and_no_fault_hits_it)
+{
+    memory_fault_arm(0);
+    for (int round = 0; round < 2; round++) {
+        struct link *link = memory_new(sizeof *link);
+        assert_memory_equal(link, &(struct link){0}, sizeof *link);
+        memset(link, 0xff, sizeof *link);
+        memory_free(link);
+    }
+    assert_int_equal(memory_fault_fired(), 0);
+    memory_fault_arm(-1);
+}
+
+/* A sanitizer's heap ends the process at a real limit. */
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+
+static int64_t measure_nothing(void)
+{
+    return 0;
+}
+
+/* Lets the process's data grow no further. Returns the former limit. */
+static struct rlimit data_limit_close(void)
+{
+    char line[128];
+    rlim_t kib = 0;
+    FILE *status = fopen("/proc/self/status", "re");
+    assert_non_null(status);
+    while (fgets(line, sizeof line, status) != NULL) {
+        if (strncmp(line, "VmData:", 7) == 0)
+            kib = strtoul(line + 7, NULL, 10);
+    }
+    assert_int_equal(fclose(status), 0);
+    struct rlimit former;
+    assert_int_equal(getrlimit(RLIMIT_DATA, &former), 0);
+    assert_int_equal(setrlimit(RLIMIT_DATA, &(struct rlimit){kib << 10, former.rlim_max}), 0);
+    return former;
+}
+
+TEST(the_reserve_serves_fixed_blocks_and_nothing_is_admitted_until_it_is_back)
+{
+    struct shortage_watch watches[SHORTAGE_KINDS] = {0};
+    account_open((int64_t)1 << 30, measure_nothing);
+    struct rlimit former = data_limit_close();
+    struct link *chain = NULL;
+    for (int i = 0; i < 256; i++) {
+        struct link *link = memory_new(sizeof *link);
+        link->next = chain;
+        chain = link;
+    }
+    assert_false(account_admits(ACCOUNT_CONNECTIONS, 1));
+    assert_false(account_admits(ACCOUNT_GROUPS, 1));
+    assert_false(account_may_load(1));
+
+    assert_int_equal(setrlimit(RLIMIT_DATA, &former), 0);
+    assert_true(account_admits(ACCOUNT_CONNECTIONS, 1));
+    shortage_look(watches, 0, 0);
+    assert_true(watches[SHORTAGE_MEMORY].lasts);
+    for (struct link *next; chain != NULL; chain = next) {
+        next = chain->next;
+        memory_free(chain);
+    }
+    account_open(0, NULL);
+}
+
+TEST(the_program_aborts_when_the_reserve_is_used_up)
+{
+    pid_t child = fork();
+    assert_true(child >= 0);
+    if (child == 0) {
+        (void)prctl(PR_SET_DUMPABLE, 0);
+        (void)shortage_keep_reserve();
+        (void)data_limit_close();
+        for (int i = 0; i < 4096; i++)
+            (void)memory_new(sizeof(struct link));
+        _exit(0);
+    }
+    int status;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+}
+
+#endif
