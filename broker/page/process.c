@@ -2,6 +2,7 @@
 /* Reads what Linux says of this process in /proc/self. */
 #include "page/process.h"
 
+#include "base/account.h"
 #include "base/series.h"
 
 #include <dirent.h>
@@ -65,6 +66,18 @@ static void add_seconds(struct text *text, const char *name, const char *type, c
     text_add(text, "%s %.2f\n", name, seconds);
 }
 
+static void add_account(struct text *text)
+{
+    struct account_view view = account_look();
+    series_one(text, "topicfs_memory_limit_bytes", "gauge",
+               "The cgroup's memory limit, or else the machine's memory.", view.limit_bytes);
+    series_begin(text, "topicfs_memory_used_bytes", "gauge",
+                 "Memory that counts against that limit, by kind. The page cache is left out.");
+    for (enum account_kind kind = 0; kind <= ACCOUNT_OTHER; kind++)
+        text_add(text, "topicfs_memory_used_bytes{kind=\"%s\"} %lld\n", account_label(kind),
+                 (long long)view.held_bytes[kind]);
+}
+
 void process_write(struct text *text)
 {
     enum { STATM_RESIDENT = 2 };
@@ -83,6 +96,7 @@ void process_write(struct text *text)
     if (pages >= 0)
         series_one(text, "process_resident_memory_bytes", "gauge", "Memory in use.",
                    pages * sysconf(_SC_PAGESIZE));
+    add_account(text);
     if (open_files >= 0)
         series_one(text, "process_open_fds", "gauge", "Open file descriptors.", open_files);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)

@@ -1,4 +1,5 @@
 foreach name : [
+    'account_test',
     'admission_test',
     'advice_test',
     'arena_test',

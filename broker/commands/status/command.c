@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-enum { FAULTS_SHOWN = 20, TOPICS_SHOWN = 10, COLUMNS = 9 };
+enum { FAULTS_SHOWN = 20, TOPICS_SHOWN = 10, KINDS_SHOWN = 4, COLUMNS = 9 };
 
 /* ---- text ---- */
 
@@ -50,6 +50,21 @@ static void unreplicated_print(const struct status *status)
     tool_print(
         "\n%-12s to survive a lost disk: topicfs files write %s/.config/replication.factor 3\n", "",
         count == 1 ? status->unreplicated[0] : "TOPIC");
+}
+
+static void memory_print(const struct status *status)
+{
+    char used[AMOUNT_BYTES], limit[AMOUNT_BYTES];
+    if (status->memory_limit_bytes == 0)
+        return;
+    tool_print("%-12s %s of %s on the node that answered", "memory",
+               size_text(status->memory_used_bytes, used),
+               size_text(status->memory_limit_bytes, limit));
+    for (uint32_t i = 0; i < status->memory_count && i < KINDS_SHOWN && status->memory[i].bytes > 0;
+         i++)
+        tool_print("%s %s %s", i == 0 ? ":" : ",", status->memory[i].kind,
+                   size_text(status->memory[i].bytes, used));
+    tool_print("\n");
 }
 
 static const char *backup_text(struct tool *tool, const struct status *status)
@@ -113,6 +128,7 @@ static void status_print(struct tool *tool, const struct status *status)
     tool_print("%-12s %" PRId64 " with %" PRId64 " partition%s\n", "topics", status->topics,
                status->partitions, plural(status->partitions));
     unreplicated_print(status);
+    memory_print(status);
     labelled_print("backup", slice_of(backup_text(tool, status)));
     if (status->work == NULL)
         labelled_print("in progress", slice_of("nothing"));
@@ -142,6 +158,22 @@ static void node_output(struct json_output *json, const struct status_node *node
     output_close(json, '}');
 }
 
+static void memory_output(struct json_output *json, const struct status *status)
+{
+    if (status->memory_limit_bytes == 0) {
+        output_text(json, "memory", NULL);
+        return;
+    }
+    output_open(json, "memory", '{');
+    output_number(json, "limit_bytes", status->memory_limit_bytes);
+    output_number(json, "used_bytes", status->memory_used_bytes);
+    output_open(json, "kinds", '{');
+    for (uint32_t i = 0; i < status->memory_count; i++)
+        output_number(json, status->memory[i].kind, status->memory[i].bytes);
+    output_close(json, '}');
+    output_close(json, '}');
+}
+
 static void status_output(const struct tool *tool, const struct status *status)
 {
     struct json_output json = {0};
@@ -158,6 +190,7 @@ static void status_output(const struct tool *tool, const struct status *status)
     for (uint32_t i = 0; i < status->unreplicated_count; i++)
         output_text(&json, NULL, status->unreplicated[i]);
     output_close(&json, ']');
+    memory_output(&json, status);
     if (status->backup_url == NULL) {
         output_text(&json, "backup", NULL);
     } else {

@@ -48,10 +48,10 @@ static const void *first_attempt(struct session *session, const void *request,
     return NULL;
 }
 
-/* A node may have been removed a moment ago. */
+/* A node may have been removed a moment ago, or wait for its upgrade. */
 static bool may_be_missing(const char *path)
 {
-    return strstr(path, ".brokers/") == path;
+    return strstr(path, ".brokers/") == path || strcmp(path, ".cluster/memory") == 0;
 }
 
 /* NULL: such a file is missing. */
@@ -169,6 +169,34 @@ static void nodes_read(struct status *status)
     for (uint32_t i = 0; i < count; i++)
         node_read(status, ids[i], quorum);
     qsort(status->nodes, status->node_count, sizeof *status->nodes, node_compare);
+}
+
+/* ---- memory ---- */
+
+static int memory_compare(const void *left, const void *right)
+{
+    const struct status_memory *first = left, *second = right;
+    return first->bytes != second->bytes ? (first->bytes < second->bytes ? 1 : -1)
+                                         : strcmp(first->kind, second->kind);
+}
+
+static void memory_read(struct status *status)
+{
+    struct tool *tool = status->session.tool;
+    uint32_t count;
+    char **lines = tool_split(tool, file_read(status, ".cluster/memory"), '\n', &count);
+    status->memory = tool_allocate(tool, count, sizeof *status->memory);
+    for (uint32_t i = 1; i < count; i++) {
+        struct slice row = slice_of(lines[i]), kind = field_take(&row, '\t');
+        if (slice_equals_text(kind, "limit"))
+            status->memory_limit_bytes = field_number(row);
+        else if (slice_equals_text(kind, "used"))
+            status->memory_used_bytes = field_number(row);
+        else
+            status->memory[status->memory_count++] = (struct status_memory){
+                tool_format(tool, "%.*s", SLICE_PRINT(kind)), field_number(row)};
+    }
+    qsort(status->memory, status->memory_count, sizeof *status->memory, memory_compare);
 }
 
 /* ---- topics ---- */
@@ -326,6 +354,7 @@ void status_gather(struct status *status)
     status->controller = number_of(file_read(status, ".cluster/controller"));
     status->topics = number_of(file_read(status, ".cluster/topics"));
     status->partitions = number_of(file_read(status, ".cluster/partitions"));
+    memory_read(status);
     nodes_read(status);
     unreplicated_find(status);
     node_work_find(status);

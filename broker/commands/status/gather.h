@@ -17,6 +17,11 @@ struct status_work {
     const char *kind, *text;
 };
 
+struct status_memory {
+    const char *kind;
+    int64_t bytes;
+};
+
 struct status {
     struct session session;
     const char *cluster_id;
@@ -26,6 +31,10 @@ struct status {
     const char *access;
     const char *differences; /* A line for each key in which the nodes differ. */
     int64_t controller, topics, partitions;
+    /* Of the node that was asked, the largest kind first. The limit is 0 if the node shows none. */
+    int64_t memory_limit_bytes, memory_used_bytes;
+    struct status_memory *memory;
+    uint32_t memory_count;
     const char *backup_url; /* NULL: there is no backup. */
     int64_t backup_age_seconds;
     bool is_backup_read_only;

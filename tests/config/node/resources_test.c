@@ -2,7 +2,9 @@
 /* Limits from trees of files as the kernel shows them. Real ones: tests/container/limits.sh. */
 #include "config/node/resources.h"
 
+#include "base/account.h"
 #include "base/memory.h"
+#include "config/node/memory_gauge.h"
 #include "tests/test.h"
 
 #include <ftw.h>
@@ -81,6 +83,30 @@ TEST(a_container_with_a_cgroup_namespace_reads_its_root)
     put("v2/memory.max", "67108864\n");
     put("memory.max", "4096\n");
     expect(RESOURCES_UNLIMITED, 64 << 20);
+}
+
+static int64_t gauged_mib(void)
+{
+    memory_gauge_open(".");
+    int64_t mib = account_look().used_bytes >> 20;
+    account_open(0, NULL);
+    return mib;
+}
+
+TEST(the_gauge_leaves_out_the_page_cache)
+{
+    put("status", "Name:\tx\nRssAnon:\t   10240 kB\nRssFile:\t 99999 kB\nRssShmem:\t 1024 kB\n");
+    put("cgroup", "0::/pod/node\n");
+    put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n");
+    put("v2/pod/node/memory.stat", "anon 1048576\n");
+    put("v2/pod/memory.stat", "anon 20971520\nfile 99999999\nsock 2097152\nshmem 1048576\n"
+                              "anon_thp 4194304\nslab_reclaimable 9999999\n");
+    assert_int_equal(gauged_mib(), 11);
+    put("v2/pod/memory.max", "67108864\n");
+    assert_int_equal(gauged_mib(), 23);
+    put("v2/pod/memory.stat", "cache 99999999\nrss 1048576\nshmem 1048576\ntotal_rss 31457280\n"
+                              "total_rss_huge 2097152\ntotal_shmem 1048576\n");
+    assert_int_equal(gauged_mib(), 31);
 }
 
 TEST(version_1_is_read_below_the_root_of_each_mount)
