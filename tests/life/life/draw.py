@@ -87,6 +87,8 @@ def draw_events(random: Random, names: list[str], cluster: Options) -> Story:
 
 def draw_cluster(random: Random, plot: Plot) -> Options:
     cluster = {"nodes": random.choice("113")}
+    if random.random() < 0.3:
+        cluster["tight"] = "yes"
     if plot.wants_rules:
         cluster["rules"] = "key" if "network" in plot.events else random.choice(["key", "key", "default"])
     if "omit" in plot.events or random.random() < 0.4:

@@ -3,24 +3,27 @@
 import re
 import shutil
 import signal
+import socket
 import struct
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Callable, NamedTuple
 
 from sweep.batches import stored_records
 from sweep.client import REQUEST_MS, Failed, Place, Wrong
-from sweep.nodes import DAY_MS, Node
+from sweep.nodes import DAY_MS, Node, port_of
 from sweep.topics import EARLIEST, LATEST
 from wire import FAULTS
 
 from .contents import directory_of
 from .damage import Damage
+from .hosts import inside
 from .readers import Bookmark
 from .settings import AUTHORIZER, POLICIES, POLICY, RETENTION_KEYS, RULES, harmful_value, policy_in, with_unit
 from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
-from .world import NEVER_MS, TOPICFS, Topic, require
+from .world import NEVER_MS, SECONDS, TOPICFS, Topic, require
 from .writers import BATCH_RECORDS, BATCHES, FIRST_CHANGED
 
 HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
@@ -477,6 +480,19 @@ def heal(stage: Stage) -> None:
         stage.count_on_all()
 
 
+def flood(stage: Stage) -> None:
+    """A client begins requests that add up to twice the limit of node 1, and never ends them. The users take a turn meanwhile."""
+    assert stage.limit, "the story's first line needs the option tight"
+    if stage.nodes[0] not in stage.running():
+        return
+    unfinished = struct.pack(">i", 2 << 20) + bytes(1 << 20)
+    with ExitStack() as held:
+        for _ in range(2 * stage.limit.mib):
+            with inside(stage.nodes[0]), suppress(ConnectionError):  # The node closes what holds too much.
+                held.enter_context(socket.create_connection(("127.0.0.1", port_of(1)), SECONDS)).sendall(unfinished)
+        stage.turn()
+
+
 def missing_ends(stage: Stage) -> list[str]:
     """A story may end during a fault, while a node is away, or with a wrong file."""
     lasts = {"heal": stage.has_fault, "back": any(node.process is None for node in stage.nodes),
@@ -520,6 +536,7 @@ EVENTS = {
                   needs_all_nodes=True),
     "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, needs_all_nodes=True),
     "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, needs_all_nodes=True),
+    "flood": Event(flood, needs={"tight": "yes"}),
     "tidy": Event(tidy),
     "rmdir": Event(rmdir),
     "omit": Event(omit, ONE_NODE | ANY_END, THREE, needs_all_nodes=True),  # Its key is drawn from the nodes' files.

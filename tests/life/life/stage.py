@@ -205,6 +205,7 @@ class Stage(World):
                     continue
                 if not damaged or (node.number, damaged[1]) not in self.harmed:
                     raise Wrong(f"a false alarm: {alarm}")
+        assert not self.limit or self.limit.kills() == 0, "the kernel has killed for memory"
         compare_replicas(self)
 
     def is_healthy(self, mount: Path) -> bool:

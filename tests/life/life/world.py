@@ -13,6 +13,7 @@ from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Node, port
 
 from .hosts import Hosts, HostsClient
 from .judge import Ledger
+from .limit import Limit
 from .settings import agreed_keys
 
 TOPICFS = os.environ["TOPICFS"]
@@ -21,6 +22,7 @@ COORDINATOR = "__consumer_offsets", 0
 SET_FOR_TOPIC = 1  # A source of a setting in DescribeConfigs.
 SECONDS = 60  # The deadline of a step that may need an election, or the end of a session.
 BAD_NODE_SECONDS = 15  # How long a program on a badly connected node gets to end. It may take longer.
+TIGHT_MIB = 128  # The node's data counts too, because it is on tmpfs.
 NEVER_MS = 10_000 * DAY_MS
 SETTINGS = {
     "topicfs.journal.bytes": str(8 << 20),
@@ -85,7 +87,8 @@ class Topic:
 
 
 class World:
-    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", wire: str = "no", **keys: str) -> None:
+    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no", wire: str = "no", tight: str = "no",
+                 **keys: str) -> None:
         self.home, self.day = home, 0
         self.has_old_nodes = release == "yes"
         assert keys.keys() <= {"rules", "defaults"}, keys
@@ -117,6 +120,9 @@ class World:
             node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
         if self.has_rules:
             self.offer_logins()
+        self.limit = Limit(TIGHT_MIB) if tight == "yes" else None  # That of node 1.
+        if self.limit:
+            self.nodes[0].wrapper = self.limit.wrapper
 
     def offer_logins(self) -> None:
         """The listener is one for other machines, even if the story's network has none."""
@@ -143,6 +149,8 @@ class World:
         self.cluster.kill()
         for node in self.other_nodes:
             node.kill()
+        if self.limit:
+            self.limit.remove()
 
     def now_ms(self) -> int:
         return int(kafka.now_ms()) + self.day * DAY_MS

@@ -76,6 +76,7 @@ class Node:
         self.program = os.environ["TOPICFS"]
         self.environment: dict[str, str] = {}
         self.options: list[str] = []
+        self.wrapper: list[str] = []  # A command that becomes the node's.
         self.process: subprocess.Popen[bytes] | None = None
         self.mount.mkdir()
         self.log.touch()
@@ -87,7 +88,7 @@ class Node:
     def take_over(self) -> None:
         """Starts the program, and leaves it the mount that its last process has kept."""
         # Without these capabilities root is refused a file of another owner, as the service's user is.
-        command = ["setpriv", "--pdeathsig=KILL", "--bounding-set=-dac_override,-dac_read_search,-fowner",
+        command = [*self.wrapper, "setpriv", "--pdeathsig=KILL", "--bounding-set=-dac_override,-dac_read_search,-fowner",
                    self.program, "-f", "--override", f"log.dirs={self.data}"]
         for key, value in self.settings.items():
             command += ["--override", f"{key}={value}"]
