@@ -147,6 +147,7 @@ def since() -> str | None:
 def files_to_lint() -> list[str]:
     """The files that changed since the lint last passed. An empty list means the whole tree."""
     linted = {commit for name, commit in passes() if name in ("tidy/lint", "tidy/changes")}
+    linted |= {row[0] for row in read_table(TESTS / "lint.passed")}
     # A run on a clean checkout judges its commit, also when it is repeated.
     earlier = git("rev-list", "HEAD" if git("status", "--porcelain") else "HEAD^@") or ""
     last_linted = next((commit for commit in earlier.split() if commit in linted), releases()[-1])

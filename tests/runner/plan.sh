@@ -110,6 +110,9 @@ check_same 'and so does a commit' "$all" <(chosen all --resume)
 check_equal 'unless SINCE accepts them' 'mount/append mount/door mount/read mount/tx' "$(SINCE=HEAD^ chosen all --resume | xargs)"
 SINCE=nowhere check_error 'a wrong commit is refused' 'SINCE=nowhere is no commit' tests/run.sh --list ci
 
+git rev-parse HEAD^ > tests/lint.passed
+check_equal 'the tree can name a pass of the lint' 'lint fs/kinds/acls.c lint tests/lint.passed' "$(tests/run.sh --list ci | grep ^lint | xargs)"
+git checkout -q tests/lint.passed
 have_passed <<< tidy/changes
 check_equal 'the lint takes the changes since its last pass on an earlier commit' 'lint fs/kinds/acls.c' "$(tests/run.sh --list ci | grep ^lint)"
 
