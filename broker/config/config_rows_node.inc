@@ -144,7 +144,9 @@ NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX,
             "are closed."),
 NODE_NUMBER(LONG, "topicfs.write.queue.bytes.max", "268435456", 1048576, INT64_MAX, FIXED, OWN,
             "The most bytes of batches that may wait to be written to the disk, in all partitions "
-            "of the node together. Beyond this limit producers get KAFKA_STORAGE_ERROR and retry."),
+            "of the node together. Beyond this limit producers get REQUEST_TIMED_OUT and retry, "
+            "and writers of files wait. A partition with at most 256 KiB waiting takes batches up "
+            "to twice this limit."),
 NODE_NUMBER(INT, "topicfs.batch.decompressed.bytes.max", "134217728", 1048576, 134217728, FIXED,
             OWN,
             "The largest size of a produced batch after decompression, in bytes. A node with a "

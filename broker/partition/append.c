@@ -260,6 +260,7 @@ void append_begin(struct partition *partition, struct partition_append *append)
     append->partition = partition_ref(partition);
     append->log_append_time_ms = -1;
     append->error = ERROR_NONE;
+    append->is_held = false;
 }
 
 /* The upload may be waiting for the end of a transaction. So a marker does not wait for room,
@@ -280,14 +281,17 @@ static enum error admit(struct partition *partition, struct partition_append *ap
     enum error error = handover_admit(partition, check_state(partition, append));
     if (error == ERROR_NONE && append->marker == NULL && list_empty(&partition->queue.held))
         error = tiering_admit(partition, append->size);
-    append->is_held =
+    bool waits =
         error == ERROR_PENDING || (error == ERROR_NONE && waits_behind_held(partition, append));
     append->log_start_offset = partition->log != NULL ? log_start_offset(partition->log) : -1;
-    if (!append->is_held)
-        return error == ERROR_NONE ? take(partition, append) : error;
-    if (append->marker != NULL) /* A guard may end before the marker is checked. */
+    if (waits && append->marker != NULL) /* A guard may end before the marker is checked. */
         guards_break(partition, append->marker);
-    return queue_hold(partition, append);
+    if (waits)
+        error = queue_hold(partition, append);
+    else if (error == ERROR_NONE)
+        error = take(partition, append);
+    append->is_held = waits; /* The queue looks at the old value. */
+    return error;
 }
 
 static void timeout_start(struct partition_append *append)

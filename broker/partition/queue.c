@@ -12,9 +12,11 @@
  * the queue. What cuts or closes a log comes behind its write (queue_behind). */
 #include "partition/replica.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/topic_name.h"
 #include "log/check/damage.h"
 #include "partition/check/found.h"
 
@@ -23,6 +25,8 @@ enum {
     /* What may wait for a disk that does not keep up. Connections have limits of their own. */
     QUEUE_BYTES_MAX = 64 << 20,
     QUEUES_BYTES_MAX = 256 << 20, /* For all queues, unless the table has its own limit. */
+    SHORT_QUEUE_BYTES = 256 << 10,
+    COUNTED_BYTES = 64 << 10, /* Smaller changes touch no shared counter. */
 };
 
 void queue_init(struct log_queue *queue)
@@ -53,13 +57,22 @@ bool queue_is_busy(const struct partition *partition)
 
 /* ---- the queue ---- */
 
+static void total_change(struct partition_table *table, int64_t bytes)
+{
+    size_t counted = table->queued_bytes / COUNTED_BYTES * COUNTED_BYTES;
+    table->queued_bytes += (uint64_t)bytes;
+    size_t wanted = table->queued_bytes / COUNTED_BYTES * COUNTED_BYTES;
+    if (wanted != counted)
+        account_set(ACCOUNT_QUEUES, &counted, wanted);
+}
+
 /* Takes the batch out and lets go of its bytes; its appends have been answered. */
 static void batch_free(struct log_queue *queue, struct queued_batch *batch)
 {
     ASSERT(list_empty(&batch->appends));
     list_remove(&batch->link);
     queue->bytes -= batch->facts.header.size;
-    partition_of(queue)->table->queued_bytes -= batch->facts.header.size;
+    total_change(partition_of(queue)->table, -(int64_t)batch->facts.header.size);
     buffer_unref(batch->buffer);
     memory_free(batch);
 }
@@ -160,30 +173,48 @@ static enum error bytes_hold(const struct partition_append *append, struct queue
     return ERROR_NONE;
 }
 
-static bool has_room(const struct partition *partition, size_t size)
+/* Writers give their memory back only through a queue, so one batch always passes the account. */
+static bool account_has_room(const struct partition *partition,
+                             const struct partition_append *append)
 {
-    size_t bytes = partition->queue.bytes + partition->queue.held_bytes;
+    if (partition->table->queued_bytes == 0 || account_admits(ACCOUNT_QUEUES, append->size) ||
+        topic_name_internal(slice_of(partition->topic->name)))
+        return true;
+    if (append->is_of_client)
+        (void)account_refuse(ACCOUNT_QUEUES, NULL);
+    return false;
+}
+
+/* A held batch has had its room. Short queues have a budget of their own, so that a flooded
+ * partition does not stop the others. */
+static bool has_room(const struct partition *partition, const struct partition_append *append)
+{
+    size_t own = partition->queue.bytes + partition->queue.held_bytes + append->size;
+    size_t total = partition->table->queued_bytes + append->size;
     size_t most = partition->table->options.queued_bytes_max;
     if (most == 0)
         most = QUEUES_BYTES_MAX;
-    return bytes == 0 ||
-           (bytes + size <= QUEUE_BYTES_MAX && partition->table->queued_bytes + size <= most);
+    if (append->is_held || append->marker != NULL ||
+        (own <= SHORT_QUEUE_BYTES && total / 2 <= most))
+        return true;
+    return (own == append->size || (own <= QUEUE_BYTES_MAX && total <= most)) &&
+           account_has_room(partition, append);
 }
 
 enum error queue_hold(struct partition *partition, struct partition_append *append)
 {
-    if (!has_room(partition, append->size))
-        return ERROR_STORAGE;
+    if (!has_room(partition, append))
+        return ERROR_REQUEST_TIMED_OUT;
     list_push(&partition->queue.held, &append->link);
     partition->queue.held_bytes += append->size;
-    partition->table->queued_bytes += append->size;
+    total_change(partition->table, (int64_t)append->size);
     return ERROR_NONE;
 }
 
 void queue_take_held(struct partition *partition, struct list *ret_held)
 {
     list_move(&partition->queue.held, ret_held);
-    partition->table->queued_bytes -= partition->queue.held_bytes;
+    total_change(partition->table, -(int64_t)partition->queue.held_bytes);
     partition->queue.held_bytes = 0;
 }
 
@@ -199,8 +230,9 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
 {
     struct log_queue *queue = &partition->queue;
 
-    if (!has_room(partition, append->size))
-        return ERROR_STORAGE;
+    /* Every client sends it again. A mount takes STORAGE from a lone replica for a broken disk. */
+    if (!has_room(partition, append))
+        return ERROR_REQUEST_TIMED_OUT;
     struct queued_batch *batch = memory_allocate(sizeof *batch);
     if (batch == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -222,7 +254,7 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
     list_push(&batch->appends, &append->link);
     list_push(&queue->waiting, &batch->link);
     queue->bytes += append->size;
-    partition->table->queued_bytes += append->size;
+    total_change(partition->table, (int64_t)append->size);
     return ERROR_NONE;
 }
 

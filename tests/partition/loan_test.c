@@ -112,11 +112,11 @@ TEST(bytes_that_wait_for_a_log_are_bounded)
     struct fixture_append first, second;
     fixture_append_large(partition, &first, 33 << 20);
     fixture_append_large(partition, &second, 33 << 20);
-    assert_int_equal(second.append.error, ERROR_STORAGE);
+    assert_int_equal(second.append.error, ERROR_REQUEST_TIMED_OUT);
     partition_remove(partition);
     fixture_run(f);
     expect(&first, ERROR_UNKNOWN_TOPIC_OR_PARTITION, -1);
-    expect(&second, ERROR_STORAGE, -1);
+    expect(&second, ERROR_REQUEST_TIMED_OUT, -1);
     assert_int_equal(f->table->queued_bytes, 0);
 }
 

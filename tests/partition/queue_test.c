@@ -3,6 +3,7 @@
  * The first append of each test is being written while the others wait. */
 #include "partition_fixture.h"
 
+#include "base/account.h"
 #include "partition/replica.h"
 #include "tests/test.h"
 
@@ -302,11 +303,45 @@ TEST(the_queue_is_bounded)
 
     for (int i = 0; i < APPENDS; i++) {
         assert_int_equal(appends[i].done, 1);
-        refused += appends[i].append.error == ERROR_STORAGE;
+        refused += appends[i].append.error == ERROR_REQUEST_TIMED_OUT;
         fixture_append_done(&appends[i]);
     }
     assert_in_range(refused, 6, 7);
     (void)fixture_append_one(f, partition);
+}
+
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
+TEST(a_flooded_queue_follows_the_account_and_lets_small_writes_of_others_pass)
+{
+    enum { BATCH_BYTES = 1 << 20, APPENDS = 20 };
+    struct partition_fixture *f = *state;
+    struct partition *flooded = fixture_assign(f, "orders", 1, 0);
+    struct partition *quiet = fixture_assign(f, "others", 2, 0);
+    static struct fixture_append large[APPENDS], small[IN_FLIGHT];
+    (void)fixture_append_one(f, flooded);
+    (void)fixture_append_one(f, quiet);
+    account_open(32 << 20, nothing_measured);
+    for (int i = 0; i < APPENDS; i++)
+        fixture_append_large(flooded, &large[i], BATCH_BYTES);
+    assert_in_range(account_held(ACCOUNT_QUEUES), 4 << 20, 12 << 20);
+    f->table->options.queued_bytes_max = f->table->queued_bytes;
+    for (int i = 0; i < IN_FLIGHT; i++)
+        fixture_produce_start(quiet, &small[i], 7, i, 1);
+    account_open(0, NULL);
+
+    fixture_run(f);
+
+    for (int i = 0; i < IN_FLIGHT; i++)
+        expect(&small[i], ERROR_NONE, 1 + i);
+    assert_int_equal(large[0].append.error, ERROR_NONE);
+    assert_int_equal(large[APPENDS - 1].append.error, ERROR_REQUEST_TIMED_OUT);
+    for (int i = 0; i < APPENDS; i++)
+        fixture_append_done(&large[i]);
+    assert_int_equal(account_held(ACCOUNT_QUEUES), 0);
 }
 
 /* A disk that hangs gives no error: after replica.lag.time.max.ms another replica is to lead, and
