@@ -269,6 +269,7 @@ fs_sources = files(
     'tree/tree.c',
     'tree/user_inode.c',
     'tree/visitors.c',
+    'tree/write_room.c',
     'web/batch.c',
     'web/document.c',
     'web/download.c',

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Buffered writes: answered early, stored once and in order, and never behind a gap. */
+#include "base/account.h"
 #include "base/memory.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/resume_fixture.h"
@@ -252,22 +253,29 @@ TEST(a_file_buffers_a_bounded_amount_whatever_signals_come)
     end_last(&kernel);
 }
 
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
 TEST(a_mount_buffers_a_bounded_amount)
 {
     struct kernel kernel;
     struct fuse_req *request;
     cluster_begin(&kernel, *state);
     leader_set(*state, -1, 1);
+    account_open(128 << 20, nothing_measured);
     for (;;) {
         struct writing writer = writer_open(&kernel, "orders/.buffered/0");
         if ((request = write_start(&writer, large_line()))->answers == 0)
             break;
         assert_int_equal(answer_of(request), 0);
     }
-    assert_in_range(bytes_buffered(&kernel), WRITE_BEHIND_MOUNT_BYTES,
-                    WRITE_BEHIND_MOUNT_BYTES + TEXT_BYTES);
+    account_open(0, NULL);
+    assert_in_range(bytes_buffered(&kernel), 4 << 20, 12 << 20);
     end_last(&kernel);
     request_free(request);
+    assert_int_equal(account_held(ACCOUNT_WRITERS), 0);
 }
 
 /* The close of a killed writer does not wait. */

@@ -110,6 +110,7 @@ MUTABLE_GLOBALS = {
     "fs/kinds/derived/cache.c": "the trees of the mount and of the door share one directory",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
     "fs/tree/activity.c": "the same holds for the client of a request",
+    "fs/tree/write_room.c": "memory is the whole process's, and the mount and the door share it",
 }
 
 # Code that only one file of the product may have. `io->raft` is our own struct raft_io.

@@ -5,6 +5,7 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
 #include "fs/sources/appending.h"
+#include "fs/tree/write_room.h"
 
 /* A key costs its length, and the growth of the lengths around it. */
 enum { KEY_EXTRA_BYTES = 10 };
@@ -26,11 +27,34 @@ static const char *put_reason(enum error error)
                : NULL;
 }
 
+/* The bytes by which the record grows if it ends at `end`. Under file->writing. */
+static size_t growth_to(const struct open_file *file, uint64_t end)
+{
+    const struct appender *appender = appender_of(file);
+    uint64_t now = appender->blob.begin + lines_kept(&appender->lines).size;
+    return end <= now || end - appender->blob.begin > bytes_max(file) ? 0 : (size_t)(end - now);
+}
+
+/* The rest of the record must not be stored without this piece. Under file->writing. */
+static void piece_lose(struct appender *appender)
+{
+    lines_done(&appender->lines);
+    appender->lines.refusing = ERROR_MEMORY_LIMIT;
+}
+
 static void blob_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                        const struct file_io *io)
 {
+    char limit[ACCOUNT_TEXT_BYTES];
     struct appender *appender = appender_of(file);
     (void)pthread_mutex_lock(&appender->writing);
+    size_t kept = lines_kept(&appender->lines).size;
+    size_t growth = io->appends ? io->bytes.size : growth_to(file, io->position + io->bytes.size);
+    (void)pthread_mutex_unlock(&appender->writing);
+    bool has_room = growth == 0 || write_room_await(tree, request, growth, kept + growth, limit);
+    (void)pthread_mutex_lock(&appender->writing);
+    if (!has_room)
+        piece_lose(appender);
     appender->cut_writer = request_thread(tree, request);
     enum error error = blob_put(&appender->blob, &appender->lines, io->position, io->appends,
                                 io->bytes, bytes_max(file));
@@ -39,7 +63,8 @@ static void blob_write(struct tree *tree, struct fuse_req *request, struct open_
     if (error == ERROR_NONE)
         (void)reply_written(tree, request, io->bytes.size);
     else
-        reply_refusal(tree, request, file->inode, "write", NULL, error, put_reason(error));
+        reply_refusal(tree, request, file->inode, "write", NULL, error,
+                      has_room ? put_reason(error) : limit);
 }
 
 static void blob_truncate(struct node_op *op)
@@ -48,8 +73,13 @@ static void blob_truncate(struct node_op *op)
         node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
         return;
     }
+    char limit[ACCOUNT_TEXT_BYTES];
     struct appender *appender = appender_of(op->file);
     (void)pthread_mutex_lock(&appender->writing);
+    size_t growth = growth_to(op->file, op->number);
+    bool has_room = write_room_allows(growth, growth, limit);
+    if (!has_room)
+        piece_lose(appender);
     enum error error =
         blob_resize(&appender->blob, &appender->lines, op->number, bytes_max(op->file));
     appender_save(op->op.tree, op->file, 0, 0);
@@ -57,7 +87,7 @@ static void blob_truncate(struct node_op *op)
     if (error == ERROR_NONE)
         op->truncated(op);
     else
-        op_complete(&op->op, error, put_reason(error));
+        op_complete(&op->op, error, has_room ? put_reason(error) : limit);
 }
 
 /* A close that may not be the last: the record is checked, and stays for the release. */

@@ -4,6 +4,7 @@
 
 #include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/tree/write_room.h"
 
 #include <fnmatch.h>
 
@@ -41,6 +42,7 @@ void key_draft_drop(struct tree *tree, struct key_draft *draft)
     struct inode *inode = draft->inode;
     list_remove(&draft->link);
     text_done(&draft->text);
+    write_room_set_lasting(&draft->counted_bytes, 0, 0);
     draft->inode = NULL;
     inode_unref(&tree->inodes, inode, 1);
 }

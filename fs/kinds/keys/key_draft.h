@@ -11,7 +11,8 @@ struct key_draft {
     struct list link;    /* In kinds_state.key_drafts. */
     struct inode *inode; /* Referenced. NULL: the draft is renamed, removed or dropped. */
     struct text text;
-    enum error refused; /* A write has failed, so the text is not whole. */
+    size_t counted_bytes; /* See fs/tree/write_room.h. */
+    enum error refused;   /* A write has failed, so the text is not whole. */
 };
 
 extern const struct inode_class key_draft_class;

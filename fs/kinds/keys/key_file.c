@@ -8,6 +8,7 @@
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/tree/activity.h"
+#include "fs/tree/write_room.h"
 
 enum { LOOKUP_AGE_MS = 100, STORING_LOOK_MS = 5 };
 
@@ -19,6 +20,7 @@ struct key_file {
     atomic_bool is_durable; /* A write has asked for stable storage. */
     bool saw_kill;          /* A command was killed while the value was empty. */
     enum error refused;     /* A write or a store has failed, so nothing more is stored. */
+    size_t counted_bytes;   /* See fs/tree/write_room.h. */
 };
 
 static struct key_file *state_of(const struct open_file *file)
@@ -215,6 +217,9 @@ static bool edit(struct node_op *op, uint64_t at, uint64_t size)
                                  draft != NULL ? SLICE_NULL : key_bytes(&state_of(file)->key),
                                  draft != NULL ? SLICE_EMPTY : key_bytes(&state_of(file)->headers),
                                  size, has_first ? op->input.data[0] : -1, reason);
+    size_t hole = at > old_size ? at - old_size : 0; /* A write has waited for its own bytes. */
+    if (*refused == ERROR_NONE && !write_room_allows(hole, hole, reason))
+        *refused = ERROR_MEMORY_LIMIT;
     if (*refused == ERROR_NONE && size > old_size && !text_reserve(text, size - old_size))
         *refused = ERROR_OUT_OF_MEMORY;
     if (*refused == ERROR_NONE) {
@@ -224,6 +229,8 @@ static bool edit(struct node_op *op, uint64_t at, uint64_t size)
             memcpy(text->bytes + at, op->input.data, op->input.size);
         text->size = size;
     }
+    write_room_set_lasting(draft != NULL ? &draft->counted_bytes : &state_of(file)->counted_bytes,
+                           text->capacity, text->size);
     if (draft == NULL)
         edit_save(op, old_size, at);
     if (*refused == ERROR_NONE)
@@ -263,6 +270,12 @@ static void piece_lose(struct tree *tree, struct open_file *file, enum error err
 void key_file_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                     const struct file_io *io)
 {
+    char limit[ACCOUNT_TEXT_BYTES];
+    if (!write_room_await(tree, request, io->bytes.size, io->position + io->bytes.size, limit)) {
+        piece_lose(tree, file, ERROR_MEMORY_LIMIT);
+        reply_refusal(tree, request, file->inode, "write", NULL, ERROR_MEMORY_LIMIT, limit);
+        return;
+    }
     if (io->is_durable && key_draft_of(file->inode) == NULL)
         state_of(file)->is_durable = true;
     open_file_hold(file);
@@ -516,6 +529,7 @@ static void key_done(struct tree *tree, struct open_file *file)
     (void)tree;
     text_done(&state_of(file)->key);
     text_done(&state_of(file)->headers);
+    write_room_set_lasting(&state_of(file)->counted_bytes, 0, 0);
 }
 
 static size_t key_held_bytes(struct open_file *file)

@@ -4,6 +4,7 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/crc32c.h"
+#include "fs/tree/write_room.h"
 
 #include <stdio.h>
 
@@ -380,6 +381,7 @@ static bool settings_wait(struct append_op *op, pid_t thread)
             executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
         text_add_bytes(&op->copy, op->bytes.data, op->bytes.size);
         op->bytes.data = (const uint8_t *)op->copy.bytes;
+        write_room_set_moving(&op->counted_bytes, op->copy.capacity);
         op_enter(&op->op);
     } else {
         settings_take(op);
@@ -496,6 +498,27 @@ static void settings_renew_after_failure(struct append_op *op)
     monitor_leave(op->op.tree->monitor);
 }
 
+/* True: there is no memory for the write, and it has failed. */
+static bool room_lacks(struct append_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct appender *appender = appender_of(op->file);
+    if (op->is_whole)
+        return false;
+    (void)pthread_mutex_lock(&appender->writing);
+    size_t kept = lines_kept(&appender->lines).size;
+    (void)pthread_mutex_unlock(&appender->writing);
+    size_t lasting =
+        has_lines(op->file->inode) ? write_room_line_after(kept, op->bytes) : kept + op->bytes.size;
+    if (write_room_await(tree, op->op.fuse, op->bytes.size, lasting, op->reason))
+        return false;
+    monitor_enter(tree->monitor);
+    op_enter(&op->op);
+    append_refuse(op, ERROR_MEMORY_LIMIT);
+    monitor_leave(tree->monitor);
+    return true;
+}
+
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io)
 {
@@ -529,7 +552,7 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         monitor_leave(tree->monitor);
     }
     settings_renew_after_failure(op);
-    if (!client_catalog_is_current(tree->broker) && settings_wait(op, thread))
+    if (room_lacks(op) || (!client_catalog_is_current(tree->broker) && settings_wait(op, thread)))
         op_settle(&op->op);
     else
         write_run(op, thread);

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/tree/activity.h"
+#include "fs/tree/write_room.h"
 #include "handle/broker.h"
 
 #include <inttypes.h>
@@ -180,8 +181,8 @@ static void batch_remember(const struct append_op *op, const struct client_batch
                    slice_from(append->batch, append->size), append->base_offset);
 }
 
-/* A round of buffered writes may take long on a slow link. It fails only if it makes no progress.
- */
+/* A round of buffered writes or a whole post may take long on a slow link, or behind a full queue.
+ * It fails only if it makes no progress. */
 static void deadlines_renew(struct append_op *op)
 {
     int64_t deadline_ms =
@@ -203,7 +204,7 @@ static void batch_done(struct client_batch *sent)
         activity_note_write(op->op.tree, op->op.roster_id, &sent->topic_id, sent->append.size);
     if (!op->op.complete) /* Only then does it still hold its inode. */
         batch_remember(op, sent);
-    if (sent->error == ERROR_NONE && op->round != NULL)
+    if (sent->error == ERROR_NONE && (op->round != NULL || op->is_whole))
         deadlines_renew(op);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
@@ -310,6 +311,7 @@ static void schemas_fetched(struct schema_fetch *fetch, enum error error, const 
 
 void append_await_schemas(struct append_op *op, void (*build_again)(struct append_op *op))
 {
+    write_room_set_moving(&op->counted_bytes, op->copy.capacity);
     op->build_again = build_again;
     op->fetch.done = schemas_fetched;
     schema_fetch_for_writer(&op->fetch, op->op.tree, op->file);
@@ -331,6 +333,9 @@ struct append_batch *append_batch_add(struct append_op *op, struct append_batch 
     batch->sent.append.batch = buffer->data;
     batch->sent.append.size = buffer->size;
     batch->sent.append.acks = op->is_durable ? -1 : op->op.tree->options.acks;
+    if (!op->is_whole) /* The HTTP server has counted that. */
+        write_room_set_moving(&op->counted_bytes,
+                              op->counted_bytes + sizeof *batch + buffer->capacity);
     *end = batch;
     return batch;
 }
@@ -345,13 +350,14 @@ void append_batches_free(struct append_op *op)
         if (batch != &op->first)
             memory_free(batch);
     }
+    write_room_set_moving(&op->counted_bytes, op->copy.capacity);
 }
 
 static void op_release(struct op *op)
 {
     struct append_op *append = container_of(op, struct append_op, op);
-    append_batches_free(append);
     text_done(&append->copy);
+    append_batches_free(append);
     memory_free(append);
 }
 

@@ -7,6 +7,7 @@
 #include "base/report.h"
 #include "base/typed_text.h"
 #include "fs/kinds/records/append.h"
+#include "fs/tree/write_room.h"
 #include "handle/broker.h"
 
 void appender_init(struct open_file *file)
@@ -35,19 +36,35 @@ void appender_done(struct tree *tree, struct open_file *file)
     blob_done(&appender->blob);
     memory_free(appender->written);
     codec_context_done(&appender->encoders);
+    write_room_set_lasting(&appender->counted_bytes, 0, 0);
     (void)pthread_mutex_destroy(&appender->writing);
+}
+
+size_t appender_encoders_trim(struct codec_context *encoders)
+{
+    enum { ZSTD_ENCODER_BYTES = 1 << 20 }; /* An estimate. */
+    size_t bytes = (encoders->scratch == NULL ? 0 : encoders->scratch->capacity) +
+                   (encoders->zstd_encoder == NULL ? 0 : ZSTD_ENCODER_BYTES);
+    if (bytes == 0 || !write_room_is_tight())
+        return bytes;
+    codec_context_done(encoders);
+    codec_context_init(encoders);
+    return 0;
+}
+
+/* Under the `writing` lock. */
+static size_t buffer_bytes(struct appender *appender)
+{
+    return appender->lines.kept_capacity + appender->input.room_size +
+           appender->encoder.bytes[0].capacity + appender->encoder.bytes[1].capacity +
+           appender_encoders_trim(&appender->encoders);
 }
 
 size_t appender_held_bytes(struct open_file *file)
 {
-    enum { ZSTD_ENCODER_BYTES = 1 << 20 }; /* An estimate. */
     struct appender *appender = appender_of(file);
-    const struct codec_context *codecs = &appender->encoders;
     (void)pthread_mutex_lock(&appender->writing);
-    size_t size = appender->lines.kept_capacity + appender->input.room_size +
-                  appender->encoder.bytes[0].capacity + appender->encoder.bytes[1].capacity +
-                  (codecs->scratch == NULL ? 0 : codecs->scratch->capacity) +
-                  (codecs->zstd_encoder == NULL ? 0 : ZSTD_ENCODER_BYTES);
+    size_t size = buffer_bytes(appender);
     (void)pthread_mutex_unlock(&appender->writing);
     return size;
 }
@@ -270,6 +287,8 @@ static void line_put(struct kept *kept, struct open_file *file)
 void appender_save(struct tree *tree, struct open_file *file, uint64_t request, size_t accepted)
 {
     struct appender *appender = appender_of(file);
+    write_room_set_lasting(&appender->counted_bytes, buffer_bytes(appender),
+                           lines_kept(&appender->lines).size);
     if (tree->kept == NULL)
         return;
     const struct kept_write value = {

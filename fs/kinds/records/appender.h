@@ -57,6 +57,7 @@ struct appender {
     enum error hidden_error; /* The kernel may have turned this failure into a short count. */
     uint32_t kept_turn;      /* How much of the line begun is in the hand-over store. */
     size_t kept_size;
+    size_t counted_bytes;    /* See fs/tree/write_room.h. */
     uint64_t failed_request; /* The last call that failed, in case a restart loses its answer. */
     enum error failure;
     /* The failure of a tail that no call has reported. It changes only inside the monitor. */
@@ -102,6 +103,9 @@ void appender_done(struct tree *tree, struct open_file *file);
  * internal and deleted topics. NULL: the op is complete. */
 struct open_file *appender_open(struct node_op *op, struct inode *inode);
 bool appender_refuses(struct node_op *op, const struct inode *inode);
+
+/* The memory of encoders between two writes. They are freed if writers are short of memory. */
+size_t appender_encoders_trim(struct codec_context *encoders);
 
 /* These take the `writing` lock. */
 size_t appender_held_bytes(struct open_file *file);

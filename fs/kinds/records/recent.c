@@ -2,6 +2,7 @@
 /* Adds, moves and drops the copies of the mount's own batches. */
 #include "fs/kinds/records/recent.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/sources/appending.h"
@@ -23,6 +24,7 @@ static size_t cost_of(const struct recent_batch *batch)
 static void batch_drop(struct recent *recent, struct recent_batch *batch)
 {
     recent->bytes -= cost_of(batch);
+    account_give(ACCOUNT_CACHES, cost_of(batch));
     list_remove(&batch->link);
     buffer_unref(batch->bytes);
     memory_free(batch);
@@ -99,7 +101,7 @@ static void partition_put(struct recent *recent, struct recent_partition *partit
     (void)recent_trim(
         recent, partition,
         appending_stable_offset(recent->tree, &partition->topic_id, partition->index));
-    shrink(recent, recent->bytes_max);
+    shrink(recent, account_admits(ACCOUNT_CACHES, 0) ? recent->bytes_max : 0);
 }
 
 void recent_add(struct recent *recent, const struct uuid *topic_id, int32_t index,
@@ -128,6 +130,7 @@ void recent_add(struct recent *recent, const struct uuid *topic_id, int32_t inde
         copy->end_offset = end_offset;
         list_push(&partition->batches, &copy->link);
         recent->bytes += cost_of(copy);
+        account_add(ACCOUNT_CACHES, cost_of(copy));
     } else {
         memory_free(copy);
         dropped_note(partition, end_offset);

@@ -9,6 +9,7 @@
 #include "fs/kinds/records/write_round.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/resume.h"
+#include "fs/tree/write_room.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,6 +26,7 @@ struct write_behind {
     uint64_t rounds_stored;
     struct append_op *op; /* It sends the first round; NULL: none is under way. */
     struct codec_context encoders;
+    size_t counted_rounds, counted_encoders; /* See fs/tree/write_room.h. */
     struct list waiters;
     bool is_closed;
     int64_t closed_ns;
@@ -56,6 +58,7 @@ static void bytes_add(struct write_behind *behind, size_t size)
 {
     behind->state.bytes += size;
     behinds_of(behind->tree)->bytes += size;
+    write_room_set_moving(&behind->counted_rounds, WRITE_ROOM_COPIES * behind->state.bytes);
 }
 
 static void first_round_drop(struct write_behind *behind, struct kept *kept)
@@ -66,6 +69,7 @@ static void first_round_drop(struct write_behind *behind, struct kept *kept)
     behind->state.bytes -= round->entries.size;
     behinds_of(behind->tree)->bytes -= round->entries.size;
     write_round_free(kept, round);
+    write_room_set_moving(&behind->counted_rounds, WRITE_ROOM_COPIES * behind->state.bytes);
 }
 
 /* ---- life ---- */
@@ -128,6 +132,7 @@ void write_behind_free(struct write_behind *behind)
         first_round_drop(behind, NULL);
     list_remove(&behind->link);
     codec_context_done(&behind->encoders);
+    write_room_set_lasting(&behind->counted_encoders, 0, 0);
     inode_unref(&behind->tree->inodes, behind->inode, 1);
     memory_free(behind);
 }
@@ -158,8 +163,7 @@ void write_behind_close(struct write_behind *behind)
 static bool has_room(struct write_behind *behind)
 {
     const struct write_round *last = round_at(behind->rounds.previous);
-    return behinds_of(behind->tree)->bytes < WRITE_BEHIND_MOUNT_BYTES &&
-           behind->state.round_count <= 2 &&
+    return !write_room_is_tight() && behind->state.round_count <= 2 &&
            (behind->state.round_count == 1 || last->entries.size < WRITE_BEHIND_FILE_BYTES);
 }
 
@@ -276,7 +280,9 @@ static void pack_done(struct work *work)
     static const struct append_outcome closing = {.error = ERROR_CLOSING,
                                                   .reason = "the mount has ended"};
     struct append_op *op = container_of(work, struct append_op, work);
+    struct write_behind *behind = op->context;
     op->is_building = false;
+    write_room_set_lasting(&behind->counted_encoders, appender_encoders_trim(&behind->encoders), 0);
     if (op->op.complete)
         round_finish(op, &closing);
     else if (op->build_error != ERROR_NONE)

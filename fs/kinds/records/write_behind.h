@@ -22,9 +22,9 @@ struct open_file;
 struct tree;
 struct write_behind;
 
-/* A write waits while its file has this much in the round that fills, or the mount has
- * this much in all rounds. */
-enum { WRITE_BEHIND_FILE_BYTES = 4 << 20, WRITE_BEHIND_MOUNT_BYTES = 32 << 20 };
+/* A write waits while its file has this much in the round that fills, or while writers are short of
+ * memory. */
+enum { WRITE_BEHIND_FILE_BYTES = 4 << 20 };
 
 /* kinds_state.write_behinds */
 struct write_behinds {

@@ -3,6 +3,7 @@
  * topic or partition: the write is then cut again after a refresh. */
 #include "fs/kinds/transactions/tx_state.h"
 #include "fs/sources/appending.h"
+#include "fs/tree/write_room.h"
 #include "handle/broker.h"
 
 struct finder {
@@ -49,6 +50,30 @@ static bool topic_find(struct step_topics *topics, struct slice name, struct ste
     return true;
 }
 
+bool write_op_await_room(struct write_op *write, struct slice bytes)
+{
+    struct tx *tx = write->tx;
+    (void)pthread_mutex_lock(&tx->cutting);
+    size_t lasting = write_room_line_after(lines_kept(&tx->lines).size, bytes);
+    (void)pthread_mutex_unlock(&tx->cutting);
+    if (write_room_await(tx->tree, write->op.fuse, bytes.size, lasting, write->steps.reason))
+        return true;
+    write->steps.error = ERROR_MEMORY_LIMIT;
+    (void)pthread_mutex_lock(&tx->cutting);
+    lines_done(&tx->lines);
+    write_room_set_lasting(&tx->counted_bytes, tx->input.room_size, 0);
+    (void)pthread_mutex_unlock(&tx->cutting);
+    return false;
+}
+
+static size_t moving_bytes(const struct write_op *write)
+{
+    size_t bytes = write->copy.capacity;
+    list_each(const struct step, step, &write->steps.list, link)
+        bytes += sizeof *step + (step->batch == NULL ? 0 : step->batch->capacity);
+    return bytes;
+}
+
 void write_op_cut(struct write_op *write, struct slice bytes)
 {
     struct tx *tx = write->tx;
@@ -67,11 +92,13 @@ void write_op_cut(struct write_op *write, struct slice bytes)
     if (tree->kept != NULL && line.size > 0 && line.size <= TX_KEPT_LINE_BYTES_MAX)
         text_add_bytes(&write->result.line, line.data, line.size);
     write->result.is_line_lost = write->result.line.size != line.size;
+    write_room_set_lasting(&tx->counted_bytes, tx->lines.kept_capacity + tx->input.room_size, 0);
     (void)pthread_mutex_unlock(&tx->cutting);
     if (write->steps.error == ERROR_PENDING)
         text_add_bytes(&write->copy, bytes.data, bytes.size);
     if (write->copy.failed)
         write->steps.error = ERROR_OUT_OF_MEMORY;
+    write_room_set_moving(&write->counted_bytes, moving_bytes(write));
 }
 
 /* ---- cutting again ---- */

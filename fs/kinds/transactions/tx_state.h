@@ -58,6 +58,7 @@ struct tx {
     pthread_mutex_t cutting;
     struct lines lines;
     struct record_input input;
+    size_t counted_bytes; /* See fs/tree/write_room.h. */
     uint32_t turn;
     atomic_bool drops_line; /* The line begun belongs to a write that failed. */
 };
@@ -67,6 +68,7 @@ struct write_op {
     struct list link;
     struct tx *tx;
     struct steps steps;
+    size_t counted_bytes; /* See fs/tree/write_room.h. */
     struct tx_result result;
     bool is_repeated;   /* The previous program carried it out: its result is tx->last. */
     bool follows_piece; /* It may belong to the same write(2) as the write before it. */
@@ -106,6 +108,8 @@ void write_op_continue(struct write_op *write);
 
 /* ---- topics.c ---- */
 
+/* Waits for memory. False: the write's steps have the error. Outside the monitor. */
+bool write_op_await_room(struct write_op *write, struct slice bytes);
 /* Makes the write's steps. Outside the monitor. */
 void write_op_cut(struct write_op *write, struct slice bytes);
 /* For steps with PENDING. True: write_op_continue follows. False: they have another error now. */

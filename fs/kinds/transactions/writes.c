@@ -9,6 +9,7 @@
 #include "fs/tree/activity.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/rehearse.h"
+#include "fs/tree/write_room.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
 #include "handle/topics/topic_creation.h"
@@ -176,6 +177,7 @@ static void tx_free(struct tx *tx)
     recent_clear(&tx->batches);
     lines_done(&tx->lines);
     record_input_done(&tx->input);
+    write_room_set_lasting(&tx->counted_bytes, 0, 0);
     (void)pthread_mutex_destroy(&tx->cutting);
     inode_unref(&tree->inodes, tx->inode, 1);
     memory_free(tx);
@@ -464,6 +466,7 @@ static void write_release(struct op *op)
     steps_done(&write_op_of(op)->steps);
     text_done(&write_op_of(op)->result.line);
     text_done(&write_op_of(op)->copy);
+    write_room_set_moving(&write_op_of(op)->counted_bytes, 0);
     memory_free(write_op_of(op));
 }
 

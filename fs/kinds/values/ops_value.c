@@ -9,6 +9,7 @@
 #include "fs/kinds/values/store_value.h"
 #include "fs/process/writer.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/write_room.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -29,6 +30,7 @@ struct value_file {
     atomic_bool awaits_schema; /* It was opened to take one, and nothing is written yet. */
     atomic_bool is_emptied;    /* It was truncated, and nothing is written yet: stores_emptying. */
     size_t kept_size;          /* The bytes of text in KEPT_VALUE. */
+    size_t counted_bytes;      /* See fs/tree/write_room.h. */
 };
 
 static struct value_file *state_of(const struct open_file *file)
@@ -53,6 +55,7 @@ static void kept_value_from(struct tree *tree, const struct open_file *file, siz
     value.size = sizeof value;
     value.is_refused = written->refused != ERROR_NONE || is_secret || value.is_resolved;
     value.begin = written->begin;
+    write_room_set_lasting(&state_of(file)->counted_bytes, written->text.capacity, text.size);
     if (tree->kept == NULL)
         return;
     kept_begin(tree->kept);
@@ -199,6 +202,28 @@ static void write_begin(const struct open_file *file)
     state->kept = (struct kept_value){.request = op_asked(), .size_before = state->value.text.size};
 }
 
+/* False: the value is refused as a whole, and its memory is free. */
+static bool room_await(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                       size_t size)
+{
+    char limit[ACCOUNT_TEXT_BYTES];
+    struct value_file *state = state_of(file);
+    (void)pthread_mutex_lock(&state->writing);
+    size_t lasting = state->value.text.size + size;
+    (void)pthread_mutex_unlock(&state->writing);
+    /* The other values are short, and a write at any position may begin them anew. */
+    if (file->inode->class->value_kind < VALUE_DOCUMENT ||
+        write_room_await(tree, request, size, lasting, limit))
+        return true;
+    (void)pthread_mutex_lock(&state->writing);
+    value_done(&state->value);
+    value_refuse(&state->value, ERROR_MEMORY_LIMIT);
+    kept_value(tree, file);
+    (void)pthread_mutex_unlock(&state->writing);
+    reply_refusal(tree, request, file->inode, "write", NULL, ERROR_MEMORY_LIMIT, limit);
+    return false;
+}
+
 static void value_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                         const struct file_io *io)
 {
@@ -207,7 +232,8 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     const struct inode_class *class = file->inode->class;
     bool is_order =
         class->value_kind == VALUE_ORDER || (class->is_order != NULL && class->is_order(piece));
-    if (is_order && order_answer_again(tree, request, file, piece.size))
+    if ((is_order && order_answer_again(tree, request, file, piece.size)) ||
+        !room_await(tree, request, file, piece.size))
         return;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     write_begin(file);
@@ -535,6 +561,7 @@ static void value_file_done(struct tree *tree, struct open_file *file)
 {
     (void)tree;
     value_done(&state_of(file)->value);
+    write_room_set_lasting(&state_of(file)->counted_bytes, 0, 0);
     (void)pthread_mutex_destroy(&state_of(file)->writing);
 }
 
