@@ -52,6 +52,12 @@ static bool has_stalled(void)
     return false;
 }
 
+/* The kernel's interrupt may find no free worker. A thread that cannot be seen waits on. */
+static bool is_stopped(pid_t thread)
+{
+    return writer_process(thread) != 0 && writer_is_stopped(thread);
+}
+
 /* A write that leaves nothing behind passes also when lasting bytes have taken the whole share. */
 static bool has_room_soon(struct tree *tree, struct fuse_req *request, size_t size, bool lasts)
 {
@@ -59,7 +65,7 @@ static bool has_room_soon(struct tree *tree, struct fuse_req *request, size_t si
         if (room.moving < CALM_BYTES)
             return !lasts;
         if (has_stalled() ||
-            (looks % LOOKS_FOR_A_SIGNAL == 0 && writer_is_stopped(request_thread(tree, request))))
+            (looks % LOOKS_FOR_A_SIGNAL == 0 && is_stopped(request_thread(tree, request))))
             return false;
         (void)poll(NULL, 0, LOOK_MS);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Buffered writes: answered early, stored once and in order, and never behind a gap. */
 #include "base/account.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/resume_fixture.h"
@@ -8,7 +9,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 enum { TEXT_BYTES = 1 << 20, OTHER_NODE = 2 };
 
@@ -276,6 +280,47 @@ TEST(a_mount_buffers_a_bounded_amount)
     end_last(&kernel);
     request_free(request);
     assert_int_equal(account_held(ACCOUNT_WRITERS), 0);
+}
+
+/* A process for which a signal waits that will end it. */
+static pid_t doomed_process(void)
+{
+    pid_t child = fork();
+    if (child == 0)
+        _exit(raise(SIGSTOP));
+    assert_int_equal(waitpid(child, NULL, WUNTRACED), child);
+    assert_int_equal(kill(child, SIGTERM), 0);
+    return child;
+}
+
+TEST(a_wait_for_memory_ends_with_a_signal_or_when_nothing_is_stored_for_long)
+{
+    enum { PATIENCE_MS = 5000, PARKED = 8 };
+    struct kernel kernel;
+    struct fuse_req *parked[PARKED];
+    cluster_begin(&kernel, *state);
+    leader_set(*state, -1, 1);
+    for (int i = 0; i < PARKED; i++) {
+        struct writing earlier = writer_open(&kernel, "orders/0");
+        parked[i] = write_start(&earlier, large_line());
+    }
+    struct writing writer = writer_open(&kernel, "orders/0");
+    account_open(16 << 20, nothing_measured);
+    pid_t unseen = kernel.caller.pid, doomed = kernel.caller.pid = doomed_process();
+    int64_t began_ms = clock_now_ms();
+    assert_int_equal(answer_of(write_start(&writer, large_line())), ENOMEM);
+    assert_true(clock_now_ms() - began_ms < PATIENCE_MS);
+    assert_int_equal(kill(doomed, SIGKILL), 0);
+    assert_int_equal(waitpid(doomed, NULL, 0), doomed);
+    kernel.caller.pid = unseen;
+    assert_int_equal(answer_of(write_start(&writer, large_line())), ENOMEM);
+    assert_true(clock_now_ms() - began_ms >= PATIENCE_MS);
+    leader_set(*state, 1, 2);
+    for (int i = 0; i < PARKED; i++)
+        assert_int_equal(answer_of(parked[i]), 0);
+    assert_int_equal(answer_of(write_start(&writer, large_line())), 0);
+    account_open(0, NULL);
+    end_last(&kernel);
 }
 
 /* The close of a killed writer does not wait. */
