@@ -282,6 +282,29 @@ TEST(a_mount_buffers_a_bounded_amount)
     assert_int_equal(account_held(ACCOUNT_WRITERS), 0);
 }
 
+static int64_t all_measured(void)
+{
+    return 128 << 20;
+}
+
+TEST(buffered_records_outlast_a_moment_without_memory)
+{
+    struct kernel kernel;
+    struct broker_fixture *f = *state;
+    begin_first(&kernel, f);
+    struct writing writer = writer_open(&kernel, "orders/.buffered/0");
+    assert_int_equal(write_at_once(&writer, large_line()), 0);
+    account_open(128 << 20, all_measured);
+    account_guard_heap();
+    simulated_executor_run_for(f->executor, 1000);
+    account_open(0, NULL);
+    assert_true(bytes_buffered(&kernel) > 0);
+    assert_int_equal(writer_flush(&writer), 0);
+    assert_string_equal(text_of(&kernel, "orders/0"), large_line());
+    writer_release(&writer);
+    end_last(&kernel);
+}
+
 /* A process for which a signal waits that will end it. */
 static pid_t doomed_process(void)
 {

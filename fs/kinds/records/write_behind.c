@@ -14,6 +14,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+enum { PACK_AGAIN_MS = 50 };
+
 struct write_behind {
     struct list link; /* In write_behinds.all. */
     struct tree *tree;
@@ -24,7 +26,8 @@ struct write_behind {
     struct kept_behind state;
     struct list rounds;
     uint64_t rounds_stored;
-    struct append_op *op; /* It sends the first round; NULL: none is under way. */
+    struct append_op *op;    /* It sends the first round; NULL: none is under way. */
+    struct timer pack_again; /* The heap has refused the batches of that round. */
     struct codec_context encoders;
     size_t counted_rounds, counted_encoders; /* See fs/tree/write_room.h. */
     struct list waiters;
@@ -272,7 +275,28 @@ static void pack_run(struct work *work)
 {
     struct append_op *op = container_of(work, struct append_op, work);
     struct write_behind *behind = op->context;
+    op->line_count = 0;
     op->build_error = write_round_pack(op->round, op, &behind->encoders);
+}
+
+static void pack_again_due(struct timer *timer)
+{
+    struct write_behind *behind = container_of(timer, struct write_behind, pack_again);
+    executor_work(tree_executor(behind->tree), &behind->op->work);
+}
+
+/* The writes of the round have succeeded, so a moment without memory must not lose them. */
+static bool packs_again(struct write_behind *behind)
+{
+    const struct append_op *op = behind->op;
+    struct executor *executor = tree_executor(behind->tree);
+    int64_t spent_ms = (executor_monotonic_ns(executor) - op->op.started_ns) / 1000000;
+    if (op->op.complete || op->build_error != ERROR_OUT_OF_MEMORY ||
+        spent_ms >= behind->tree->options.write_timeout_ms)
+        return false;
+    behind->pack_again.fire = pack_again_due;
+    executor_timer_start(executor, &behind->pack_again, PACK_AGAIN_MS);
+    return true;
 }
 
 static void pack_done(struct work *work)
@@ -281,6 +305,8 @@ static void pack_done(struct work *work)
                                                   .reason = "the mount has ended"};
     struct append_op *op = container_of(work, struct append_op, work);
     struct write_behind *behind = op->context;
+    if (packs_again(behind))
+        return;
     op->is_building = false;
     write_room_set_lasting(&behind->counted_encoders, appender_encoders_trim(&behind->encoders), 0);
     if (op->op.complete)

@@ -180,6 +180,7 @@ static void tx_free(struct tx *tx)
     write_room_set_lasting(&tx->counted_bytes, 0, 0);
     (void)pthread_mutex_destroy(&tx->cutting);
     inode_unref(&tree->inodes, tx->inode, 1);
+    account_give(ACCOUNT_FILES, sizeof *tx);
     memory_free(tx);
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
@@ -548,6 +549,7 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
     struct tx *tx = memory_allocate(sizeof *tx);
     if (tx == NULL)
         return NULL;
+    account_add(ACCOUNT_FILES, sizeof *tx);
     tx->tree = tree;
     tx->inode = inode_ref(inode);
     tx->number = number;
