@@ -80,8 +80,8 @@ bool write_room_allows(size_t size, size_t lasting, char reason[ACCOUNT_TEXT_BYT
     return false;
 }
 
-bool write_room_await(struct tree *tree, struct fuse_req *request, size_t size, size_t lasting,
-                      char reason[ACCOUNT_TEXT_BYTES])
+bool write_room_find(struct tree *tree, struct fuse_req *request, size_t size, size_t lasting,
+                     char reason[ACCOUNT_TEXT_BYTES])
 {
     bool lasts = lasting > SMALL_LASTING_BYTES;
     /* The door's threads are the node's own, and its ports have admitted the bytes. */

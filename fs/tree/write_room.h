@@ -28,8 +28,8 @@ bool write_room_is_tight(void);
 /* Before a write of `size` bytes is copied, after which its file keeps `lasting` bytes. It may
  * block, so call it outside the monitor and without a lock. False: the caller refuses the write
  * with ERROR_MEMORY_LIMIT and `reason`. */
-bool write_room_await(struct tree *tree, struct fuse_req *request, size_t size, size_t lasting,
-                      char reason[ACCOUNT_TEXT_BYTES]);
+bool write_room_find(struct tree *tree, struct fuse_req *request, size_t size, size_t lasting,
+                     char reason[ACCOUNT_TEXT_BYTES]);
 
 /* The same for a text that grows to `lasting` bytes by `size`, without a write. It never waits. */
 bool write_room_allows(size_t size, size_t lasting, char reason[ACCOUNT_TEXT_BYTES]);

@@ -31,7 +31,8 @@ unfinished_lines() {
     hold_begin write_hoard.py "$MOUNT/orders/0" 100000
     check_equal 'a further unfinished line is refused' ENOMEM "${held#* }"
     check 'and .errors names the limit' grep -q "memory limit of $MIB MiB .* writers" "$MOUNT/.errors"
-    check 'a writer of whole lines goes on' eval 'cat rows >> "$MOUNT/orders/1" && cmp rows "$MOUNT/orders/1"'
+    cat rows >> "$MOUNT/orders/1"
+    check_same 'a writer of whole lines goes on' rows "$MOUNT/orders/1"
     hold_end
     check_equal 'each accepted line is stored at its close' "${held% *}" "$(wc -l < "$MOUNT/orders/0")"
     check_given_back 'unfinished lines' writers

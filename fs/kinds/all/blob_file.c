@@ -51,7 +51,7 @@ static void blob_write(struct tree *tree, struct fuse_req *request, struct open_
     size_t kept = lines_kept(&appender->lines).size;
     size_t growth = io->appends ? io->bytes.size : growth_to(file, io->position + io->bytes.size);
     (void)pthread_mutex_unlock(&appender->writing);
-    bool has_room = growth == 0 || write_room_await(tree, request, growth, kept + growth, limit);
+    bool has_room = growth == 0 || write_room_find(tree, request, growth, kept + growth, limit);
     (void)pthread_mutex_lock(&appender->writing);
     if (!has_room)
         piece_lose(appender);

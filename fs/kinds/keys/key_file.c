@@ -271,7 +271,7 @@ void key_file_write(struct tree *tree, struct fuse_req *request, struct open_fil
                     const struct file_io *io)
 {
     char limit[ACCOUNT_TEXT_BYTES];
-    if (!write_room_await(tree, request, io->bytes.size, io->position + io->bytes.size, limit)) {
+    if (!write_room_find(tree, request, io->bytes.size, io->position + io->bytes.size, limit)) {
         piece_lose(tree, file, ERROR_MEMORY_LIMIT);
         reply_refusal(tree, request, file->inode, "write", NULL, ERROR_MEMORY_LIMIT, limit);
         return;

@@ -510,7 +510,7 @@ static bool room_lacks(struct append_op *op)
     (void)pthread_mutex_unlock(&appender->writing);
     size_t lasting =
         has_lines(op->file->inode) ? write_room_line_after(kept, op->bytes) : kept + op->bytes.size;
-    if (write_room_await(tree, op->op.fuse, op->bytes.size, lasting, op->reason))
+    if (write_room_find(tree, op->op.fuse, op->bytes.size, lasting, op->reason))
         return false;
     monitor_enter(tree->monitor);
     op_enter(&op->op);

@@ -50,13 +50,13 @@ static bool topic_find(struct step_topics *topics, struct slice name, struct ste
     return true;
 }
 
-bool write_op_await_room(struct write_op *write, struct slice bytes)
+bool write_op_find_room(struct write_op *write, struct slice bytes)
 {
     struct tx *tx = write->tx;
     (void)pthread_mutex_lock(&tx->cutting);
     size_t lasting = write_room_line_after(lines_kept(&tx->lines).size, bytes);
     (void)pthread_mutex_unlock(&tx->cutting);
-    if (write_room_await(tx->tree, write->op.fuse, bytes.size, lasting, write->steps.reason))
+    if (write_room_find(tx->tree, write->op.fuse, bytes.size, lasting, write->steps.reason))
         return true;
     write->steps.error = ERROR_MEMORY_LIMIT;
     (void)pthread_mutex_lock(&tx->cutting);

@@ -39,7 +39,7 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
         return;
     }
     write->is_repeated = request != NULL && is_repeated(tx);
-    if (!write->is_repeated && write_op_await_room(write, bytes))
+    if (!write->is_repeated && write_op_find_room(write, bytes))
         write_op_cut(write, bytes);
     monitor_enter(tree->monitor);
     if (request == NULL) {

@@ -109,7 +109,7 @@ void write_op_continue(struct write_op *write);
 /* ---- topics.c ---- */
 
 /* Waits for memory. False: the write's steps have the error. Outside the monitor. */
-bool write_op_await_room(struct write_op *write, struct slice bytes);
+bool write_op_find_room(struct write_op *write, struct slice bytes);
 /* Makes the write's steps. Outside the monitor. */
 void write_op_cut(struct write_op *write, struct slice bytes);
 /* For steps with PENDING. True: write_op_continue follows. False: they have another error now. */

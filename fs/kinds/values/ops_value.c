@@ -203,8 +203,8 @@ static void write_begin(const struct open_file *file)
 }
 
 /* False: the value is refused as a whole, and its memory is free. */
-static bool room_await(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                       size_t size)
+static bool room_find(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                      size_t size)
 {
     char limit[ACCOUNT_TEXT_BYTES];
     struct value_file *state = state_of(file);
@@ -213,7 +213,7 @@ static bool room_await(struct tree *tree, struct fuse_req *request, struct open_
     (void)pthread_mutex_unlock(&state->writing);
     /* The other values are short, and a write at any position may begin them anew. */
     if (file->inode->class->value_kind < VALUE_DOCUMENT ||
-        write_room_await(tree, request, size, lasting, limit))
+        write_room_find(tree, request, size, lasting, limit))
         return true;
     (void)pthread_mutex_lock(&state->writing);
     value_done(&state->value);
@@ -233,7 +233,7 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     bool is_order =
         class->value_kind == VALUE_ORDER || (class->is_order != NULL && class->is_order(piece));
     if ((is_order && order_answer_again(tree, request, file, piece.size)) ||
-        !room_await(tree, request, file, piece.size))
+        !room_find(tree, request, file, piece.size))
         return;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     write_begin(file);
