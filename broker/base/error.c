@@ -92,7 +92,7 @@ enum error error_from_errno(int errno_value)
 bool error_is_shortage(enum error error)
 {
     return error == ERROR_DISK_FULL || error == ERROR_DISK_QUOTA || error == ERROR_OUT_OF_MEMORY ||
-           error == ERROR_TOO_MANY_OPEN_FILES;
+           error == ERROR_TOO_MANY_OPEN_FILES || error == ERROR_OUT_OF_THREADS;
 }
 
 const char *error_advice(enum error error)
@@ -106,6 +106,8 @@ const char *error_advice(enum error error)
         return "give the node more memory; it tries again by itself";
     case ERROR_TOO_MANY_OPEN_FILES:
         return "raise the limit of open files (ulimit -n, LimitNOFILE=); it tries again by itself";
+    case ERROR_OUT_OF_THREADS:
+        return "raise the limit of threads (--pids-limit, TasksMax=, ulimit -u)";
     default:
         return "read .health, which tells a failing disk from a file of another owner";
     }

@@ -332,6 +332,7 @@ static const struct storage_ops cache_ops = {
 
 struct storage *file_cache_new(struct storage *inner, bool trusts_write_back)
 {
+    static const struct thread_pool_ops recaller_ops = {.run = file_cache_give_back};
     struct file_cache *cache = memory_allocate(sizeof *cache);
     if (cache == NULL)
         return NULL;
@@ -344,6 +345,7 @@ struct storage *file_cache_new(struct storage *inner, bool trusts_write_back)
     list_init(&cache->clean.files);
     list_init(&cache->dirty.files);
     list_init(&cache->changes);
+    thread_pool_init(&cache->recaller, &recaller_ops, "park", 1);
     for (int i = 0; i < FILE_CACHE_BUCKETS; i++)
         list_init(&cache->buckets[i]);
     return &cache->base;
@@ -354,6 +356,7 @@ void file_cache_free(struct storage *storage)
     if (storage == NULL)
         return;
     struct file_cache *cache = cache_of(storage);
+    thread_pool_close(&cache->recaller);
     for (int i = 0; i < FILE_CACHE_BUCKETS; i++) {
         list_each_safe(struct cached_file, file, &cache->buckets[i], name_link) {
             if (!file->is_closed)

@@ -18,6 +18,9 @@
  * reports every error. `inner` must outlive the result. NULL: out of memory. */
 struct storage *file_cache_new(struct storage *inner, bool trusts_write_back);
 
+/* For descriptors_lend. If the cache holds more than descriptors_for_logs, a thread parks files. */
+void file_cache_recall(void *storage);
+
 /* Accepts NULL. */
 void file_cache_free(struct storage *storage);
 

@@ -5,6 +5,7 @@
 #include "base/file_cache_state.h"
 
 #include "base/assertion.h"
+#include "base/descriptors.h"
 #include "base/disk_wait.h"
 #include "base/memory.h"
 
@@ -169,6 +170,34 @@ bool file_cache_park(struct file_cache *cache)
         inner_close(cache, inner, true);
     }
     return true;
+}
+
+/* ---- giving back ---- */
+
+static bool holds_too_many(const struct file_cache *cache)
+{
+    return cache->parkable_count > OPEN_FILES_MIN && cache->parkable_count > descriptors_for_logs();
+}
+
+void file_cache_give_back(struct thread_pool *recaller, struct list *job, void **session)
+{
+    struct file_cache *cache = container_of(recaller, struct file_cache, recaller);
+    (void)job;
+    (void)session;
+    file_cache_lock(cache);
+    while (holds_too_many(cache) && file_cache_park(cache))
+        continue;
+    cache->is_recalled = false;
+    file_cache_unlock(cache);
+}
+
+void file_cache_recall(void *storage)
+{
+    struct file_cache *cache = container_of(storage, struct file_cache, base);
+    file_cache_lock(cache);
+    if (!cache->is_recalled && holds_too_many(cache))
+        cache->is_recalled = thread_pool_submit(&cache->recaller, &cache->recall);
+    file_cache_unlock(cache);
 }
 
 /* ---- opening ---- */

@@ -6,6 +6,7 @@
 
 #include "base/file_cache.h"
 #include "base/list.h"
+#include "base/thread.h"
 
 #include <pthread.h>
 
@@ -30,7 +31,10 @@ struct file_cache {
     uint32_t parked_count;
     uint32_t nameless_count; /* Removed files that are still open. They cannot be parked. */
     bool has_errors;         /* Some write-back has failed. */
-    struct list changes;     /* Renames and removals under way. */
+    bool is_recalled;        /* `recall` is queued or runs. */
+    struct list recall;
+    struct thread_pool recaller;
+    struct list changes;                     /* Renames and removals under way. */
     struct list buckets[FILE_CACHE_BUCKETS]; /* Files by the first name of their path. */
 };
 
@@ -65,6 +69,8 @@ void file_cache_unlock(struct file_cache *cache);
 
 /* Parks some files. False: none is idle. */
 bool file_cache_park(struct file_cache *cache);
+/* The job of the recaller. Without the mutex. */
+void file_cache_give_back(struct thread_pool *recaller, struct list *job, void **session);
 /* Before a clean file is written. Writers keep some files clean, so that no reader has to wait for
  * a write-back. */
 void file_cache_keep_clean(struct file_cache *cache);

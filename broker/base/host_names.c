@@ -296,7 +296,9 @@ enum error host_ask(struct host_question *question, const char *host, enum host_
         list_push(&name->questions, &question->link);
     }
     table_unlock();
-    return question->name == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (name == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    return question->name == NULL ? ERROR_OUT_OF_THREADS : ERROR_NONE;
 }
 
 void host_question_end(struct host_question *question)

@@ -15,6 +15,7 @@ base_sources = files(
     'crash_text.c',
     'crc32c.c',
     'descriptor_write.c',
+    'descriptors.c',
     'directory_entry.c',
     'disk_gate.c',
     'disk_signs.c',

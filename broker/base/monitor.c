@@ -49,6 +49,7 @@ struct class_pool {
     struct thread_pool threads;
     struct monitor *monitor;
     int wakes_owed; /* Work submitted during this stay: threads to wake after it. */
+    bool is_unused; /* See monitor_limit_pools. */
 };
 
 struct monitor {
@@ -430,17 +431,41 @@ static void work_run(struct thread_pool *threads, struct list *job, void **sessi
     leave(monitor, pool);
 }
 
+/* In the order in which the classes get threads. A class without one uses those of its helper. So
+ * two threads keep long work away from appends. No work waits for another, so one is enough. */
+static const struct {
+    enum work_class class, helper;
+} ranks[WORK_CLASSES] = {
+    {WORK_LOG, WORK_LOG},        {WORK_REQUEST, WORK_LOG},  {WORK_SYNC, WORK_LOG},
+    {WORK_UPKEEP, WORK_REQUEST}, {WORK_COLD, WORK_REQUEST}, {WORK_URGENT, WORK_LOG},
+};
+
+static enum work_class helper_of(enum work_class class)
+{
+    int rank = 0;
+    while (ranks[rank].class != class)
+        rank++;
+    return ranks[rank].helper;
+}
+
+void monitor_limit_pools(struct monitor *monitor, int count)
+{
+    ASSERT(count > 0);
+    for (int rank = count; rank < WORK_CLASSES; rank++)
+        monitor->pools[ranks[rank].class].is_unused = true;
+}
+
 static void monitor_work_submit(struct executor *executor, enum work_class class, struct work *work)
 {
     struct monitor *monitor = monitor_of(executor);
     ASSERT(monitor_is_inside(monitor));
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
-    /* Submitting cannot fail. If the system refuses a class its first thread, the class that always
-     * has one helps out. */
-    while (!thread_pool_queue(&monitor->pools[class].threads, &work->link)) {
+    /* Submitting cannot fail, because the last helper always has a thread. */
+    while (monitor->pools[class].is_unused ||
+           !thread_pool_queue(&monitor->pools[class].threads, &work->link)) {
         ASSERT(class != WORK_LOG);
-        class = WORK_LOG;
+        class = helper_of(class);
     }
     monitor->pools[class].wakes_owed++;
     monitor->has_submitted = true;
@@ -539,7 +564,7 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
     }
     if (!thread_pool_reserve(&monitor->pools[WORK_LOG].threads)) {
         monitor_free(monitor);
-        return ERROR_OUT_OF_MEMORY;
+        return ERROR_OUT_OF_THREADS;
     }
     *ret_monitor = monitor;
     return ERROR_NONE;

@@ -20,6 +20,10 @@ struct monitor;
 enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t delay_ms),
                        void *context, struct monitor **ret_monitor);
 
+/* For a low limit of threads: only `count` classes of work get threads, and the others use theirs.
+ * Call it before any work. */
+void monitor_limit_pools(struct monitor *monitor, int count);
+
 /* Waits for work under way, runs its done() calls, then frees. Timers left are dropped. Accepts
  * NULL. */
 void monitor_free(struct monitor *monitor);

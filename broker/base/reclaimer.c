@@ -148,6 +148,7 @@ void reclaimer_init(struct reclaimer *reclaimer, struct storage *storage)
     static const struct thread_pool_ops ops = {.run = file_shorten};
     *reclaimer = (struct reclaimer){.storage = storage};
     thread_pool_init(&reclaimer->pool, &ops, "reclaim", 1);
+    reclaimer->pool.is_spare = true;
 }
 
 void reclaimer_done(struct reclaimer *reclaimer)

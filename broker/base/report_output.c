@@ -101,7 +101,7 @@ bool report_output_is_syslog(void)
 void report_output_start(void)
 {
     (void)pthread_mutex_lock(&lock);
-    has_thread = has_thread || thread_start(NULL, "report", output_run, NULL);
+    has_thread = has_thread || thread_start_spare(NULL, "report", output_run, NULL);
     (void)pthread_mutex_unlock(&lock);
 }
 

@@ -21,6 +21,8 @@ static const struct {
     [SHORTAGE_DESCRIPTORS] = {"of=descriptors",
                               "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
     [SHORTAGE_MEMORY] = {"of=memory", "read .health, which names the largest user of memory"},
+    [SHORTAGE_THREADS] = {"of=threads",
+                          "raise the limit of threads (--pids-limit, TasksMax=, ulimit -u)"},
 };
 
 void shortage_note(int errno_value)
@@ -55,6 +57,11 @@ bool shortage_spend_reserve(void)
         (void)munmap(pages, RESERVE_BYTES);
     (void)pthread_mutex_unlock(&reserve_lock);
     return pages != NULL;
+}
+
+void shortage_note_thread(void)
+{
+    (void)atomic_fetch_add(&refusals[SHORTAGE_THREADS], 1);
 }
 
 void shortage_look(struct shortage_watch shortages[SHORTAGE_KINDS], int64_t monotonic_ms,

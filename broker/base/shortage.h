@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Descriptors and memory that the system refused to this process, and since when it does. */
+/* Descriptors, memory and threads that the system refused to this process, and since when it does.
+ */
 #ifndef BROKER_BASE_SHORTAGE_H
 #define BROKER_BASE_SHORTAGE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum shortage_kind { SHORTAGE_DESCRIPTORS, SHORTAGE_MEMORY, SHORTAGE_KINDS };
+enum shortage_kind { SHORTAGE_DESCRIPTORS, SHORTAGE_MEMORY, SHORTAGE_THREADS, SHORTAGE_KINDS };
 
 enum { SHORTAGE_OVER_MS = 10000 }; /* A shortage is over after so long without a refusal. */
 
 /* From any thread, with the errno of a call that failed. Other errors are ignored. */
 void shortage_note(int errno_value);
+
+/* The errno of a refused thread is EAGAIN, which other calls use for no shortage. */
+void shortage_note_thread(void);
 
 /* The reserve is address space that is never touched. It lets blocks of a fixed small size be
  * granted when the system refuses, as under ulimit -v. Any thread. */

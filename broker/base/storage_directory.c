@@ -3,6 +3,7 @@
  * never makes us write elsewhere. */
 #include "base/assertion.h"
 #include "base/descriptor_write.h"
+#include "base/descriptors.h"
 #include "base/directory_entry.h"
 #include "base/disk_signs.h"
 #include "base/disk_wait.h"
@@ -29,7 +30,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -195,13 +195,7 @@ static int flags_of(unsigned flags)
  * that few are left. */
 static int descriptor_limit_of(void)
 {
-    enum { RESERVE_PART = 8, RESERVE_MAX = 1024 };
-    struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= INT_MAX)
-        return INT_MAX;
-    int limit = (int)files.rlim_cur;
-    int reserve = limit / RESERVE_PART < RESERVE_MAX ? limit / RESERVE_PART : RESERVE_MAX;
-    return limit - reserve;
+    return (int)(descriptors_limit() - descriptors_share(DESCRIPTORS_RESERVE));
 }
 
 static enum error directory_open(struct storage *storage, const char *path, unsigned flags,

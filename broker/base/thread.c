@@ -4,13 +4,18 @@
 
 #include "base/assertion.h"
 #include "base/crash.h"
+#include "base/shortage.h"
 
+#include <limits.h>
+#include <stdatomic.h>
 #include <sys/prctl.h>
 
 /* Parsing Protobuf can take 5 MiB. The default follows `ulimit -s`, and can be less. */
 enum { STACK_BYTES = 8 << 20 };
 
-bool thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *), void *argument)
+static atomic_int spares_left = INT_MAX, system_limit;
+
+static bool create(pthread_t *ret_thread, const char *name, void *(*run)(void *), void *argument)
 {
     pthread_t thread;
     pthread_t *started = ret_thread != NULL ? ret_thread : &thread;
@@ -24,6 +29,40 @@ bool thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *),
     if (has_started && ret_thread == NULL)
         (void)pthread_detach(thread);
     return has_started;
+}
+
+bool thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *), void *argument)
+{
+    bool has_started = create(ret_thread, name, run, argument);
+    if (!has_started)
+        shortage_note_thread();
+    return has_started;
+}
+
+bool thread_start_spare(pthread_t *ret_thread, const char *name, void *(*run)(void *),
+                        void *argument)
+{
+    bool has_started =
+        atomic_fetch_sub(&spares_left, 1) > 0 && create(ret_thread, name, run, argument);
+    if (!has_started)
+        thread_spare_ended();
+    return has_started;
+}
+
+void thread_spare_ended(void)
+{
+    (void)atomic_fetch_add(&spares_left, 1);
+}
+
+void thread_limit_set(int limit, int spares)
+{
+    system_limit = limit;
+    spares_left = spares;
+}
+
+int thread_limit(void)
+{
+    return system_limit;
 }
 
 void thread_pool_init(struct thread_pool *pool, const struct thread_pool_ops *ops, const char *name,
@@ -81,6 +120,10 @@ static void *pool_thread(void *argument)
     pool->has_ended = !pool->is_abandoned;
     if (pool->is_abandoned)
         (void)pthread_detach(pool->ended);
+    if (pool->spares > 0) {
+        pool->spares--;
+        thread_spare_ended();
+    }
     count_down(pool, &pool->threads);
     (void)pthread_mutex_unlock(&pool->mutex);
     return NULL;
@@ -91,8 +134,13 @@ static bool make_room(struct thread_pool *pool)
 {
     pthread_t thread;
     ASSERT(!pool->is_closing);
-    if (pool->jobs >= pool->threads && pool->threads < pool->threads_max)
+    if (pool->threads == 0 && !pool->is_spare) {
         pool->threads += thread_start(&thread, NULL, pool_thread, pool);
+    } else if (pool->jobs >= pool->threads && pool->threads < pool->threads_max &&
+               thread_start_spare(&thread, NULL, pool_thread, pool)) {
+        pool->threads++;
+        pool->spares++;
+    }
     return pool->threads > 0;
 }
 

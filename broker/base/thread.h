@@ -10,8 +10,18 @@
 
 /* The thread takes no signals, so they reach the control loop and interrupt no sync. It is detached
  * if `ret_thread` is NULL. `name` has at most 15 bytes; NULL: the caller's. False: the system
- * refuses a thread. */
+ * refuses a thread, which health then shows. The error for that is OUT_OF_THREADS. */
 bool thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *), void *argument);
+
+/* The same for a thread that the process can do without. So many of those may run as
+ * thread_limit_set allows, and a refusal is no shortage. */
+bool thread_start_spare(pthread_t *ret_thread, const char *name, void *(*run)(void *),
+                        void *argument);
+void thread_spare_ended(void);
+
+/* `limit` is the system's, for health. Call it before any spare thread starts. */
+void thread_limit_set(int limit, int spares);
+int thread_limit(void); /* 0: none is known. */
 
 struct thread_pool;
 
@@ -25,17 +35,20 @@ struct thread_pool_ops {
     void (*session_free)(struct thread_pool *pool, void *session); /* Only if it is not NULL. */
 };
 
-/* Jobs begin in order. A thread starts when a job finds none free, and stays until the close. */
+/* Jobs begin in order. A thread starts when a job finds none free, and stays until the close.
+ * All threads but the first are spare ones. */
 struct thread_pool {
     const struct thread_pool_ops *ops;
     const char *name;
     int threads_max;
+    bool is_spare;         /* So is the first. The owner sets it after the init. */
     pthread_mutex_t mutex; /* Guards the rest. No other lock is taken under it. */
     pthread_cond_t added;
     pthread_cond_t settled; /* `jobs` or `threads` has become 0. */
     struct list queue;
     int jobs; /* Queued or running. */
     int threads;
+    int spares; /* Of those. */
     bool is_closing;
     bool is_abandoned; /* The close has returned, so no thread is joined any more. */
     bool has_ended;

@@ -137,7 +137,8 @@ enum error control_open(struct control *control, int work_threads, const struct 
         control->signals[i].data = control;
         (void)uv_signal_start(&control->signals[i], signal_arrived, numbers[i]);
     }
-    return monitor_new(work_threads, timer_set, control, &control->monitor);
+    enum error error = monitor_new(work_threads, timer_set, control, &control->monitor);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "start the first pool");
 }
 
 void control_run(struct control *control)

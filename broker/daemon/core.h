@@ -12,6 +12,7 @@
 #define BROKER_DAEMON_CORE_H
 
 #include "base/procedure.h"
+#include "daemon/cpu_gauge.h"
 #include "daemon/diagnosis.h"
 #include "daemon/disk_probe.h"
 #include "handle/broker.h"
@@ -57,6 +58,7 @@ struct core_options {
     struct catalog *catalog;
     struct catalog_proposer *local;  /* The engine's. */
     const struct config_set *config; /* The static one. */
+    struct cpu_gauge *cpu;           /* NULL: no quota holds the node back. */
     const char *data_directory;      /* Absolute, for DescribeLogDirs. */
     int32_t node_id;
     const char *host; /* Where other nodes reach it: what it registers. */

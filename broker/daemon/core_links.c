@@ -17,16 +17,18 @@ void core_links_look(struct core *core)
 {
     int64_t session_ms = config_node_number(core->options.config, "broker.session.timeout.ms");
     struct cluster_standing standing = cluster_standing_of(&core->broker);
+    const struct diagnosis *diagnosis = &core->verdict.diagnosis;
+    bool is_starved = diagnosis->verdict.cause == VERDICT_CPU && diagnosis_is_held_back(diagnosis);
     if (core->fetchers == NULL)
         return;
     fetchers_watch(core->fetchers, link_patience_ms(core->broker.cluster_view));
-    link_waits_look(
-        core->broker.cluster_view,
-        &(struct link_conditions){.session_ms = session_ms,
-                                  .lag_max_ms = explicit_lag_max_ms(core->options.config),
-                                  .is_stalled = executor_write_stall_ms(core->options.executor) >=
-                                                session_ms / 4,
-                                  .is_unleased = standing.lease_is_lost});
+    link_waits_look(core->broker.cluster_view,
+                    &(struct link_conditions){
+                        .session_ms = session_ms,
+                        .lag_max_ms = explicit_lag_max_ms(core->options.config),
+                        .is_stalled = is_starved || executor_write_stall_ms(
+                                                        core->options.executor) >= session_ms / 4,
+                        .is_unleased = standing.lease_is_lost});
     /* By now other nodes lead, and a client with a request here would wait for its own timeout. */
     bool is_replaced = standing.unleased_ms >= session_ms;
     if (is_replaced && !core->verdict.has_dismissed_appends)

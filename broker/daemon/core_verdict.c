@@ -104,6 +104,28 @@ static void disk_symptoms_add(struct core *core, struct symptoms *symptoms, int6
         symptom_add(symptoms, VERDICT_DISK_FAILS, write_errno);
 }
 
+/* It runs from the timer of core_disk.c. */
+static void cpu_look(struct core *core, int64_t now_ms)
+{
+    struct cpu_gauge *gauge = core->options.cpu;
+    if (gauge == NULL)
+        return;
+    int throttled_percent = cpu_gauge_read(gauge, now_ms);
+    diagnosis_add_cpu(&core->verdict.diagnosis, throttled_percent, now_ms - core->disk.timer.due_ms,
+                      gauge->millicores);
+    /* A node that is alone then looks often enough to find a trend. */
+    core->verdict.is_active = core->verdict.is_active || throttled_percent > 0;
+}
+
+static bool has_bad_link(const struct core *core)
+{
+    const struct bad_links *links = bad_links_of(core->broker.cluster_view);
+    for (uint32_t i = 0; i < links->count; i++)
+        if (bad_link_touches(&links->each[i], core->options.node_id))
+            return true;
+    return false;
+}
+
 struct survey {
     const struct core *core;
     struct symptoms symptoms;
@@ -190,7 +212,9 @@ void core_verdict_update(struct core *core)
         disk_symptoms_add(core, &survey.symptoms, now_ms);
     if (verdict_clock_is_wrong(view, &ahead_ms))
         symptom_add(&survey.symptoms, VERDICT_CLOCK, ahead_ms);
+    cpu_look(core, now_ms);
     core_links_look(core);
+    survey.symptoms.has_bad_link = has_bad_link(core);
     int32_t unreached_id = bad_links_blame(view, core->options.node_id);
     survey.symptoms.is_acquitted = bad_links_acquit(view, core->options.node_id);
     if (unreached_id >= 0 && !verdict_is_grave(survey.symptoms.cause))

@@ -2,6 +2,7 @@
 /* Lock and identity of the data directory. */
 #include "daemon/data.h"
 
+#include "base/descriptors.h"
 #include "base/disk_signs.h"
 #include "base/file_cache.h"
 #include "base/lost_pages.h"
@@ -131,6 +132,8 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
         data.storage = file_cache_new(data.disk, syncfs_is_trusted(data.lock));
         if (data.storage == NULL)
             error = failure_at(failure, ERROR_OUT_OF_MEMORY, "open %s", settings->data_directory);
+        else
+            descriptors_lend(file_cache_recall, data.storage);
     }
     if (error == ERROR_NONE)
         error = journal_lock(settings, &data, failure);
@@ -304,6 +307,7 @@ void data_forget(struct data *data)
 void data_close(struct data *data)
 {
     data_forget(data);
+    descriptors_lend(NULL, NULL);
     file_cache_free(data->storage);
     storage_directory_close(data->disk);
     if (data->journal_disk != NULL) /* First: a successor waits only for the other lock. */

@@ -4,13 +4,23 @@
 
 #include "base/backoff.h"
 #include "base/disk_signs.h"
+#include "base/numbers.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum {
     SAMPLES_MIN = 3,
-    PAUSE_MS = 2000 /* A longer gap between two updates means that the process stood still. */
+    CPU_LOOKS = 4, /* About so many make the averages. */
+    HELD_PERCENT = 50,
+    /* The node stands still for a quarter of the time, or for nine tenths. A small quota says so.
+     * With several cores only the timers do. */
+    HELD_MILLICORES = 750,
+    HELD_LATE_MS = 25,
+    STARVED_MILLICORES = 100,
+    STARVED_LATE_MS = 200,
+    SYNC_WAITS_MAX = 64, /* The quota explains a sync of so many times the timers' delay. */
+    PAUSE_MS = 2000      /* A longer gap between two updates means that the process stood still. */
 };
 
 void diagnosis_add_sample(struct diagnosis *diagnosis, int32_t sync_ms)
@@ -40,6 +50,38 @@ int32_t diagnosis_sync_ms(const struct diagnosis *diagnosis, int64_t running_ms)
     return running_ms < INT32_MAX ? (int32_t)running_ms : INT32_MAX;
 }
 
+void diagnosis_add_cpu(struct diagnosis *diagnosis, int throttled_percent, int64_t late_ms,
+                       int64_t millicores)
+{
+    /* One long pause is no trend. */
+    int32_t counted_ms = (int32_t)clamp(late_ms, 0, 2 * STARVED_LATE_MS);
+    diagnosis->throttled_percent += (throttled_percent - diagnosis->throttled_percent) / CPU_LOOKS;
+    diagnosis->late_ms += (counted_ms - diagnosis->late_ms) / CPU_LOOKS;
+    diagnosis->millicores = millicores;
+    if (millicores == INT64_MAX)
+        diagnosis->throttled_percent = 0;
+}
+
+bool diagnosis_is_held_back(const struct diagnosis *diagnosis)
+{
+    return diagnosis->throttled_percent >= HELD_PERCENT &&
+           (diagnosis->millicores <= HELD_MILLICORES || diagnosis->late_ms >= HELD_LATE_MS);
+}
+
+/* The quota is the cause if the node hardly runs, or if its disk or a link looks slow. */
+static bool is_starved(const struct diagnosis *diagnosis, const struct symptoms *symptoms,
+                       enum verdict_cause cause)
+{
+    if (!diagnosis_is_held_back(diagnosis))
+        return false;
+    if (cause == VERDICT_DISK_SLOW)
+        return symptoms->sync_ms <= SYNC_WAITS_MAX * larger(diagnosis->late_ms, HELD_LATE_MS);
+    if (verdict_is_grave(cause))
+        return cause == VERDICT_NETWORK;
+    return symptoms->has_bad_link || diagnosis->millicores < STARVED_MILLICORES ||
+           diagnosis->late_ms >= STARVED_LATE_MS;
+}
+
 void diagnosis_add_peer(struct symptoms *symptoms, const struct verdict *peer)
 {
     symptoms->peers++;
@@ -56,6 +98,10 @@ static bool slowness_update(struct diagnosis *diagnosis, const struct symptoms *
     bool is_slower =
         symptoms->sync_ms >= DISK_SLOW_MS && 2 * symptoms->faster_peers > symptoms->peers;
     diagnosis->updated_ms = now_ms;
+    if (diagnosis->verdict.cause == VERDICT_CPU) {
+        diagnosis->slower_for_ms = 0;
+        return is_slower && diagnosis_is_held_back(diagnosis);
+    }
     diagnosis->slower_for_ms =
         is_slower && passed_ms < PAUSE_MS ? diagnosis->slower_for_ms + passed_ms : 0;
     return diagnosis->slower_for_ms >= DIAGNOSIS_SLOW_MS ||
@@ -70,6 +116,10 @@ void diagnosis_update(struct diagnosis *diagnosis, const struct symptoms *sympto
     if (slowness_update(diagnosis, symptoms, now_ms) && !verdict_is_grave(cause)) {
         cause = VERDICT_DISK_SLOW;
         detail = symptoms->sync_ms;
+    }
+    if (is_starved(diagnosis, symptoms, cause)) {
+        cause = VERDICT_CPU;
+        detail = diagnosis->millicores;
     }
     if (quiet_ms >= DIAGNOSIS_FORGET_MS && !diagnosis->has_stepped_back)
         diagnosis->rest_ms = 0;

@@ -24,6 +24,7 @@ struct symptoms {
     int32_t sync_ms; /* From diagnosis_sync_ms. */
     /* The other brokers that are up. See diagnosis_add_peer. */
     uint32_t peers, faster_peers, slow_peers, well_peers;
+    bool has_bad_link;        /* Whichever end is blamed. */
     bool has_slow_controller; /* A node that is no broker needs this broker's times to compare. */
     bool is_acquitted;        /* Its bad links are the fault of other nodes, so it needs no rest. */
 };
@@ -33,6 +34,8 @@ struct diagnosis {
     struct verdict verdict;
     int32_t samples[DIAGNOSIS_SAMPLES]; /* The last test syncs, the newest first. */
     uint32_t sample_count;
+    int32_t throttled_percent, late_ms; /* Moving averages. See diagnosis_add_cpu. */
+    int64_t millicores;
     int64_t updated_ms;
     int64_t slower_for_ms;
     int64_t symptom_ms; /* When the last symptom was seen. */
@@ -45,6 +48,15 @@ void diagnosis_add_sample(struct diagnosis *diagnosis, int32_t sync_ms);
 
 /* The median of the samples, or the age of a test sync under way if that is more. 0: unknown. */
 int32_t diagnosis_sync_ms(const struct diagnosis *diagnosis, int64_t running_ms);
+
+/* One look at the CPU: the share of the periods that used up the quota, and how late the look's
+ * own timer was. */
+void diagnosis_add_cpu(struct diagnosis *diagnosis, int throttled_percent, int64_t late_ms,
+                       int64_t millicores);
+
+/* Whether the node stands still for much of the time, because it waits for its quota. That alone is
+ * no symptom: a busy node in a container does so. */
+bool diagnosis_is_held_back(const struct diagnosis *diagnosis);
 
 /* Set symptoms->sync_ms first. */
 void diagnosis_add_peer(struct symptoms *symptoms, const struct verdict *peer);

@@ -2,9 +2,11 @@
 /* The node from first to last. */
 #include "daemon/node.h"
 
+#include "base/descriptors.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/report_output.h"
+#include "base/thread.h"
 #include "config/node/memory_gauge.h"
 #include "config/node/settings_file.h"
 #include "daemon/confinement.h"
@@ -57,6 +59,7 @@ static enum error run_once(struct node *node)
                      &node->failure);
     if (error == ERROR_NONE) {
         node->control_opened = true;
+        monitor_limit_pools(node->control.monitor, node->threads.work_pools);
         node->stopping.control = &node->control;
         node_readiness_watch(node);
         node_start(node);
@@ -75,6 +78,8 @@ static void node_reset(struct node *node)
 {
     *node = (struct node){.settings = node->settings,
                           .background = node->background,
+                          .threads = node->threads,
+                          .cpu = node->cpu,
                           .data = node->data,
                           .http = node->http,
                           .gates = node->gates,
@@ -124,6 +129,22 @@ static void process_end(struct node *node)
     if (node->pid_file_written)
         (void)unlink(node->settings->pid_file);
     data_close(&node->data);
+    cpu_gauge_close(&node->cpu);
+}
+
+/* Before the process has helpers and threads. */
+static enum error limits_share(struct node *node)
+{
+    struct task_limit limit = resources_task_limit("/proc/self");
+    char cpu_group[PATH_MAX];
+    resources_cpu_group("/proc/self", cpu_group);
+    cpu_gauge_open(&node->cpu, cpu_group);
+    if (!web_port_is_wanted(node->settings))
+        descriptors_forgo(DESCRIPTORS_FILES_PORT);
+    enum error error = thread_shares_fit(node->settings, limit, &node->threads, &node->failure);
+    if (error == ERROR_NONE && limit.most < INT_MAX)
+        thread_limit_set((int)limit.most, node->threads.spares);
+    return error;
 }
 
 int node_run(const struct options *options, const struct settings *settings,
@@ -145,7 +166,9 @@ int node_run(const struct options *options, const struct settings *settings,
     node->data.lock = -1;
 
     struct takeover *takeover = NULL;
-    enum error error = data_survey(settings, background, &takeover, &node->failure);
+    enum error error = limits_share(node);
+    if (error == ERROR_NONE)
+        error = data_survey(settings, background, &takeover, &node->failure);
     if (error == ERROR_NONE)
         error = data_lock(settings, &node->data, &node->failure);
     node->data.takeover = takeover;

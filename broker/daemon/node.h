@@ -21,6 +21,7 @@
 #include "daemon/certificates.h"
 #include "daemon/control.h"
 #include "daemon/core.h"
+#include "daemon/cpu_gauge.h"
 #include "daemon/data.h"
 #include "daemon/dead_rules.h"
 #include "daemon/http_port.h"
@@ -30,6 +31,7 @@
 #include "daemon/registry_port.h"
 #include "daemon/service_status.h"
 #include "daemon/shadowed_passwords.h"
+#include "daemon/thread_shares.h"
 #include "daemon/token_keys.h"
 #include "daemon/web_port.h"
 #include "fs/door/door.h"
@@ -40,6 +42,7 @@
 #include "net/listener.h"
 #include "partition/producer_expiry.h"
 #include "replicate/engine/engine.h"
+#include "secure/hashing.h"
 
 enum { NO_MOUNT_BYTES = 800 };
 
@@ -115,6 +118,9 @@ struct node {
     int64_t started_ns;     /* For the report of how long the start took. */
     struct failure failure; /* Why it could not start. */
 
+    struct thread_shares threads;
+    struct cpu_gauge cpu;
+    struct hashing hashing;
     struct control control;
     bool control_opened;
     struct data data;

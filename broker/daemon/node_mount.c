@@ -43,7 +43,7 @@ static enum error mount_begin(struct node *node, struct failure *failure)
         .earlier_data = settings->earlier_data,
         .keep_ms = config_node_number(settings->config, "topicfs.mount.keep.ms"),
         .options = settings->mount_options,
-        .threads = (uint32_t)settings->budgets.mount_threads,
+        .threads = (uint32_t)node->threads.mount_threads,
         .threads_max = (uint32_t)settings->budgets.mount_threads_max,
         .admission = node->admission,
         .monitor = node->control.monitor,
@@ -130,7 +130,8 @@ static void mount_due(uv_timer_t *timer)
 static bool serves_despite(const struct node *node, enum error error)
 {
     if (node->settings->container)
-        return error != ERROR_INVALID_CONFIG && error != ERROR_OUT_OF_MEMORY;
+        return error != ERROR_INVALID_CONFIG && error != ERROR_OUT_OF_MEMORY &&
+               error != ERROR_OUT_OF_THREADS;
     return error == ERROR_NOT_EMPTY || (error == ERROR_NOT_PERMITTED && notify_is_service());
 }
 

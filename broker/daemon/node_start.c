@@ -4,6 +4,7 @@
 
 #include "base/account.h"
 #include "base/assertion.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "base/report_output.h"
 #include "config/node/access_settings.h"
@@ -135,6 +136,7 @@ static enum error port_open(struct node *node)
         .peer_left = node_cluster_peer_left,
         .answers_late = share_fetch_answers_late,
     };
+    options.limits.io_threads = node->threads.io_threads;
     return net_open(&options, &node->net, &node->failure);
 }
 
@@ -289,6 +291,9 @@ static enum error parts_open(struct node *node)
     node->core.broker.roster = roster_new(executor);
     if (node->core.broker.roster == NULL)
         return failure_at(&node->failure, ERROR_OUT_OF_MEMORY, "make the list of clients");
+    hashing_init(&node->hashing, executor,
+                 smaller(node->cpu.millicores, 1000 * node->settings->budgets.resources.cores));
+    node->core.broker.hashing = &node->hashing;
     node->core.broker.config_without_effect = unused_key_report;
     node->core.broker.config_changed = config_changed;
     node->core.broker.decompressed_bytes_max =
@@ -400,6 +405,7 @@ static void serve(struct node *node)
     unused_keys_report_static(node->settings);
     settings_mistakes_report(node->settings);
     budgets_report(&node->settings->budgets, node->settings->config);
+    thread_shares_report(&node->threads);
     account_guard_heap();
     if (node->settings->kept_to_machine)
         report(REPORT_WARNING, "listener_local", "",
@@ -476,6 +482,7 @@ static enum error core_begin(struct node *node)
         .executor = monitor_executor(node->control.monitor),
         .storage = node->data.storage,
         .probe = &node->probe,
+        .cpu = &node->cpu,
         .directory = node->data.directory,
         .catalog = only_reads ? node->minority.catalog : node->catalog,
         .local = engine_proposer(node->engine),
@@ -498,7 +505,7 @@ static enum error core_begin(struct node *node)
         .bucket = node->bucket,
         .mirror_dialer = mirror_dialer_of(node),
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,
-        .fetch_lanes_max = settings->budgets.replica_threads,
+        .fetch_lanes_max = node->threads.replica_threads,
         .fetch_lane_rate = FETCH_LANE_RATE,
         .caller = cluster ? &node->cluster.links.caller : NULL,
         .quorum = cluster ? &node->cluster.quorum.quorum : NULL,

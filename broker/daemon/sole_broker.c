@@ -240,7 +240,7 @@ enum error sole_broker_begin(const struct settings *settings, struct probes *pro
     claim.broker_id = is_generated ? -1 : settings->node_id;
     if (getrandom(claim.mark, sizeof claim.mark, 0) != (ssize_t)sizeof claim.mark ||
         !thread_start(NULL, "zookeeper", claim_keep, NULL))
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the thread for ZooKeeper");
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "start the thread for ZooKeeper");
     /* Testcontainers names a ZooKeeper in the broker's own container, which may never run. */
     const char *host = claim.servers[0].host;
     bool is_own =

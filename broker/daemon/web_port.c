@@ -105,6 +105,12 @@ static enum error choose(const struct settings *settings, struct login_port *por
     return ERROR_NONE;
 }
 
+bool web_port_is_wanted(const struct settings *settings)
+{
+    return strcmp(config_node_value(settings->config, KEY, NULL), "none") != 0 ||
+           config_node_boolean(settings->config, OPEN_KEY);
+}
+
 enum error web_port_check(const struct settings *settings, struct failure *failure)
 {
     struct login_port port;

@@ -24,4 +24,6 @@ void web_port_report(const struct web_port *port);
 /* Comes after the door is closed, and before the certificates and the monitor are freed. */
 void web_port_close(struct web_port *port);
 
+bool web_port_is_wanted(const struct settings *settings);
+
 #endif

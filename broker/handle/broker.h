@@ -143,6 +143,7 @@ struct broker {
     /* For the answers to users who do not exist, where there is no token; made by the first. */
     uint8_t login_secret[32];
     bool login_secret_made;
+    struct hashing *hashing;               /* secure/hashing.h; NULL: it has no bound. */
     struct list logins;                    /* The watched ones: handle/security/login.h. */
     struct latency latencies[TIMED_KINDS]; /* Any thread. */
 };

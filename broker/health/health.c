@@ -17,6 +17,7 @@
 #include "health/clone_state.h"
 #include "health/damage_state.h"
 #include "health/hanging.h"
+#include "health/limit_state.h"
 #include "health/link_state.h"
 #include "health/login_state.h"
 #include "health/memory_state.h"
@@ -70,7 +71,7 @@ static void add_stall(struct health_lines *lines, const struct broker *broker)
     int64_t stall_ms = executor_write_stall_ms(broker->executor);
     if (since_ms < 0 && stall_ms >= STALL_MS)
         since_ms = executor_wall_clock_ms(broker->executor) - stall_ms;
-    if (since_ms >= 0) {
+    if (since_ms >= 0 && !sickness_is_cpu(broker, broker->node_id)) {
         text_add(health_add(lines, HEALTH_DISK_HANGS), "node %d since %s", broker->node_id,
                  text_time(since_ms, when));
         text_add(health_remedy(lines, ": "),
@@ -80,16 +81,10 @@ static void add_stall(struct health_lines *lines, const struct broker *broker)
 
 static void add_shortages(struct health_lines *lines, struct broker *broker)
 {
-    char when[TIME_TEXT_BYTES];
     /* A node alone looks only every few seconds by itself. */
     shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
                   executor_wall_clock_ms(broker->executor));
-    const struct shortage_watch *descriptors = &broker->shortages[SHORTAGE_DESCRIPTORS];
-    if (descriptors->lasts) {
-        text_add(health_add(lines, HEALTH_OUT_OF_DESCRIPTORS), "node %d since %s", broker->node_id,
-                 text_time(descriptors->since_ms, when));
-        text_add(health_remedy(lines, ": "), "%s", shortage_remedy(SHORTAGE_DESCRIPTORS));
-    }
+    limits_write_health(lines, broker);
     memory_write_health(lines, broker);
 }
 

@@ -27,6 +27,7 @@ enum health_audience {
     X(CLOCK_JUMPED, "clock jumped", ALL)                                                           \
     X(CLOCK_UNCONFIRMED, "clock unconfirmed", ALL)                                                 \
     X(CLOCK_WRONG, "clock wrong", ALL)                                                             \
+    X(CPU_THROTTLED, "cpu throttled", ALL)                                                         \
     X(DAMAGED, "damaged", TOPIC)                                                                   \
     X(DEAD_LETTERS, "dead letters", OPERATORS)                                                     \
     X(DEGRADED, "degraded", ALL)                                                                   \
@@ -58,7 +59,9 @@ enum health_audience {
     X(OTHER_CLUSTER, "other cluster", ALL)                                                         \
     X(OUT_OF_DESCRIPTORS, "out of descriptors", ALL)                                               \
     X(OUT_OF_MEMORY, "out of memory", ALL)                                                         \
+    X(OUT_OF_THREADS, "out of threads", ALL)                                                       \
     X(PERMISSION_DENIED, "permission denied", ALL)                                                 \
+    X(PORT_FULL, "port full", ALL)                                                                 \
     X(RACK_NEEDED, "rack NAME cannot be lost yet", ALL)                                            \
     X(RECOVERED_APART, "recovered apart", ALL)                                                     \
     X(REPLICAS_DIFFER, "replicas differ", TOPIC)                                                   \

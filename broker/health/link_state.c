@@ -4,11 +4,14 @@
 
 #include "handle/broker.h"
 #include "handle/links/bad_links.h"
+#include "health/sickness.h"
 
 static void add_link(struct health_lines *lines, const struct broker *broker,
                      const struct bad_link *link)
 {
     char from[CLUSTER_NODE_NAME_BYTES], to[CLUSTER_NODE_NAME_BYTES];
+    if (sickness_is_cpu(broker, link->from) || sickness_is_cpu(broker, link->to))
+        return;
     struct text *finding = health_add(lines, HEALTH_BAD_LINK);
     (void)cluster_node_name(broker->catalog, link->from, from);
     (void)cluster_node_name(broker->catalog, link->to, to);

@@ -6,6 +6,7 @@ health_library = build_target('health', files(
     'damage_state.c',
     'hanging.c',
     'health.c',
+    'limit_state.c',
     'lines.c',
     'login_state.c',
     'memory_state.c',

@@ -27,6 +27,9 @@ static const struct reference_entry health_lines[] = {
      "with NTP. clock jumped, clock unconfirmed: no majority of the nodes confirms this node's "
      "clock. If it is wrong, set it within the time that the line gives. See CLOCKS in "
      "topicfs-cluster(7)."},
+    {"cpu throttled",
+     "The named node uses up the CPU quota of its cgroup, and waits for it so long that its "
+     "deadlines suffer. Raise the quota. See \"A sick node\" in topicfs-cluster(7)."},
     {"damaged", "Records of a replica on this node cannot be read. If another replica or the "
                 "backup has them, there is nothing "
                 "to do. Otherwise accept their loss with the command in the "
@@ -109,9 +112,15 @@ static const struct reference_entry health_lines[] = {
      "This node has only run alone and has data of its own, and a node of its list is in another "
      "cluster with the same token. It takes no writes, because that cluster would never get them. "
      "See \"A node that has run alone\" in topicfs-cluster(7)."},
-    {"out of descriptors, out of memory",
-     "The system has refused this node file descriptors or memory. Raise the limit. After ten "
+    {"out of descriptors, out of memory, out of threads",
+     "The system has refused this node file descriptors, memory or a thread. Raise the limit. "
+     "After ten "
      "seconds without a refusal the line disappears, and the log says shortage_over."},
+    {"port full",
+     "A port of this node has all the connections that max.connections, or its share of the open "
+     "files, allows. Further Kafka clients wait or are closed, and an HTTP port closes its oldest "
+     "connection. The partitions go on. Close idle clients, or raise the limit that the line "
+     "names."},
     {"rack NAME cannot be lost yet",
      "This rack has so many voters or replicas that its failure would stop writes. The controller "
      "is moving some to other racks (see RACKS in topicfs-cluster(7)). Nothing to do, unless other "

@@ -22,6 +22,8 @@ static enum health_kind kind_of(enum verdict_cause cause)
         return HEALTH_DIRECTORY_GONE;
     case VERDICT_NETWORK:
         return HEALTH_BAD_LINK;
+    case VERDICT_CPU:
+        return HEALTH_CPU_THROTTLED;
     default:
         return HEALTH_DEGRADED;
     }
@@ -49,6 +51,11 @@ void sickness_write_health(struct health_lines *lines, const struct broker *brok
 {
     catalog_for_nodes(node, broker->catalog)
         add_verdict(lines, broker, node);
+}
+
+bool sickness_is_cpu(const struct broker *broker, int32_t node_id)
+{
+    return verdict_of(broker->cluster_view, node_id).cause == VERDICT_CPU;
 }
 
 bool sickness_explains(const struct broker *broker, const struct catalog_topic *topic,

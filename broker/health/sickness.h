@@ -16,4 +16,7 @@ void sickness_write_health(struct health_lines *lines, const struct broker *brok
 bool sickness_explains(const struct broker *broker, const struct catalog_topic *topic,
                        const struct catalog_partition *partition);
 
+/* A node that waits for its CPU quota looks as if its disk and its links were slow. */
+bool sickness_is_cpu(const struct broker *broker, int32_t node_id);
+
 #endif

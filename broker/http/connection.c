@@ -9,12 +9,15 @@
 #include "http/connection.h"
 
 #include "base/memory.h"
+#include "base/report.h"
+#include "base/shortage.h"
 
 #include <arpa/inet.h>
 #include <event2/bufferevent_ssl.h>
 #include <netdb.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -247,6 +250,7 @@ void http_connection_close(struct http_connection *connection)
     bufferevent_free(connection->socket);
     list_remove(&connection->link);
     server->connection_count--;
+    descriptors_give(http_port_of(server->options.api));
     server->counts->figures[HTTP_OPEN_CONNECTIONS]--;
     if (connection->deadline != NULL)
         event_free(connection->deadline);
@@ -259,6 +263,14 @@ void http_connection_close(struct http_connection *connection)
 static void close_oldest(struct http_server *server)
 {
     struct list *oldest = server->connections.next;
+    enum descriptor_use port = http_port_of(server->options.api);
+    char subject[48];
+    (void)snprintf(subject, sizeof subject, "key=%s", descriptors_port_key(port));
+    if (descriptors_port_fill(port).lacks_descriptors)
+        report(REPORT_WARNING, "connections_full", subject,
+               "connections=%zu open_files=%u lost=\"the oldest connection\" do=\"%s\"",
+               server->connection_count, descriptors_limit(),
+               shortage_remedy(SHORTAGE_DESCRIPTORS));
     list_each(struct http_connection, connection, &server->connections, link) {
         if (connection->phase != HTTP_ANSWERING && connection->phase != HTTP_SENDING) {
             oldest = &connection->link;
@@ -317,6 +329,7 @@ void http_connection_accept(struct evconnlistener *listener, evutil_socket_t des
     client_describe(address, (socklen_t)size, connection->client);
     list_push(&server->connections, &connection->link);
     server->connection_count++;
+    descriptors_take(http_port_of(server->options.api));
     server->counts->figures[HTTP_OPEN_CONNECTIONS]++;
     bufferevent_setcb(socket, socket_read, socket_written, socket_changed, connection);
     (void)bufferevent_set_max_single_write(socket, WRITE_BYTES_MAX);

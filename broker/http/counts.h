@@ -3,6 +3,7 @@
 #ifndef BROKER_HTTP_COUNTS_H
 #define BROKER_HTTP_COUNTS_H
 
+#include "base/descriptors.h"
 #include "base/latency.h"
 
 #include <stdatomic.h>
@@ -24,5 +25,7 @@ struct http_counts {
 };
 
 struct http_counts *http_counts_of(enum http_api api);
+
+enum descriptor_use http_port_of(enum http_api api);
 
 #endif

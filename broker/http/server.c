@@ -11,7 +11,6 @@
 #include <event2/listener.h>
 #include <openssl/ssl.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 /* ---- calls ---- */
@@ -200,12 +199,9 @@ static bool events_open(struct http_server *server)
     return true;
 }
 
-size_t http_connections_allowed(size_t wanted)
+size_t http_connections_allowed(enum http_api api, size_t wanted)
 {
-    struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur / 8 >= wanted)
-        return wanted;
-    return files.rlim_cur / 8 + 1;
+    return descriptors_bound_port(http_port_of(api), (uint32_t)wanted);
 }
 
 enum error http_server_open(const struct http_server_options *options,
@@ -220,11 +216,12 @@ enum error http_server_open(const struct http_server_options *options,
     server->options = *options;
     server->counts = http_counts_of(options->api);
     if (options->limits.connections == 0)
-        server->options.limits = (struct http_limits){.body_bytes = HTTP_BODY_BYTES_MAX,
-                                                      .bodies_bytes = SIZE_MAX,
-                                                      .unsent_bytes = HTTP_UNSENT_BYTES_MAX,
-                                                      .connections = HTTP_CONNECTIONS_MAX,
-                                                      .request_seconds = HTTP_REQUEST_SECONDS};
+        server->options.limits = (struct http_limits){
+            .body_bytes = HTTP_BODY_BYTES_MAX,
+            .bodies_bytes = SIZE_MAX,
+            .unsent_bytes = HTTP_UNSENT_BYTES_MAX,
+            .connections = http_connections_allowed(options->api, HTTP_CONNECTIONS_MAX),
+            .request_seconds = HTTP_REQUEST_SECONDS};
     server->is_on_loopback = http_socket_is_on_loopback(options->listener);
     list_init(&server->connections);
     server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -232,12 +229,12 @@ enum error http_server_open(const struct http_server_options *options,
     for (size_t i = 0; i < options->service_count; i++)
         http_worker_set_context(&server->worker, i, options->services[i].context);
     *ret_server = server; /* The application may need it for its first request. */
-    server->has_thread = server->wake >= 0 && events_open(server) &&
-                         thread_start(&server->thread, "http", serve, server);
+    bool has_events = server->wake >= 0 && events_open(server);
+    server->has_thread = has_events && thread_start(&server->thread, "http", serve, server);
     if (!server->has_thread) {
         http_server_close(server);
         *ret_server = NULL;
-        return ERROR_OUT_OF_MEMORY;
+        return has_events ? ERROR_OUT_OF_THREADS : ERROR_OUT_OF_MEMORY;
     }
     return ERROR_NONE;
 }

@@ -80,8 +80,8 @@ struct http_server_options {
     enum http_api api; /* The metrics count the server under this name. */
 };
 
-/* At most `wanted`. Clients must not take the descriptors that logs and the Kafka port need. */
-size_t http_connections_allowed(size_t wanted);
+/* At most `wanted`. The port has its share of the descriptors: base/descriptors.h. */
+size_t http_connections_allowed(enum http_api api, size_t wanted);
 
 /* On a listener on loopback, every request's Host has to be local. */
 enum error http_server_open(const struct http_server_options *options,

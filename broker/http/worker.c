@@ -56,9 +56,10 @@ bool http_worker_run(struct http_worker *worker, struct http_call *call)
     void *context = worker->contexts[call->service];
     if (call->route->is_quick || context == NULL) {
         handle(call, context);
-    } else if (worker->queued == HTTP_WAITING_MAX ||
-               !thread_pool_submit(&worker->pool, &call->link)) {
+    } else if (worker->queued == HTTP_WAITING_MAX) {
         http_response_refuse(&call->response, 503, "too many requests are waiting: try again");
+    } else if (!thread_pool_submit(&worker->pool, &call->link)) {
+        http_response_refuse(&call->response, 503, error_text(ERROR_OUT_OF_THREADS));
     } else {
         call->is_queued = true;
         worker->queued++;

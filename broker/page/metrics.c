@@ -388,8 +388,8 @@ static void add_verdict(struct text *text, const struct verdict *verdict)
 {
     series_begin(
         text, "topicfs_sick", "gauge",
-        "1 for the cause that this node has found in its disk, its directory, its clock or its "
-        "network.");
+        "1 for the cause that this node has found in its disk, its directory, its clock, its "
+        "network or its CPU quota.");
     for (enum verdict_cause cause = VERDICT_WELL + 1; cause < VERDICT_CAUSES; cause++)
         text_add(text, "topicfs_sick{cause=\"%s\"} %d\n", verdict_cause_name(cause),
                  cause == verdict->cause);

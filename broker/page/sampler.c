@@ -26,6 +26,7 @@ struct sampler {
     struct broker *broker;
     struct page_history *history;
     pthread_t thread;
+    bool has_thread;
     pthread_mutex_t mutex;
     pthread_cond_t woken;
     bool stops;
@@ -294,7 +295,7 @@ static bool sampling_start(struct sampler *sampler)
     (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     (void)pthread_cond_init(&sampler->woken, &attributes);
     (void)pthread_condattr_destroy(&attributes);
-    return thread_start(&sampler->thread, "history", run, sampler);
+    return thread_start_spare(&sampler->thread, "history", run, sampler);
 }
 
 static void sampling_stop(struct sampler *sampler)
@@ -304,6 +305,7 @@ static void sampling_stop(struct sampler *sampler)
     (void)pthread_cond_signal(&sampler->woken);
     (void)pthread_mutex_unlock(&sampler->mutex);
     (void)pthread_join(sampler->thread, NULL);
+    thread_spare_ended();
     (void)pthread_cond_destroy(&sampler->woken);
     (void)pthread_mutex_destroy(&sampler->mutex);
 }
@@ -329,12 +331,14 @@ enum error sampler_open(struct monitor *monitor, struct broker *broker,
                                 .history = history_new(),
                                 .sampled_ms = executor_monotonic_ms(broker->executor),
                                 .pictured_index = -1};
-    if (sampler->history == NULL || (monitor != NULL && !sampling_start(sampler))) {
-        history_free(sampler->history);
+    if (sampler->history == NULL) {
         memory_free(sampler);
         return ERROR_OUT_OF_MEMORY;
     }
-    publish(sampler, sampler->history);
+    /* Without a thread the pages have no plots, and show all else. */
+    sampler->has_thread = monitor != NULL && sampling_start(sampler);
+    if (monitor == NULL || sampler->has_thread)
+        publish(sampler, sampler->history);
     *ret_sampler = sampler;
     return ERROR_NONE;
 }
@@ -343,7 +347,7 @@ void sampler_close(struct sampler *sampler)
 {
     if (sampler == NULL)
         return;
-    if (sampler->monitor != NULL)
+    if (sampler->has_thread)
         sampling_stop(sampler);
     publish(sampler, NULL);
     history_free(sampler->history);

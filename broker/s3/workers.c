@@ -296,7 +296,7 @@ static void workers_start(struct bucket *bucket, struct bucket_request *request)
     request->implementation = queued;
     if (!thread_pool_submit(&lane->pool, &queued->link)) {
         job_free(queued);
-        bucket_complete(request, ERROR_OUT_OF_MEMORY);
+        bucket_complete(request, ERROR_OUT_OF_THREADS);
         return;
     }
     executor_timer_start(bucket->executor, &queued->timer, request->timeout_ms + TIMER_LATE_MS);

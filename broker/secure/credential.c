@@ -153,6 +153,7 @@ enum error credential_pretend(enum sasl_mechanism mechanism, struct slice secret
         .mechanism = mechanism,
         .iterations = CREDENTIAL_ITERATIONS,
         .salt_size = CREDENTIAL_SALT_BYTES,
+        .is_pretended = true,
     };
     uint8_t hash[CREDENTIAL_HASH_BYTES_MAX];
     enum error error = credential_hmac(mechanism, secret, user, hash);

@@ -40,6 +40,7 @@ enum {
 
 struct credential {
     enum sasl_mechanism mechanism; /* One of the SCRAM ones. */
+    bool is_pretended;             /* By credential_pretend. Its keys are new each time. */
     int32_t iterations;
     uint8_t salt[CREDENTIAL_SALT_BYTES_MAX];
     size_t salt_size;

@@ -10,6 +10,7 @@ secure_library = build_target('secure', files(
     'groups_claim.c',
     'gss_library.c',
     'gssapi.c',
+    'hashing.c',
     'https.c',
     'jaas.c',
     'java_pattern.c',

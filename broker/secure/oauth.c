@@ -179,7 +179,7 @@ static void wait_until_tried(struct oauth *oauth)
 static enum error refresh_start(struct oauth *oauth)
 {
     oauth->thread_started = thread_start(&oauth->thread, "oauth keys", keep_fresh, oauth);
-    return oauth->thread_started ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
+    return oauth->thread_started ? ERROR_NONE : ERROR_OUT_OF_THREADS;
 }
 
 /* ---- settings ---- */

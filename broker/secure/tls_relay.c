@@ -4,6 +4,7 @@
 
 #include "base/crash.h"
 #include "base/memory.h"
+#include "base/shortage.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -122,6 +123,8 @@ static bool thread_start(struct relay *relay)
     (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     int refused = crash_thread_create(&thread, &attributes, relay_thread, relay);
     (void)pthread_attr_destroy(&attributes);
+    if (refused != 0)
+        shortage_note_thread();
     return refused == 0;
 }
 

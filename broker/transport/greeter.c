@@ -49,8 +49,8 @@ static void threads_start(struct peers *peers)
         greeter->has_thread = thread_start(&greeter->thread, "login", greeter_thread, greeter);
         if (greeter->has_thread)
             continue;
-        (void)failure_because(&greeter->greeting.failure, ERROR_OUT_OF_MEMORY,
-                              "no thread for the login");
+        (void)failure_because(&greeter->greeting.failure, ERROR_OUT_OF_THREADS,
+                              "the limit of threads leaves none for the login");
         atomic_store(&greeter->is_over, true);
         (void)uv_async_send(&peers->wake);
     }

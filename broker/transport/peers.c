@@ -471,7 +471,7 @@ enum error peers_open(const struct peers_options *options, struct peers **ret_pe
         peers_check_closed(peers);
         (void)uv_run(&peers->uv, UV_RUN_DEFAULT);
         peers_done(peers);
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the thread for connections");
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "start the thread for connections");
     }
     *ret_peers = peers;
     return ERROR_NONE;

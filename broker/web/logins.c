@@ -14,6 +14,7 @@
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "handle/security/login.h"
+#include "secure/hashing.h"
 #include "secure/oauth.h"
 #include "secure/plain.h"
 #include "secure/tls_context.h"
@@ -49,10 +50,7 @@ struct check {
     struct web_login *login; /* NULL: no check runs. */
     struct work work;
     struct proof proof;
-    struct credential credentials[2];
-    bool is_enabled[2];
-    char configured[PLAIN_PASSWORD_BYTES_MAX + 1];
-    bool is_configured;
+    struct password_check password;
     enum error error;
     struct bearer_user user;
     struct failure failure;
@@ -298,24 +296,6 @@ static void refuse(struct web_login *login, const struct check *check)
 
 /* ---- checks ---- */
 
-/* The work is the same for every user, so its time does not tell who exists. */
-static void password_check(struct work *work)
-{
-    struct check *check = container_of(work, struct check, work);
-    struct slice password = check->proof.plain.password;
-    check->error = ERROR_SASL_AUTHENTICATION_FAILED;
-    for (size_t i = 0; i < 2; i++) {
-        enum error error = credential_check(&check->credentials[i], password);
-        if (check->is_enabled[i] && error != ERROR_SASL_AUTHENTICATION_FAILED)
-            check->error = error;
-    }
-    if (check->is_configured && secret_equals(slice_of(check->configured), password))
-        check->error = ERROR_NONE;
-    (void)snprintf(check->user.name, sizeof check->user.name, "%.*s",
-                   SLICE_PRINT(check->proof.plain.user));
-    check->user.ends_ms = INT64_MAX;
-}
-
 static void token_check(struct work *work)
 {
     struct check *check = container_of(work, struct check, work);
@@ -354,10 +334,20 @@ static void check_done(struct work *work)
         web_login_check(logins, container_of(list_take(&logins->waiting), struct web_login, link));
 }
 
-static bool credentials_find(struct web_login *login, struct check *check)
+static void password_checked(struct password_check *password, enum error error)
+{
+    struct check *check = container_of(password, struct check, password);
+    check->error = error;
+    (void)snprintf(check->user.name, sizeof check->user.name, "%.*s",
+                   SLICE_PRINT(check->proof.plain.user));
+    check->user.ends_ms = INT64_MAX;
+    check_done(&check->work);
+}
+
+static bool credentials_find(struct web_login *login, struct slice user,
+                             struct password_check *check)
 {
     struct login unwatched = {0};
-    struct slice user = check->proof.plain.user;
     const char *jaas = listener_value(login, "plain.sasl.jaas.config");
     bool has_plain = is_enabled(login, SASL_PLAIN), is_found = true;
     check->is_configured =
@@ -365,7 +355,7 @@ static bool credentials_find(struct web_login *login, struct check *check)
     login->request->login = &unwatched;
     for (size_t i = 0; is_found && i < 2; i++) {
         enum sasl_mechanism mechanism = i == 0 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
-        check->is_enabled[i] = has_plain || is_enabled(login, mechanism);
+        check->is_disabled[i] = !has_plain && !is_enabled(login, mechanism);
         is_found =
             login_credential(login->request, mechanism, user, &check->credentials[i]) == ERROR_NONE;
     }
@@ -376,13 +366,22 @@ static bool credentials_find(struct web_login *login, struct check *check)
 static void check_start(struct web_login *login, struct check *check)
 {
     bool is_basic = proof_parse(login, &check->proof) && slice_is_null(check->proof.token);
-    if (!proof_digest(login, &check->proof) || (is_basic && !credentials_find(login, check))) {
+    if (!proof_digest(login, &check->proof) ||
+        (is_basic && !credentials_find(login, check->proof.plain.user, &check->password))) {
         secret_wipe(check, sizeof *check);
         login->done(login, ERROR_OUT_OF_MEMORY);
         return;
     }
     check->login = login;
-    check->work = (struct work){.run = is_basic ? password_check : token_check, .done = check_done};
+    if (is_basic) {
+        check->password.password = check->proof.plain.password;
+        check->password.is_needless = &login->logins->is_stopped;
+        check->password.done = password_checked;
+        hashing_check(login->request->broker->hashing, login->request->broker->executor,
+                      &check->password);
+        return;
+    }
+    check->work = (struct work){.run = token_check, .done = check_done};
     executor_work(login->request->broker->executor, &check->work);
 }
 

@@ -374,7 +374,7 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
         memory_free(web);
         return ERROR_OUT_OF_MEMORY;
     }
-    size_t connections = http_connections_allowed(CONNECTIONS_MAX);
+    size_t connections = http_connections_allowed(HTTP_API_FILES, CONNECTIONS_MAX);
     web->options = *options;
     /* Some connections stay without a call, so that a new one never displaces a stream. */
     web->calls_max = connections - connections / 8;

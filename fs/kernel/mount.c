@@ -108,7 +108,9 @@ static bool workers_grow(struct mount *mount, uint32_t count)
         struct mount_worker *worker = &mount->workers[mount->worker_count];
         worker->mount = mount;
         mount->running++;
-        has_started = thread_start(&worker->thread, "mount", worker_run, worker);
+        has_started = mount->worker_count < mount->settings.threads
+                          ? thread_start(&worker->thread, "mount", worker_run, worker)
+                          : thread_start_spare(&worker->thread, "mount", worker_run, worker);
         if (has_started)
             mount->worker_count++;
         else
@@ -167,11 +169,11 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     mount->tree.receivers = &mount->receivers;
-    bool has_started =
-        kinds_start(&mount->tree) == ERROR_NONE && workers_grow(mount, mount->settings.threads);
+    enum error error = kinds_start(&mount->tree);
+    if (error == ERROR_NONE && !workers_grow(mount, mount->settings.threads))
+        error = ERROR_OUT_OF_THREADS;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return has_started ? ERROR_NONE
-                       : failure_at(failure, ERROR_OUT_OF_MEMORY, "start a mount thread");
+    return error == ERROR_NONE ? error : failure_at(failure, error, "start a mount thread");
 }
 
 /* A signal that comes just before a worker begins to wait is missed: it is sent until it helped. */
@@ -186,6 +188,8 @@ static void workers_join(struct mount *mount)
             (void)nanosleep(&pause, NULL);
         }
         (void)pthread_join(worker->thread, NULL);
+        if (i >= mount->settings.threads)
+            thread_spare_ended();
     }
     mount->worker_count = 0;
 }

@@ -49,6 +49,8 @@ enum error companion_start(struct companion *companion, const char *name,
     (void)close(ends[1]);
     if (process < 0) {
         (void)close(ends[0]);
+        if (refused == EAGAIN)
+            return failure_at(failure, ERROR_OUT_OF_THREADS, "start %s", name);
         return failure_because(failure, error_from_errno(refused), "start %s: %s", name,
                                strerror(refused));
     }

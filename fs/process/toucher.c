@@ -257,7 +257,7 @@ enum error toucher_new(struct toucher **ret_toucher, struct failure *failure)
     }
     if (!threads_meet(toucher)) {
         toucher_free(toucher);
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the threads of topicfs-notify");
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "start the threads of topicfs-notify");
     }
     *ret_toucher = toucher;
     return ERROR_NONE;

@@ -267,10 +267,10 @@ enum error members_new(const struct members_options *options, struct principal *
     members->prefix = memory_copy_text(prefix, strlen(prefix));
     const struct member *nobody = member_get(members, anonymous, PRINCIPAL_NO_UID, SLICE_NULL);
     members->nobody = nobody == NULL ? NULL : nobody->principal;
-    if (nobody == NULL || members->prefix == NULL ||
-        !thread_start(&members->thread, "groups", members_run, members)) {
+    bool has_memory = nobody != NULL && members->prefix != NULL;
+    if (!has_memory || !thread_start(&members->thread, "groups", members_run, members)) {
         members_destroy(members);
-        return ERROR_OUT_OF_MEMORY;
+        return has_memory ? ERROR_OUT_OF_THREADS : ERROR_OUT_OF_MEMORY;
     }
     *ret_members = members;
     return ERROR_NONE;

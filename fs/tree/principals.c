@@ -365,7 +365,7 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
         principals->owners++;
         if (!thread_start(NULL, "users", principals_run, principals)) {
             principals->owners--;
-            error = failure_at(failure, ERROR_OUT_OF_MEMORY, "start a thread that finds users");
+            error = failure_at(failure, ERROR_OUT_OF_THREADS, "start a thread that finds users");
         }
     }
     if (error != ERROR_NONE)

@@ -187,5 +187,39 @@ TEST(work_crosses_classes_until_the_end_also_without_new_threads)
         assert_int_equal(work.hops, 0);
         assert_string_equal(work.thread, refuses ? "log" : "sync");
     }
-    assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_OUT_OF_MEMORY);
+    assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_OUT_OF_THREADS);
+}
+
+TEST(spare_threads_leave_each_pool_its_first)
+{
+    struct thread_pool greedy, late;
+    struct list jobs[5];
+    thread_limit_set(20, 1);
+    for (int round = 0; round < 2; round++) {
+        thread_pool_init(&greedy, &ops, "greedy", 4);
+        thread_pool_init(&late, &ops, "late", 4);
+        for (int i = 0; i < 5; i++)
+            assert_true(thread_pool_submit(i < 3 ? &greedy : &late, &jobs[i]));
+        assert_int_equal(greedy.threads, 2);
+        assert_int_equal(late.threads, 1);
+        release(5);
+        thread_pool_close(&greedy);
+        thread_pool_close(&late);
+    }
+    thread_limit_set(0, INT32_MAX);
+}
+
+TEST(two_pools_keep_long_work_away_from_syncs)
+{
+    struct named_work works[WORK_CLASSES];
+    assert_int_equal(monitor_new(2, NULL, NULL, &monitor), ERROR_NONE);
+    monitor_limit_pools(monitor, 2);
+    release(WORK_CLASSES);
+    for (int class = 0; class < WORK_CLASSES; class += 1)
+        submit(&works[class], class, 0);
+    monitor_free(monitor);
+    assert_string_equal(works[WORK_SYNC].thread, "log");
+    assert_string_equal(works[WORK_URGENT].thread, "log");
+    assert_string_equal(works[WORK_COLD].thread, "request");
+    assert_string_equal(works[WORK_UPKEEP].thread, "request");
 }

@@ -100,3 +100,33 @@ TEST(the_last_node_stays)
     scene.peers[1].cause = VERDICT_FILE_DENIED;
     assert_true(look(&scene));
 }
+
+TEST(a_quota_is_the_cause_only_if_deadlines_suffer)
+{
+    static const struct {
+        int millicores, throttled_percent, late_ms, sync_ms;
+        enum verdict_cause found, verdict;
+    } cases[] = {
+        {500, 100, 50, 5, VERDICT_WELL, VERDICT_WELL},
+        {20, 100, 0, 5, VERDICT_WELL, VERDICT_CPU},
+        {20, 10, 0, 5, VERDICT_WELL, VERDICT_WELL},
+        {2000, 100, 300, 5, VERDICT_WELL, VERDICT_CPU},
+        {2000, 0, 300, 5, VERDICT_WELL, VERDICT_WELL},
+        {500, 100, 0, 300, VERDICT_WELL, VERDICT_CPU},
+        {2000, 100, 5, 300, VERDICT_WELL, VERDICT_DISK_SLOW},
+        {500, 100, 50, 9000, VERDICT_WELL, VERDICT_DISK_SLOW},
+        {2000, 100, 50, 5, VERDICT_NETWORK, VERDICT_CPU},
+        {500, 10, 50, 5, VERDICT_NETWORK, VERDICT_NETWORK},
+        {20, 100, 300, 5, VERDICT_DISK_FAILS, VERDICT_DISK_FAILS},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct scene scene = scene_of(cases[i].sync_ms, 5, 5);
+        scene.cause = cases[i].found;
+        for (int ms = 0; ms < MINUTE_MS; ms += LOOK_MS) {
+            diagnosis_add_cpu(&scene.diagnosis, cases[i].throttled_percent, cases[i].late_ms,
+                              cases[i].millicores);
+            (void)look(&scene);
+            assert_true(ms < MINUTE_MS / 4 || scene.diagnosis.verdict.cause == cases[i].verdict);
+        }
+    }
+}

@@ -98,6 +98,8 @@ MUTABLE_GLOBALS = {
     "broker/config/node/memory_gauge.c": "the account calls it from any thread, and there is one account",
     "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/crash.c": "a signal handler gets no context",
+    "broker/base/descriptors.c": "the limit of open files is the whole process's",
+    "broker/base/thread.c": "the limit of threads is the whole process's",
     "broker/base/disk_gate.c": "the page cache is the whole process's, and any thread may start its read-ahead",
     "broker/base/host_names.c": "the last address of a name serves every thread and every kind of connection",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",

@@ -322,7 +322,7 @@ static enum error run_with_control(struct life *life, struct failure *failure)
         return error;
     if (crash_thread_create(&thread, NULL, control_serve, &life->control) != 0) {
         control_done(&life->control);
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the control thread");
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "start the control thread");
     }
     error = cluster_open(life, failure);
     if (error == ERROR_NONE)

@@ -4,6 +4,7 @@
 
 #include "base/executor.h"
 
+#include <dirent.h>
 #include <limits.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -11,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -25,6 +27,9 @@ static const int64_t limit_max = INT64_C(1) << 60;
 struct search {
     struct resources resources;
     char memory_group[PATH_MAX]; /* The directory of the cgroup that sets the memory limit. */
+    int64_t millicores;
+    char cpu_group[PATH_MAX];
+    struct task_limit tasks;
 };
 
 static FILE *file_open(const char *directory, const char *name)
@@ -57,11 +62,11 @@ static void lower(int64_t *limit, int64_t other)
         *limit = other;
 }
 
-static int64_t cores_of(int64_t quota, int64_t period)
+static int64_t millicores_of(int64_t quota, int64_t period)
 {
     if (quota == RESOURCES_UNLIMITED || period == RESOURCES_UNLIMITED)
         return RESOURCES_UNLIMITED;
-    return (quota + period - 1) / period;
+    return (quota * 1000 + period - 1) / period;
 }
 
 /* The pools grow with the cores, and their threads stay. If they used up a limit, the node could
@@ -71,6 +76,30 @@ static void cores_afford(struct resources *resources, int64_t limit, int64_t eac
     enum { CORES_SMALL = 4 }; /* Fewer do not make the pools smaller. */
     if (limit > 0 && limit < limit_max)
         lower(&resources->cores, limit / each_core > CORES_SMALL ? limit / each_core : CORES_SMALL);
+}
+
+static void cpu_read(const char *group, struct search *search)
+{
+    int64_t period = limit_read(group, "cpu.max", "", 1);
+    int64_t quota = limit_read(group, "cpu.max", "", 0);
+    lower(&period, limit_read(group, "cpu.cfs_period_us", "", 0));
+    lower(&quota, limit_read(group, "cpu.cfs_quota_us", "", 0));
+    int64_t millicores = millicores_of(quota, period);
+    bool is_first = period != RESOURCES_UNLIMITED && search->cpu_group[0] == '\0';
+    if (is_first || millicores < search->millicores) {
+        search->millicores = millicores;
+        (void)snprintf(search->cpu_group, sizeof search->cpu_group, "%s", group);
+    }
+    if (millicores != RESOURCES_UNLIMITED)
+        lower(&search->resources.cores, (millicores + 999) / 1000);
+}
+
+/* `running` includes the calling process, which has one thread. */
+static void tasks_lower(struct task_limit *limit, int64_t most, int64_t running)
+{
+    int64_t others = running > 0 && running != RESOURCES_UNLIMITED ? running - 1 : 0;
+    if (most != RESOURCES_UNLIMITED && most - others < limit->most - limit->others)
+        *limit = (struct task_limit){most, others};
 }
 
 /* The two versions have different file names, so all are tried. */
@@ -86,11 +115,10 @@ static void group_read(const char *group, struct search *search)
         resources->memory_bytes = memory;
         (void)snprintf(search->memory_group, sizeof search->memory_group, "%s", group);
     }
-    lower(&resources->cores,
-          cores_of(limit_read(group, "cpu.max", "", 0), limit_read(group, "cpu.max", "", 1)));
-    lower(&resources->cores, cores_of(limit_read(group, "cpu.cfs_quota_us", "", 0),
-                                      limit_read(group, "cpu.cfs_period_us", "", 0)));
-    cores_afford(resources, limit_read(group, "pids.max", "", 0), CORE_THREADS);
+    cpu_read(group, search);
+    int64_t tasks = limit_read(group, "pids.max", "", 0);
+    cores_afford(resources, tasks, CORE_THREADS);
+    tasks_lower(&search->tasks, tasks, limit_read(group, "pids.current", "", 0));
 }
 
 static bool list_has(const char *list, const char *word)
@@ -164,7 +192,9 @@ static void hierarchy_read(const char *proc, const char *controller, const char 
 
 static void cgroups_read(const char *proc, struct search *search)
 {
-    *search = (struct search){.resources = {RESOURCES_UNLIMITED, RESOURCES_UNLIMITED}};
+    *search = (struct search){.resources = {RESOURCES_UNLIMITED, RESOURCES_UNLIMITED},
+                              .millicores = RESOURCES_UNLIMITED,
+                              .tasks.most = RESOURCES_UNLIMITED};
     char line[PATH_MAX];
     FILE *file = file_open(proc, "cgroup");
     if (file == NULL)
@@ -202,6 +232,43 @@ int64_t resources_memory_group(const char *proc, char ret_group[PATH_MAX])
     cgroups_read(proc, &search);
     memcpy(ret_group, search.memory_group, PATH_MAX);
     return search.resources.memory_bytes;
+}
+
+void resources_cpu_group(const char *proc, char ret_group[PATH_MAX])
+{
+    struct search search;
+    cgroups_read(proc, &search);
+    memcpy(ret_group, search.cpu_group, PATH_MAX);
+}
+
+/* RLIMIT_NPROC counts the threads of all processes of the user. */
+static int64_t user_tasks(void)
+{
+    int64_t count = 0;
+    DIR *processes = opendir("/proc");
+    if (processes == NULL)
+        return 0;
+    for (const struct dirent *entry; (entry = readdir(processes)) != NULL;) {
+        char path[NAME_MAX + 8];
+        struct stat tasks;
+        (void)snprintf(path, sizeof path, "%s/task", entry->d_name);
+        if (strtol(entry->d_name, NULL, 10) > 0 &&
+            fstatat(dirfd(processes), path, &tasks, 0) == 0 && tasks.st_uid == getuid())
+            count += (int64_t)tasks.st_nlink - 2;
+    }
+    (void)closedir(processes);
+    return count;
+}
+
+struct task_limit resources_task_limit(const char *proc)
+{
+    struct search search;
+    struct rlimit tasks;
+    cgroups_read(proc, &search);
+    /* The kernel exempts root. */
+    if (getuid() != 0 && getrlimit(RLIMIT_NPROC, &tasks) == 0 && tasks.rlim_cur < (rlim_t)limit_max)
+        tasks_lower(&search.tasks, (int64_t)tasks.rlim_cur, user_tasks());
+    return search.tasks;
 }
 
 struct resources resources_of_process(void)

@@ -24,6 +24,19 @@ struct resources resources_of_cgroups(const char *proc);
  * does. */
 int64_t resources_memory_group(const char *proc, char ret_group[PATH_MAX]);
 
+/* The directory of the cgroup with the lowest CPU quota. Without a quota it is the process's own
+ * group, or empty. */
+void resources_cpu_group(const char *proc, char ret_group[PATH_MAX]);
+
+/* The limit of processes and threads that leaves this process the fewest. */
+struct task_limit {
+    int64_t most;
+    int64_t others; /* So many of them belong to other processes now. */
+};
+
+/* Of the cgroups, and of RLIMIT_NPROC. */
+struct task_limit resources_task_limit(const char *proc);
+
 /* So many threads of one kind: `each_core` for each core as far as the memory allows, and at least
  * `least`. */
 int resources_threads(struct resources resources, int each_core, int least);

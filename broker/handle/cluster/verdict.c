@@ -33,6 +33,8 @@ static const struct cause_words {
     [VERDICT_NETWORK] = {"network", "the link is bad between it and node",
                          "check the network between them: firewalls, routes, the MTU and lost "
                          "packets"},
+    [VERDICT_CPU] = {"cpu_throttled", "it falls behind, because it waits for its CPU quota",
+                     "raise its CPU limit (--cpus, CPUQuota=), or give it less work"},
     [VERDICT_CAUSES] = {"other", "it reports a cause that this release does not know",
                         "read that node's own health"},
 };
@@ -62,6 +64,8 @@ const char *verdict_finding(const struct verdict *verdict, char out[VERDICT_TEXT
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s (%lld ms)", finding, detail);
     else if (verdict->cause == VERDICT_NETWORK)
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s %lld", finding, detail);
+    else if (verdict->cause == VERDICT_CPU)
+        (void)snprintf(out, VERDICT_TEXT_BYTES, "%s of %g cores", finding, (double)detail / 1000);
     else if (verdict->cause == VERDICT_CLOCK)
         (void)snprintf(out, VERDICT_TEXT_BYTES, "%s (%lld s %s)", finding,
                        detail < 0 ? -seconds : seconds, detail < 0 ? "behind" : "ahead");

@@ -20,6 +20,7 @@ enum verdict_cause {
     VERDICT_DISK_FAILS = 6, /* The detail is the errno. */
     VERDICT_DIRECTORY_GONE = 7,
     VERDICT_NETWORK = 8, /* The detail is the node at the other end of the bad link. */
+    VERDICT_CPU = 9,     /* The detail is its quota, in thousandths of a core. */
     VERDICT_CAUSES
 };
 

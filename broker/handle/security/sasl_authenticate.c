@@ -17,6 +17,7 @@
 #include "handle/security/audit_request.h"
 #include "handle/security/login.h"
 #include "secure/gssapi.h"
+#include "secure/hashing.h"
 #include "secure/oauth.h"
 #include "secure/plain.h"
 #include "wire/api_sasl_authenticate.h"
@@ -28,17 +29,14 @@ struct attempt {
     struct request *request;
     int64_t begun_ms;
     struct timer timer;  /* Of a refusal, or of the wait for keys. */
-    struct work work;    /* SCRAM needs none. */
+    struct work work;    /* For tokens and tickets. */
     struct slice answer; /* Only GSSAPI has one here. */
     enum error error;
     struct bearer_user user; /* These three are OAUTHBEARER's. */
     struct oauth_wait wait;
     struct failure failure;
-    struct plain plain;               /* The rest is PLAIN's. */
-    struct credential credentials[2]; /* One for each SCRAM mechanism: neither tells by its time
-                                         whether the user has one. */
-    char configured[PLAIN_PASSWORD_BYTES_MAX + 1];
-    bool is_configured;
+    struct plain plain; /* The rest is PLAIN's. */
+    struct password_check check;
 };
 
 /* Passwords do not stay in the connection's buffers. */
@@ -132,30 +130,17 @@ static void succeed(struct attempt *attempt, struct slice user, int64_t lasts_ms
 
 /* ---- PLAIN ---- */
 
-/* Always the same work. */
-static void password_check(struct work *work)
+static void password_checked(struct password_check *check, enum error error)
 {
-    struct attempt *attempt = container_of(work, struct attempt, work);
-    attempt->error = ERROR_SASL_AUTHENTICATION_FAILED;
-    for (int i = 0; i < 2; i++) {
-        enum error error = credential_check(&attempt->credentials[i], attempt->plain.password);
-        if (error != ERROR_SASL_AUTHENTICATION_FAILED)
-            attempt->error = error;
-    }
-    if (attempt->is_configured &&
-        secret_equals(slice_of(attempt->configured), attempt->plain.password))
-        attempt->error = ERROR_NONE;
-}
-
-static void password_checked(struct work *work)
-{
-    struct attempt *attempt = container_of(work, struct attempt, work);
-    if (attempt->error == ERROR_NONE)
+    struct attempt *attempt = container_of(check, struct attempt, check);
+    if (error == ERROR_CLOSING)
+        close_without_verdict(attempt);
+    else if (error == ERROR_NONE)
         succeed(attempt, attempt->plain.user, INT64_MAX);
-    else if (attempt->error == ERROR_OUT_OF_MEMORY)
+    else if (error == ERROR_OUT_OF_MEMORY)
         request_fail(attempt->request);
     else
-        refuse(attempt, attempt->error, attempt->plain.user);
+        refuse(attempt, error, attempt->plain.user);
 }
 
 static void plain_start(struct attempt *attempt, struct slice message)
@@ -168,18 +153,17 @@ static void plain_start(struct attempt *attempt, struct slice message)
     struct slice user = attempt->plain.user;
     const char *jaas = config_listener_value(
         request->broker->config, request->requester.listener_name, "plain.sasl.jaas.config");
-    attempt->is_configured =
-        jaas != NULL && plain_configured_password(jaas, user, attempt->configured);
-    if (login_credential(request, SASL_SCRAM_SHA_256, user, &attempt->credentials[0]) !=
-            ERROR_NONE ||
-        login_credential(request, SASL_SCRAM_SHA_512, user, &attempt->credentials[1]) !=
-            ERROR_NONE) {
+    struct password_check *check = &attempt->check;
+    check->is_configured = jaas != NULL && plain_configured_password(jaas, user, check->configured);
+    if (login_credential(request, SASL_SCRAM_SHA_256, user, &check->credentials[0]) != ERROR_NONE ||
+        login_credential(request, SASL_SCRAM_SHA_512, user, &check->credentials[1]) != ERROR_NONE) {
         request_fail(request);
         return;
     }
-    attempt->work.run = password_check;
-    attempt->work.done = password_checked;
-    executor_work(request->broker->executor, &attempt->work);
+    check->password = attempt->plain.password;
+    check->is_needless = &request->is_cancelled;
+    check->done = password_checked;
+    hashing_check(request->broker->hashing, request->broker->executor, check);
 }
 
 /* ---- SCRAM ---- */

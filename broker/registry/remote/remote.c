@@ -71,7 +71,7 @@ void remote_job_start(struct remote *remote, struct remote_job *job)
     job->deadline_ms = clock_now_ms() + remote->options.timeout_ms - MARGIN_MS;
     remote->job_count++;
     if (!thread_pool_submit(&remote->pool, &job->task.link)) {
-        job->error = ERROR_OUT_OF_MEMORY;
+        job->error = ERROR_OUT_OF_THREADS;
         executor_post(monitor_executor(remote->options.monitor), &job->task);
     }
 }

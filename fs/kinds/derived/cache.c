@@ -286,7 +286,7 @@ static enum error cache_prepare(struct derived_cache *cache, struct failure *fai
     if (!cache->has_keeper)
         cache->has_keeper = thread_start(&cache->keeper, "files-cache", keeper_run, cache);
     if (!cache->has_keeper)
-        return refusal(cache, ENOMEM, failure);
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "open the cache");
     if (cache->directory >= 0)
         return ERROR_NONE;
     cache->directory =

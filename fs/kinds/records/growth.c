@@ -191,7 +191,7 @@ enum error growth_start(struct tree *tree)
     (void)pthread_cond_init(&growth->wake, NULL);
     if (crash_thread_create(&growth->thread, NULL, growth_run, growth) != 0) {
         memory_free(growth);
-        return ERROR_OUT_OF_MEMORY;
+        return ERROR_OUT_OF_THREADS;
     }
     tree->kinds->growth = growth;
     return ERROR_NONE;

@@ -162,3 +162,22 @@ TEST_WITH(the_affinity_limits_the_cores, NULL, NULL)
     assert_int_equal(sched_setaffinity(0, sizeof one, &one), 0);
     assert_int_equal(resources_of_process().cores, 1);
 }
+
+TEST(the_tightest_group_limits_threads_and_cpu)
+{
+    char group[PATH_MAX];
+    put("cgroup", "0::/pod/node\n");
+    put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n");
+    put("v2/pod/node/pids.max", "30\n");
+    put("v2/pod/node/pids.current", "1\n");
+    put("v2/pod/pids.max", "40\n");
+    put("v2/pod/pids.current", "16\n");
+    assert_int_equal(resources_task_limit(".").most, 40);
+    assert_int_equal(resources_task_limit(".").others, 15);
+    put("v2/pod/node/cpu.max", "max 100000\n");
+    resources_cpu_group(".", group);
+    assert_string_equal(group, "v2/pod/node");
+    put("v2/pod/cpu.max", "2000 100000\n");
+    resources_cpu_group(".", group);
+    assert_string_equal(group, "v2/pod");
+}
