@@ -19,10 +19,12 @@ wrapped = []
 foreach name : [
     'allocate',
     'allocate_array',
+    'allocate_optional',
     'allocate_raw',
     'copy_text',
     'free',
     'resize',
+    'take_fixed',
 ]
     wrapped += '-Wl,--wrap=memory_' + name
 endforeach

@@ -24,9 +24,13 @@ static struct {
 static uint32_t selected;
 static bool in_raft; /* libraft allocates or frees. */
 
+void *__real_memory_take_fixed(size_t size);
+void *__real_memory_allocate_optional(size_t size);
 void *__real_memory_allocate(size_t size);
 void *__real_memory_allocate_raw(size_t size);
 void __real_memory_free(void *block);
+void *__wrap_memory_take_fixed(size_t size);
+void *__wrap_memory_allocate_optional(size_t size);
 void *__wrap_memory_allocate(size_t size);
 void *__wrap_memory_allocate_raw(size_t size);
 void *__wrap_memory_allocate_array(size_t count, size_t size);
@@ -55,6 +59,16 @@ static struct block *block_take(void *bytes)
     list_remove(&block->link);
     processes[selected].count -= !block->of_raft;
     return block;
+}
+
+void *__wrap_memory_take_fixed(size_t size)
+{
+    return block_add(__real_memory_take_fixed(sizeof(struct block) + size));
+}
+
+void *__wrap_memory_allocate_optional(size_t size)
+{
+    return block_add(__real_memory_allocate_optional(sizeof(struct block) + size));
 }
 
 void *__wrap_memory_allocate(size_t size)
