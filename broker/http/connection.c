@@ -5,6 +5,8 @@
  *                 ^     ^                          |                   +--> LINGERING --> closed
  *                 |     '---the head is admitted---'                   '--> IDLE (keep-alive)
  *                 '---------------------- first byte ------------------------'
+ *
+ * An admitted head is WAITING while its body does not fit into memory.
  */
 #include "http/connection.h"
 
@@ -158,6 +160,7 @@ static void socket_written(struct bufferevent *socket, void *argument)
     /* With TLS, libevent defers this callback, so more may have been added since the write. */
     if (!is_flushed(connection))
         return;
+    http_room_count_unsent(connection, 0);
     if (connection->phase == HTTP_SENDING)
         response_sent(connection);
     else if (connection->phase == HTTP_ANSWERING && connection->call->stream.has_head)
@@ -192,8 +195,8 @@ static void socket_changed(struct bufferevent *socket, short events, void *argum
     const struct http_application *application = &server->options.application;
     enum http_phase phase = connection->phase;
     bool is_told = phase == HTTP_ANSWERING && application->input_ended != NULL;
-    bool is_owed = phase == HTTP_SENDING || phase == HTTP_DELAYING || is_told ||
-                   (phase == HTTP_ANSWERING && application->left == NULL);
+    bool is_owed = phase == HTTP_SENDING || phase == HTTP_DELAYING || phase == HTTP_WAITING ||
+                   is_told || (phase == HTTP_ANSWERING && application->left == NULL);
     bool is_half_closed = events == (BEV_EVENT_READING | BEV_EVENT_EOF);
     (void)socket;
     if (is_half_closed && has_tls(server) && !tls_end_take(connection))
@@ -214,6 +217,9 @@ static void deadline_passed(evutil_socket_t unused, short events, void *argument
     if (connection->phase == HTTP_DELAYING) {
         http_connection_enter(connection, HTTP_ANSWERING, HTTP_RESPONSE_SECONDS * 1000);
         http_connection_respond(connection);
+    } else if (connection->phase == HTTP_WAITING) {
+        http_connection_admit(connection);
+        http_server_respond_to_done(connection->server);
     } else if (connection->phase == HTTP_SENDING && is_flushed(connection)) {
         response_sent(connection);
     } else if (connection->phase == HTTP_RECEIVING && call != NULL &&
@@ -248,6 +254,7 @@ void http_connection_close(struct http_connection *connection)
     /* libevent closes the socket later, and a child process may still hold it then. */
     (void)shutdown(bufferevent_getfd(connection->socket), SHUT_WR);
     bufferevent_free(connection->socket);
+    http_room_close(connection);
     list_remove(&connection->link);
     server->connection_count--;
     descriptors_give(http_port_of(server->options.api));
@@ -312,7 +319,7 @@ void http_connection_accept(struct evconnlistener *listener, evutil_socket_t des
     const struct http_limits *limits = &server->options.limits;
     const struct timeval stall = {.tv_sec = limits->request_seconds + limits->idle_seconds};
     (void)listener;
-    if (server->connection_count == limits->connections)
+    if (server->connection_count == limits->connections || !http_room_takes_connection(server))
         close_oldest(server);
     struct http_connection *connection = memory_allocate(sizeof *connection);
     struct bufferevent *socket = connection == NULL ? NULL : socket_new(server);
@@ -330,6 +337,7 @@ void http_connection_accept(struct evconnlistener *listener, evutil_socket_t des
     list_push(&server->connections, &connection->link);
     server->connection_count++;
     descriptors_take(http_port_of(server->options.api));
+    http_room_open(connection, descriptor);
     server->counts->figures[HTTP_OPEN_CONNECTIONS]++;
     bufferevent_setcb(socket, socket_read, socket_written, socket_changed, connection);
     (void)bufferevent_set_max_single_write(socket, WRITE_BYTES_MAX);

@@ -13,9 +13,13 @@
 
 struct evconnlistener;
 
+/* A body up to this size is no upload, and never waits for memory. */
+enum { HTTP_SMALL_BYTES = 16 << 10 };
+
 enum http_phase {
     HTTP_IDLE,      /* Between two requests. */
     HTTP_RECEIVING, /* Also before the first request. */
+    HTTP_WAITING,   /* The head is accepted, and there is no memory for the body yet. */
     HTTP_ANSWERING,
     HTTP_DELAYING,  /* The response is there, and is sent at the deadline. */
     HTTP_SENDING,   /* The call is over, and the socket has yet to take its last bytes. */
@@ -40,8 +44,17 @@ struct http_connection {
     struct applicant user;
     struct event *user_check; /* NULL: it was not needed yet. */
     size_t dropped_bytes;
+    size_t unsent_bytes;    /* Its part of struct http_held. */
     struct http_call *call; /* It begins with the first byte of a request. */
     char client[HTTP_CLIENT_BYTES];
+};
+
+/* The memory of a server's calls. */
+struct http_held {
+    size_t requests; /* Heads and small bodies. */
+    size_t uploads;
+    size_t unsent;
+    size_t counted; /* In the account. */
 };
 
 struct http_server {
@@ -62,6 +75,7 @@ struct http_server {
     size_t connection_count;
     struct http_counts *counts;
     struct http_held held;
+    int64_t stall_look_ns;  /* The next search for stalled uploads is not before this. */
     size_t responded_bytes; /* Since the unsent bytes were last counted. */
 };
 
@@ -93,7 +107,7 @@ bool http_local_user_passes(struct http_connection *connection);
 
 /* Reads the input that waits. Call http_server_respond_to_done afterwards. */
 void http_connection_receive(struct http_connection *connection);
-/* The same, after the application has accepted the head. */
+/* The same, after the application has accepted the head. The body may have to wait for memory. */
 void http_connection_admit(struct http_connection *connection);
 void http_connection_pace_input(struct http_connection *connection);
 
@@ -108,6 +122,22 @@ bool http_connection_send_head(struct http_connection *connection, int64_t lengt
 bool http_connection_send(struct http_connection *connection, struct text *text);
 /* Counts bytes that are about to be sent. It may close connections, also this one. */
 void http_server_make_room(struct http_server *server, size_t size);
+
+/* ---- room.c ---- */
+
+/* Whether small requests, or unread answers, of so many bytes are too many. Any thread. */
+bool http_room_is_exceeded(size_t bytes);
+bool http_room_takes_connection(const struct http_server *server);
+void http_room_open(struct http_connection *connection, int descriptor);
+void http_room_close(struct http_connection *connection);
+void http_room_count_unsent(struct http_connection *connection, size_t bytes);
+/* Counts the memory for a body of that size. Returns 0, or 503 if it does not fit now, or 413. It
+ * may refuse other connections. */
+int http_room_take_upload(struct http_call *call, size_t body_bytes);
+/* Counts what has been read. It may refuse connections, also this one. */
+void http_room_count_request(struct http_connection *connection);
+/* Refuses with one of those two statuses, and names the limit. */
+void http_room_refuse(struct http_connection *connection, int status);
 
 /* ---- server.c ---- */
 

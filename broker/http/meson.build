@@ -1,6 +1,6 @@
 http_libraries = [base_dep, libevent, dependency('libevent_openssl', include_type: 'system'), openssl, threads, zlib]
 http_library = build_target('http', files('connection.c', 'counts.c', 'digest.c', 'head.c', 'local_user.c', 'reader.c', 'receive.c',
-        'respond.c', 'route.c', 'server.c', 'stream.c', 'worker.c'),
+        'respond.c', 'room.c', 'route.c', 'server.c', 'stream.c', 'worker.c'),
     include_directories: root_include, dependencies: http_libraries, target_type: room_type)
 http_dep = declare_dependency(link_with: http_library, include_directories: root_include,
     dependencies: http_libraries)

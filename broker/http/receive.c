@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives a connection's input to the reader of its call, and bounds the memory of all requests. */
+/* Gives a connection's input to the reader of its call. */
 #include "base/memory.h"
 #include "http/connection.h"
 
-/* A head or a body up to this size is never refused for memory. */
-enum { SMALL_BYTES = 16 << 10 };
-
-#define NO_ROOM "the node holds too many large requests: try again"
+enum { ROOM_WAIT_SECONDS = 5, ROOM_LOOK_MS = 25 };
 
 static bool call_begin(struct http_connection *connection)
 {
@@ -16,7 +13,6 @@ static bool call_begin(struct http_connection *connection)
         return false;
     call->server = server;
     call->connection = connection;
-    call->all_held = &server->held;
     call->began_ns = http_now_ns();
     call->reader.request = &call->request;
     call->reader.body_bytes_max = server->options.limits.body_bytes;
@@ -32,40 +28,40 @@ static bool call_begin(struct http_connection *connection)
     return true;
 }
 
-static void charge(size_t *total, size_t *share, size_t size)
-{
-    *total -= *share;
-    *share = size > SMALL_BYTES ? size : 0;
-    *total += *share;
-}
-
-/* The requests that have stalled for longest give way, so they cannot keep others out. Heads are
- * counted apart, because anybody can send them. This may refuse the connection itself. */
-static void make_room(struct http_connection *connection)
-{
-    struct http_server *server = connection->server;
-    struct http_call *call = connection->call;
-    charge(&server->held.heads, &call->held.heads, call->reader.head_bytes);
-    charge(&server->held.bodies, &call->held.bodies, call->reader.body.size);
-    http_connection_note_progress(connection);
-    list_each(struct http_connection, other, &server->connections, link) {
-        bool heads_exceed = server->held.heads > server->options.limits.bodies_bytes;
-        bool bodies_exceed = server->held.bodies > server->options.limits.bodies_bytes;
-        if (!heads_exceed && !bodies_exceed)
-            return;
-        if (other->phase == HTTP_RECEIVING && other->call != NULL &&
-            ((heads_exceed && other->call->held.heads > 0) ||
-             (bodies_exceed && other->call->held.bodies > 0)))
-            http_connection_refuse(other, 503, NO_ROOM);
-    }
-}
-
 static void continue_send(struct http_connection *connection)
 {
     static const char line[] = "HTTP/1.1 100 Continue\r\n\r\n";
     if (connection->call->reader.expects_continue &&
         bufferevent_write(connection->socket, line, sizeof line - 1) != 0)
         http_connection_close_soon(connection);
+}
+
+/* A text that grows by doubling would be copied, and take up to twice the body's size. */
+static bool body_reserve(struct http_reader *reader)
+{
+    if (reader->is_packed || reader->bytes_left <= HTTP_SMALL_BYTES)
+        return true;
+    reader->body.bytes = memory_allocate_raw(reader->bytes_left + 1);
+    if (reader->body.bytes != NULL)
+        reader->body.capacity = reader->bytes_left + 1;
+    return reader->body.bytes != NULL;
+}
+
+/* The size of a chunked body is 0 here. It is counted as it comes, and so cannot wait. */
+static void body_begin(struct http_connection *connection)
+{
+    struct http_call *call = connection->call;
+    int status = http_room_take_upload(call, call->reader.bytes_left);
+    if (status == 0 && body_reserve(&call->reader)) {
+        http_connection_enter(connection, HTTP_RECEIVING,
+                              connection->server->options.limits.request_seconds * 1000);
+        continue_send(connection);
+    } else if (status == 503 &&
+               http_now_ns() - call->began_ns < ROOM_WAIT_SECONDS * INT64_C(1000000000)) {
+        http_connection_enter(connection, HTTP_WAITING, ROOM_LOOK_MS);
+    } else {
+        http_room_refuse(connection, status == 0 ? 503 : status);
+    }
 }
 
 static void head_received(struct http_connection *connection)
@@ -76,13 +72,13 @@ static void head_received(struct http_connection *connection)
     /* A small body that came with its head is held already, so one verdict is enough. */
     if (reader->part == HTTP_AT_END ||
         (!reader->is_chunked && !reader->is_packed && reader->bytes_left <= waiting &&
-         reader->bytes_left <= SMALL_BYTES))
+         reader->bytes_left <= HTTP_SMALL_BYTES))
         return;
     call->request.awaits_body = connection->server->options.application.judges_heads;
     if (call->request.awaits_body)
         http_server_dispatch(connection);
     else
-        continue_send(connection);
+        body_begin(connection);
 }
 
 /* False: more input is needed. */
@@ -103,7 +99,7 @@ static bool piece_read(struct http_connection *connection, struct evbuffer *inpu
     if (progress == HTTP_IS_REFUSED)
         http_connection_refuse(connection, reader->status, reader->reason);
     else
-        make_room(connection);
+        http_room_count_request(connection);
     if (connection->phase == HTTP_RECEIVING && progress == HTTP_HAS_HEAD) {
         head_received(connection);
     } else if (connection->phase == HTTP_RECEIVING && progress == HTTP_IS_WHOLE) {
@@ -119,7 +115,7 @@ static bool piece_read(struct http_connection *connection, struct evbuffer *inpu
 void http_connection_pace_input(struct http_connection *connection)
 {
     struct evbuffer *input = bufferevent_get_input(connection->socket);
-    bool is_full = evbuffer_get_length(input) >= SMALL_BYTES;
+    bool is_full = evbuffer_get_length(input) >= HTTP_SMALL_BYTES;
     if (is_full && connection->call != NULL && connection->call->stream.has_head) {
         (void)evbuffer_drain(input, evbuffer_get_length(input));
         connection->closes = connection->has_unread = true;
@@ -151,8 +147,6 @@ void http_connection_admit(struct http_connection *connection)
     struct http_call *call = connection->call;
     call->request.awaits_body = false;
     call->response.status = 200;
-    http_connection_enter(connection, HTTP_RECEIVING,
-                          connection->server->options.limits.request_seconds * 1000);
-    continue_send(connection);
+    body_begin(connection);
     http_connection_receive(connection);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes responses, and bounds the memory of those that their clients have not read. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "http/connection.h"
@@ -21,18 +22,25 @@ static size_t unsent_bytes(const struct http_connection *connection)
                : evbuffer_get_length(bufferevent_get_output(connection->socket));
 }
 
+/* The largest answer does not count, so one that is alone is never dropped for its size. */
 static void drop_unread_responses(struct http_server *server)
 {
-    size_t total = 0;
+    size_t total = 0, largest = 0;
     server->responded_bytes = 0;
-    list_each(struct http_connection, http_connection, &server->connections, link)
-        total += unsent_bytes(http_connection);
     list_each(struct http_connection, connection, &server->connections, link) {
         size_t unsent = unsent_bytes(connection);
-        if (total > server->options.limits.unsent_bytes && unsent > 0) {
-            total -= unsent;
-            http_connection_close_soon(connection);
-        }
+        total += unsent;
+        largest = unsent > largest ? unsent : largest;
+    }
+    list_each(struct http_connection, connection, &server->connections, link) {
+        size_t unsent = unsent_bytes(connection);
+        if (total <= largest || !http_room_is_exceeded(total - largest))
+            return;
+        if (unsent == 0)
+            continue;
+        total -= unsent;
+        (void)account_refuse(ACCOUNT_HTTP, NULL);
+        http_connection_close_soon(connection);
     }
 }
 
@@ -181,6 +189,7 @@ bool http_connection_send(struct http_connection *connection, struct text *text)
     if (text->failed)
         return false;
     connection->server->counts->figures[HTTP_SENT_BYTES] += text->size;
+    http_room_count_unsent(connection, evbuffer_get_length(output) + text->size);
     if (text->size <= COPIED_BYTES_MAX)
         return text->size == 0 || evbuffer_add(output, text->bytes, text->size) == 0;
     if (evbuffer_add_reference(output, text->bytes, text->size, body_sent, text->bytes) != 0)

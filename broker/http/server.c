@@ -107,7 +107,7 @@ void http_server_answer(struct http_response *response)
 
 bool http_server_is_behind(struct http_server *server)
 {
-    return server->answered_bytes > server->options.limits.unsent_bytes;
+    return http_room_is_exceeded(server->answered_bytes);
 }
 
 static bool needs_local_user(const struct http_connection *connection, struct http_call *call)
@@ -218,8 +218,6 @@ enum error http_server_open(const struct http_server_options *options,
     if (options->limits.connections == 0)
         server->options.limits = (struct http_limits){
             .body_bytes = HTTP_BODY_BYTES_MAX,
-            .bodies_bytes = SIZE_MAX,
-            .unsent_bytes = HTTP_UNSENT_BYTES_MAX,
             .connections = http_connections_allowed(options->api, HTTP_CONNECTIONS_MAX),
             .request_seconds = HTTP_REQUEST_SECONDS};
     server->is_on_loopback = http_socket_is_on_loopback(options->listener);

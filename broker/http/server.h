@@ -12,12 +12,11 @@ enum {
     HTTP_SERVICES_MAX = 4,
     HTTP_HEAD_BYTES_MAX = 64 << 10, /* A token may have 32,000 bytes of groups, in base64. */
     HTTP_BODY_BYTES_MAX = 64 << 10,
-    HTTP_CONNECTIONS_MAX = 128,       /* One more closes the oldest that has sent no request. */
-    HTTP_WAITING_MAX = 32,            /* Requests for the worker thread; more get 503. */
-    HTTP_UNSENT_BYTES_MAX = 32 << 20, /* Beyond it the oldest unread responses are dropped. */
-    HTTP_REQUEST_SECONDS = 5,         /* For a whole request, and for a pause of the reader. */
-    HTTP_RESPONSE_SECONDS = 60,       /* From the request to the response's last byte. */
-    HTTP_STREAM_BYTES = 64 << 10,     /* A stream with so many unsent bytes is full. */
+    HTTP_CONNECTIONS_MAX = 128,   /* One more closes the oldest that has sent no request. */
+    HTTP_WAITING_MAX = 32,        /* Requests for the worker thread; more get 503. */
+    HTTP_REQUEST_SECONDS = 5,     /* For a whole request, and for a pause of the reader. */
+    HTTP_RESPONSE_SECONDS = 60,   /* From the request to the response's last byte. */
+    HTTP_STREAM_BYTES = 64 << 10, /* A stream with so many unsent bytes is full. */
 };
 
 struct admission;
@@ -36,8 +35,6 @@ struct http_service {
 /* All zero: the limits above, and one request on each connection. */
 struct http_limits {
     size_t body_bytes;
-    size_t bodies_bytes; /* For all requests together. Beyond it the slowest uploads get 503. */
-    size_t unsent_bytes;
     size_t connections;
     int request_seconds;
     int idle_seconds; /* A connection is kept so long for its next request. */
@@ -50,6 +47,9 @@ struct http_application {
     /* If so, `take` may first get a request without its body, with `awaits_body`. It refuses that,
      * or answers with HTTP_CONTINUE and gets the whole request as a new one. */
     bool judges_heads;
+    /* The server counts a body three times. This gives what such a request needs beyond that. May
+     * be NULL. */
+    size_t (*extra_bytes)(const struct http_request *request, size_t body_bytes);
     /* Whether `take` would serve the request without a login. Needed with an admission. */
     bool (*is_anonymous)(void *context, const struct http_request *request);
     /* Rewrites a refusal by the server in the application's format. NULL: it stays plain text. */
@@ -104,7 +104,7 @@ bool http_stream_send(struct http_response *response, struct slice bytes);
 /* Sends the bytes that wait, and closes the connection so that the client sees a failure. */
 void http_stream_abort(struct http_response *response);
 
-/* Whether answers of more than limits.unsent_bytes wait for the event thread. Any thread. */
+/* Whether more answers wait for the event thread than memory allows. Any thread. */
 bool http_server_is_behind(struct http_server *server);
 
 /* Waits for the handler under way, and for the application's answers. Accepts NULL. */

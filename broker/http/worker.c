@@ -8,8 +8,7 @@
 
 void http_call_free(struct http_call *call)
 {
-    call->all_held->heads -= call->held.heads;
-    call->all_held->bodies -= call->held.bodies;
+    http_room_give(call);
     http_reader_done(&call->reader);
     text_done(&call->stream.waiting);
     text_done(&call->response.headers);

@@ -15,11 +15,6 @@ struct http_connection;
 
 enum { HTTP_CLIENT_BYTES = 64 };
 
-/* The bytes of large requests that are in memory. Only the event thread uses them. */
-struct http_held {
-    size_t heads, bodies;
-};
-
 /* The body of a response that is sent in pieces. */
 struct http_stream {
     /* The worker's mutex guards these. */
@@ -40,8 +35,10 @@ struct http_call {
     struct list link;
     struct http_connection *connection; /* NULL: closed. The worker never looks at it. */
     struct http_server *server;
-    struct http_held held, *all_held;
+    size_t request_bytes, upload_bytes; /* Its parts of struct http_held. */
     int64_t began_ns;
+    int64_t progress_ns;   /* When its upload last made progress, */
+    size_t progress_bytes; /* and the size of the body then. */
     size_t service;
     const struct http_route *route;
     bool is_queued;
@@ -86,5 +83,7 @@ struct http_call *http_worker_take_done(struct http_worker *worker);
 void http_worker_cancel(struct http_worker *worker, struct http_call *call);
 
 void http_call_free(struct http_call *call);
+/* room.c: the call is counted no more. */
+void http_room_give(struct http_call *call);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/monitor.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "http/server.h"
 #include "secure/tls_context.h"
@@ -17,8 +18,6 @@
 #include <unistd.h>
 
 enum {
-    BODIES_BYTES_MAX = 128 << 20,
-    UNSENT_BYTES_MAX = 128 << 20,
     CONNECTIONS_MAX = 16384,
     REQUEST_SECONDS = 120,
     RESPONSE_SECONDS = 300,
@@ -355,6 +354,17 @@ static void take(void *context, const struct http_request *http, struct http_res
 
 /* ---- the server ---- */
 
+/* A post to /topics has a fourth copy. Short records take more: each has a line in the answer. */
+static size_t extra_bytes(const struct http_request *http, size_t body_bytes)
+{
+    enum { SHORT_RECORD_COPIES = 7, SHORT_RECORDS_BYTES_MAX = 16 << 20 };
+    if (http->segment_count == 0 || !slice_equals_text(http->segments[0], "topics"))
+        return 0;
+    int64_t size = (int64_t)body_bytes;
+    return (size_t)larger(size,
+                          smaller(SHORT_RECORD_COPIES * size, SHORT_RECORDS_BYTES_MAX - size));
+}
+
 static SSL *tls_new(void *context)
 {
     struct web *web = context;
@@ -386,6 +396,7 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
         .admission = options->admits_anonymous ? options->listener.admission : NULL,
         .application = {.take = take,
                         .judges_heads = true,
+                        .extra_bytes = extra_bytes,
                         .is_anonymous = is_anonymous,
                         .tls_new = options->listener.tls == NULL ? NULL : tls_new,
                         .context = web,
@@ -394,8 +405,7 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
                         .input_ended = input_ended,
                         .response_seconds = RESPONSE_SECONDS,
                         .headers = headers},
-        .limits = {WEB_BODY_BYTES_MAX, BODIES_BYTES_MAX, UNSENT_BYTES_MAX, connections,
-                   REQUEST_SECONDS, IDLE_SECONDS}};
+        .limits = {WEB_BODY_BYTES_MAX, connections, REQUEST_SECONDS, IDLE_SECONDS}};
     enum error error = http_server_open(&server, &web->server);
     if (error == ERROR_NONE)
         *ret_web = web;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the file of a download. The next read begins only when the stream has room, which bounds
  * the memory of a slow reader. */
+#include "base/account.h"
 #include "fs/door/current.h"
 #include "fs/kinds/kinds.h"
 #include "fs/web/download.h"
@@ -116,11 +117,14 @@ static void quota_charge(struct transfer *transfer, size_t bytes)
                             QUOTA_CONSUMER_BYTES, (double)bytes);
 }
 
-/* Reads grow while they come back full. */
+/* Reads grow while they come back full, unless HTTP has a quarter of its share of memory. */
 static size_t next_read_bytes(const struct transfer *transfer, size_t got)
 {
     const struct open_file *file = transfer->session.file;
     size_t least = file->inode->class->follows ? WAITING_READ_BYTES : PIECE_BYTES;
+    if (!file->ops->changes_by_reading && 4 * got > PIECE_BYTES &&
+        account_held(ACCOUNT_HTTP) > account_share(ACCOUNT_HTTP) / 4)
+        return PIECE_BYTES - 1;
     if (file->ops->changes_by_reading || 4 * got > READ_BYTES_MAX)
         return READ_BYTES_MAX;
     return 4 * got > least ? 4 * got : least;

@@ -2,6 +2,7 @@
 /* The life of a transfer, and the statuses of its failures. */
 #include "fs/web/transfer.h"
 
+#include "base/account.h"
 #include "base/advice.h"
 #include "base/memory.h"
 #include "fs/formats/search.h"
@@ -124,6 +125,7 @@ static void transfer_free(struct session *session)
     roster_leave(session->tree->broker->roster, session->roster_id);
     text_done(&transfer->data);
     text_done(&transfer->download.unsent);
+    account_set(ACCOUNT_HTTP, &transfer->counted_bytes, 0);
     memory_free(transfer->events);
     search_unref(session->search);
     produce_body_done(&transfer->produce);
@@ -192,6 +194,9 @@ void transfer_delay(struct transfer *transfer, int64_t ms, transfer_function *th
 
 void transfer_charge(struct transfer *transfer, size_t more)
 {
+    /* The server counts the request's body, and what has been given to the stream. */
+    account_follow(ACCOUNT_HTTP, &transfer->counted_bytes,
+                   transfer->session.output.capacity + transfer->download.unsent.capacity);
     door_charge(&transfer->session,
                 session_bytes(&transfer->session) + transfer->produce.lines.capacity +
                     transfer->produce.count * sizeof(struct line_receipt) +

@@ -49,8 +49,9 @@ struct transfer {
     transfer_function *stored;                /* Answers an upload. */
     /* Adds a failure to the response or the stream in another form than text. May be NULL. */
     void (*write_failure)(struct text *out, int status, const char *reason);
-    int status;       /* Replaces the one that the session's error maps to, unless it is 0. */
-    struct text data; /* The bytes of the last read. */
+    int status;           /* Replaces the one that the session's error maps to, unless it is 0. */
+    struct text data;     /* The bytes of the last read. */
+    size_t counted_bytes; /* In the account: see transfer_charge. */
     struct produce_body produce;
     struct timer delay;
     struct download download;

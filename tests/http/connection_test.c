@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A server with an application, over real sockets: keep-alive, late answers and the limits. */
+#include "base/account.h"
 #include "base/memory.h"
 #include "http/server.h"
 #include "tests/test.h"
@@ -9,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { BODY_BYTES = 40000, CONNECTIONS = 4 };
+enum { BODY_BYTES = 4000000, CONNECTIONS = 4 };
 
 struct fixture {
     struct http_server *server;
@@ -35,10 +36,9 @@ static void take(void *context, const struct http_request *request, struct http_
 
 static enum error open_server(struct fixture *fixture)
 {
-    struct http_server_options options = {
-        .listener = socket(AF_INET, SOCK_STREAM, 0),
-        .application = {.take = take, .context = fixture},
-        .limits = {BODY_BYTES, BODY_BYTES * 3 / 2, 100, CONNECTIONS, 60, 60}};
+    struct http_server_options options = {.listener = socket(AF_INET, SOCK_STREAM, 0),
+                                          .application = {.take = take, .context = fixture},
+                                          .limits = {4 * BODY_BYTES, CONNECTIONS, 60, 60}};
     struct sockaddr *address = (struct sockaddr *)&fixture->address;
     socklen_t size = sizeof fixture->address;
     fixture->address =
@@ -62,8 +62,9 @@ static int tear_down(void **state)
 {
     struct fixture *fixture = *state;
     http_server_close(fixture->server);
+    account_open(0, NULL);
     memory_free(fixture);
-    return 0;
+    return account_held(ACCOUNT_HTTP) + account_held(ACCOUNT_CONNECTIONS) == 0 ? 0 : -1;
 }
 
 FIXTURE(set_up, tear_down);
@@ -105,12 +106,31 @@ static void expect(struct fixture *fixture, int client, const char *body)
     assert_string_equal(fixture->body, body);
 }
 
-static int send_large(int client, const char *path)
+static int announce(int client, const char *path, const char *length)
 {
-    static const char body[BODY_BYTES];
-    say(say(say(client, "POST "), path), " HTTP/1.1\r\nContent-Length: 40000\r\n\r\n");
-    (void)send(client, body, sizeof body, MSG_NOSIGNAL);
+    say(say(say(client, "POST "), path), " HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: ");
+    return say(say(client, length), "\r\n\r\n");
+}
+
+static int send_body(struct fixture *fixture, int client)
+{
+    static char body[BODY_BYTES];
+    assert_int_equal(receive(fixture, client), 100);
+    assert_int_equal(send(client, body, sizeof body, MSG_NOSIGNAL), sizeof body);
     return client;
+}
+
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
+/* There is room for one upload of BODY_BYTES. */
+static void limit_memory(struct fixture *fixture)
+{
+    http_server_close(fixture->server);
+    account_open(32 << 20, nothing_measured);
+    assert_int_equal(open_server(fixture), ERROR_NONE);
 }
 
 TEST(requests_of_a_connection_are_answered_in_order)
@@ -135,23 +155,38 @@ TEST(requests_of_a_connection_are_answered_in_order)
     (void)close(other);
 }
 
-TEST(bodies_share_one_limit)
+TEST(an_upload_waits_for_memory_and_small_requests_go_on)
 {
     struct fixture *fixture = *state;
-    int first = send_large(client_of(fixture), "/hold");
+    limit_memory(fixture);
+    int first = send_body(fixture, announce(client_of(fixture), "/hold", "4000000"));
     assert_int_equal(sem_wait(&fixture->taken), 0);
-    int second = send_large(client_of(fixture), "/large");
-    assert_int_equal(receive(fixture, second), 503);
+    int second = announce(client_of(fixture), "/large", "4000000");
     int small = say(client_of(fixture), "GET /small HTTP/1.1\r\n\r\n");
     expect(fixture, small, "0 /small  0");
-    assert_int_equal(receive(fixture, second), 0);
+    assert_int_equal(recv(second, fixture->body, 1, MSG_DONTWAIT), -1);
     http_server_answer(fixture->held);
-    expect(fixture, first, "1 /hold  40000");
-    for (int i = 0; i < 3; i++)
-        expect(fixture, send_large(small, "/delay"), "1 /delay  40000");
+    expect(fixture, first, "1 /hold  4000000");
+    expect(fixture, send_body(fixture, second), "1 /large  4000000");
+    assert_int_equal(receive(fixture, announce(small, "/huge", "16000000")), 413);
+    assert_non_null(strstr(fixture->body, "the memory limit of 32 MiB"));
     (void)close(first);
     (void)close(second);
     (void)close(small);
+}
+
+TEST(a_stalled_upload_gives_way)
+{
+    struct fixture *fixture = *state;
+    limit_memory(fixture);
+    int stalled = announce(client_of(fixture), "/stalled", "4000000");
+    assert_int_equal(receive(fixture, stalled), 100);
+    int next = announce(client_of(fixture), "/next", "4000000");
+    assert_int_equal(receive(fixture, stalled), 503);
+    assert_non_null(strstr(fixture->body, "the memory limit of 32 MiB"));
+    expect(fixture, send_body(fixture, next), "1 /next  4000000");
+    (void)close(stalled);
+    (void)close(next);
 }
 
 TEST(the_longest_idle_connection_makes_room)

@@ -2,6 +2,7 @@
 /* The server over real sockets on loopback: responses, refusals and each limit. */
 #include "http/server.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 #include "tests/test.h"
 
@@ -11,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LARGE_BYTES = HTTP_UNSENT_BYTES_MAX * 3 / 4 };
+enum { LARGE_BYTES = 24 << 20 };
 
 struct fixture {
     struct http_server *server;
@@ -247,10 +248,18 @@ TEST(a_slow_handler_holds_up_only_the_worker)
         assert_int_equal(receive(fixture, waiting[i]), 200);
 }
 
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
 TEST(unread_responses_are_dropped)
 {
     struct fixture *fixture = *state;
     struct pollfd clients[3];
+    http_server_close(fixture->server);
+    account_open(64 << 20, nothing_measured);
+    assert_int_equal(open_server(fixture), ERROR_NONE);
     for (int i = 0; i < 3; i++) {
         clients[i] = (struct pollfd){send_request(fixture, "GET /large HTTP/1.1\n\n"), POLLIN, 0};
         assert_int_equal(poll(&clients[i], 1, -1), 1);
@@ -260,6 +269,10 @@ TEST(unread_responses_are_dropped)
     (void)receive(fixture, clients[0].fd);
     assert_true(fixture->response_size < LARGE_BYTES);
     (void)close(clients[1].fd);
+    http_server_close(fixture->server);
+    fixture->server = NULL;
+    account_open(0, NULL);
+    assert_int_equal(account_held(ACCOUNT_HTTP), 0);
 }
 
 TEST(every_allocation_may_fail)

@@ -46,14 +46,13 @@ static void drained(void *context, struct http_response *response)
 static int set_up_with(void **state, int seconds)
 {
     struct fixture *f = memory_allocate(sizeof *f);
-    const struct http_server_options options = {
-        .listener = socket(AF_INET, SOCK_STREAM, 0),
-        .application = {.take = take,
-                        .context = f,
-                        .left = left,
-                        .drained = drained,
-                        .response_seconds = seconds},
-        .limits = {1000, 100000, 1 << 30, 4, seconds, seconds / 10}};
+    const struct http_server_options options = {.listener = socket(AF_INET, SOCK_STREAM, 0),
+                                                .application = {.take = take,
+                                                                .context = f,
+                                                                .left = left,
+                                                                .drained = drained,
+                                                                .response_seconds = seconds},
+                                                .limits = {1000, 4, seconds, seconds / 10}};
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
     assert_int_equal(

@@ -35,7 +35,7 @@ def main() -> None:
         answer = post("ann:secret", bytes(2 * LIMIT), 2 * LIMIT).getresponse()
         print(answer.status, answer.read().decode().strip())
         return
-    stalled = [post(sys.argv[3], bytes(LIMIT - 1), LIMIT) for _ in range(10)]
+    stalled = [post(sys.argv[3], bytes(LIMIT - 1), LIMIT) for _ in range(12)]
     lines = b"line\n" * 10000
     print(post("ann:secret", lines, len(lines)).getresponse().status, stalled[0].getresponse().status)
 

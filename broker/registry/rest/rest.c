@@ -374,7 +374,7 @@ enum error rest_open(const struct web_listener *options, struct rest **ret_rest)
                         .write_refusal = response_refuse,
                         .tls_new = options->tls == NULL ? NULL : tls_new,
                         .context = rest},
-        .limits = {REST_BODY_BYTES_MAX, REST_BODIES_BYTES_MAX, REST_UNSENT_BYTES_MAX,
+        .limits = {REST_BODY_BYTES_MAX,
                    http_connections_allowed(HTTP_API_REGISTRY, REST_CONNECTIONS_MAX),
                    REST_REQUEST_SECONDS, REST_IDLE_SECONDS}};
     enum error error = http_server_open(&server, &rest->server);

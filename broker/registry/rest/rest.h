@@ -8,9 +8,7 @@
 
 enum {
     REST_BODY_BYTES_MAX = 12 << 20, /* The largest schema, with its quotes and newlines escaped. */
-    REST_BODIES_BYTES_MAX = 64 << 20,
     REST_RESPONSE_BYTES_MAX = 32 << 20,
-    REST_UNSENT_BYTES_MAX = 128 << 20,
     REST_CONNECTIONS_MAX = 1024,
     REST_REQUEST_SECONDS = 30,
     REST_IDLE_SECONDS = 600,
