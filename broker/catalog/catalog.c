@@ -30,6 +30,7 @@ void catalog_free(struct catalog *catalog)
     if (catalog == NULL)
         return;
     ASSERT(list_empty(&catalog->watchers));
+    claims_done(catalog);
     image_free(catalog->image);
     memory_free(catalog);
 }
@@ -481,6 +482,7 @@ static void proposal_run(struct task *task)
 void catalog_proposal_complete(struct catalog *catalog, struct catalog_proposal *proposal,
                                const struct catalog_outcome *outcome)
 {
+    claim_end(catalog, proposal);
     memory_free(proposal->bytes);
     proposal->bytes = NULL;
     proposal->size = 0;

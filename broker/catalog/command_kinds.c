@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Questions about an encoded command that its kind answers. */
+#include "catalog/costs.h"
 #include "catalog/preview.h"
 
 enum { KIND_AT = 1 }; /* See command.c. */
@@ -13,6 +14,13 @@ bool catalog_command_makes_partitions(const uint8_t *bytes, size_t size)
 {
     int kind = kind_of(bytes, size);
     return kind == CATALOG_TOPIC_CREATE || kind == CATALOG_PARTITIONS_ADD;
+}
+
+bool catalog_command_may_cost(const uint8_t *bytes, size_t size)
+{
+    int kind = kind_of(bytes, size);
+    return catalog_command_makes_partitions(bytes, size) || kind == CATALOG_REASSIGN ||
+           kind == CATALOG_CONFIG_SET;
 }
 
 bool catalog_command_plans_moves(const uint8_t *bytes, size_t size)

@@ -30,6 +30,7 @@ void image_free(struct image *image)
 {
     if (image == NULL)
         return;
+    image_costs_done(image);
     HASH_CLEAR(by_name, image->by_name);
     HASH_CLEAR(by_id, image->by_id);
     for (uint32_t i = 0; i < image->topics.count; i++)
@@ -142,10 +143,16 @@ const struct config_set *image_config_find(const struct image *image,
     return config_search(image, resource, name, &at) ? image_config_at(image, at)->config : NULL;
 }
 
+static void resource_count(struct image *image, const struct resource_entry *entry, bool comes)
+{
+    image->hash += comes ? hash_resource(entry) : -hash_resource(entry);
+    image_resource_cost(image, entry, comes);
+}
+
 static void config_remove(struct image *image, uint32_t at)
 {
     struct resource_entry *entry = image_config_at(image, at);
-    image->hash -= hash_resource(entry);
+    resource_count(image, entry, false);
     pointers_remove(&image->configs, at);
     resource_entry_free(entry);
 }
@@ -163,10 +170,10 @@ enum error image_config_set(struct image *image, enum catalog_resource resource,
     }
     if (known) {
         struct resource_entry *entry = image_config_at(image, at);
-        image->hash -= hash_resource(entry);
+        resource_count(image, entry, false);
         config_set_free(entry->config);
         entry->config = config;
-        image->hash += hash_resource(entry);
+        resource_count(image, entry, true);
         return ERROR_NONE;
     }
     struct resource_entry *entry = memory_allocate(sizeof *entry + name.size);
@@ -178,7 +185,7 @@ enum error image_config_set(struct image *image, enum catalog_resource resource,
     entry->config = config;
     entry->name_size = (uint32_t)name.size;
     memcpy(entry->name, name.data, name.size);
-    image->hash += hash_resource(entry);
+    resource_count(image, entry, true);
     return ERROR_NONE;
 }
 

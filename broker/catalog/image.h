@@ -95,7 +95,8 @@ struct image {
     uint32_t trash_count;                /* Topics in the trash. */
     struct remembered_outcome *outcomes; /* A ring of CATALOG_OUTCOMES_KEPT. */
     uint32_t outcome_count;
-    uint32_t outcome_next; /* Where the next goes. */
+    uint32_t outcome_next;              /* Where the next goes. */
+    size_t topic_bytes, metadata_bytes; /* In the account. */
 };
 
 enum error image_new(struct image **ret_image);
@@ -202,6 +203,12 @@ const struct remembered_outcome *image_outcome_find(const struct image *image,
                                                     const struct uuid *id);
 void image_outcome_remember(struct image *image, const struct uuid *id,
                             const struct catalog_outcome *outcome);
+
+/* ---- costs.c: an entry comes into the account, or leaves it ---- */
+
+void image_topic_cost(struct image *image, const struct topic_entry *entry, bool comes);
+void image_resource_cost(struct image *image, const struct resource_entry *entry, bool comes);
+void image_costs_done(struct image *image);
 
 /* ---- entry hashes (hash.c); the same on every machine ---- */
 

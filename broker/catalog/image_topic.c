@@ -91,6 +91,13 @@ static uint64_t hash_all_partitions(const struct topic_entry *entry)
     return hash;
 }
 
+/* The topic's cost, and its hash without the partitions. */
+static void head_count(struct image *image, const struct topic_entry *entry, bool comes)
+{
+    image->hash += comes ? hash_topic(entry) : -hash_topic(entry);
+    image_topic_cost(image, entry, comes);
+}
+
 enum error image_partitions_add(struct image *image, struct topic_entry *entry,
                                 struct partition_entry **partitions, uint32_t count)
 {
@@ -106,9 +113,9 @@ enum error image_partitions_add(struct image *image, struct topic_entry *entry,
         entry->topic.partition_count = before + count;
         return ERROR_NONE;
     }
-    image->hash -= hash_topic(entry);
+    head_count(image, entry, false);
     entry->topic.partition_count = before + count;
-    image->hash += hash_topic(entry);
+    head_count(image, entry, true);
     for (uint32_t i = before; i < before + count; i++)
         image->hash += hash_partition(&entry->topic.id, (int32_t)i, all[i]);
     image->partition_count += count;
@@ -205,8 +212,9 @@ uint32_t image_topic_after(const struct image *image, struct slice name)
 
 void image_topic_count(struct image *image, const struct topic_entry *entry, bool comes)
 {
-    uint64_t hash = hash_topic(entry) + hash_all_partitions(entry);
+    uint64_t hash = hash_all_partitions(entry);
     uint32_t partitions = entry->topic.partition_count;
+    head_count(image, entry, comes);
     image->hash += comes ? hash : -hash;
     image->partition_count += comes ? partitions : -partitions;
     if (entry->topic.deleted_ms == 0)
@@ -267,10 +275,10 @@ void image_topic_configure(struct image *image, struct topic_entry *entry,
         config = NULL;
     }
     if (image != NULL)
-        image->hash -= hash_topic(entry);
+        head_count(image, entry, false);
     config_set_free(entry->config);
     entry->config = config;
     entry->topic.config = config;
     if (image != NULL)
-        image->hash += hash_topic(entry);
+        head_count(image, entry, true);
 }

@@ -13,6 +13,7 @@ catalog_sources = files(
     'clones.c',
     'command.c',
     'command_kinds.c',
+    'costs.c',
     'deletions.c',
     'differences.c',
     'election.c',

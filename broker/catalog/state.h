@@ -3,6 +3,7 @@
 #ifndef BROKER_CATALOG_STATE_H
 #define BROKER_CATALOG_STATE_H
 
+#include "catalog/costs.h"
 #include "catalog/image.h"
 #include "catalog/preview.h"
 
@@ -14,7 +15,13 @@ struct catalog {
     uint64_t topics_version;
     struct catalog_pause *pause; /* NULL: an apply is one stay. */
     bool is_paused;
+    struct cost_claim *claims;   /* By proposal. */
+    struct catalog_cost claimed; /* Their sum. */
 };
+
+/* Does nothing for a proposal without a claim. */
+void claim_end(struct catalog *catalog, const void *proposal);
+void claims_done(struct catalog *catalog);
 
 /* The partitions between two offers of a pause. */
 uint32_t pause_turn_size(const struct catalog *catalog);

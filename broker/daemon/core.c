@@ -25,6 +25,7 @@
 #include "handle/topics/trash.h"
 #include "handle/transactions/coordination.h"
 #include "mirror/mirrors.h"
+#include "partition/footprint.h"
 #include "registry/checks/checks.h"
 #include "registry/registry.h"
 #include "replicate/core/timekeeper.h"
@@ -180,7 +181,7 @@ enum error core_route_make(struct core *core)
     struct handovers_options handovers = {.broker = &core->broker,
                                           .caller = options->caller,
                                           .quorum = options->quorum,
-                                          .local = options->local};
+                                          .local = &core->gate.proposer};
     enum error error = handovers_new(&handovers, &core->handovers);
     if (error != ERROR_NONE)
         return error;
@@ -436,7 +437,8 @@ bool core_idle(struct core *core)
 
 static void offline_note(void *has_offline, struct partition *partition)
 {
-    *(bool *)has_offline |= partition_role(partition) == PARTITION_OFFLINE;
+    *(bool *)has_offline |=
+        partition_role(partition) == PARTITION_OFFLINE || partition_is_unloaded(partition);
 }
 
 enum error core_close(struct core *core, bool clean)
@@ -466,7 +468,8 @@ enum error core_close(struct core *core, bool clean)
     broker->fetch_sessions = NULL;
     cluster_view_free(broker->cluster_view);
     broker->cluster_view = NULL;
-    if (core->route != NULL)
+    core->gate.broker = NULL;
+    if (core->gate.next != NULL)
         catalog_set_proposer(core->options.catalog, core->options.local);
     route_free(core->route);
     core->route = NULL;

@@ -17,6 +17,7 @@
 #include "daemon/disk_probe.h"
 #include "handle/broker.h"
 #include "handle/cluster/disk_level.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/nodes/replica_sums.h"
 #include "handle/security/enforcement.h"
 #include "log/directory.h"
@@ -171,6 +172,7 @@ struct core {
     struct prober *prober;         /* NULL in a cluster of one. */
     struct timekeeper *timekeeper; /* NULL in a core that only reads. */
 
+    struct room_gate gate; /* Before options.local. */
     /* In a cluster only, else NULL: */
     struct route *route;
     struct handovers *handovers;

@@ -100,6 +100,11 @@ static bool journal_look(void *context)
     return partition_table_journal_disk_fails(((struct core *)context)->broker.partitions);
 }
 
+static struct memory_room room_look(void *context)
+{
+    return room_of_own_node(&((struct core *)context)->broker);
+}
+
 static enum error heartbeat_make(struct core *core)
 {
     const struct config_set *config = core->options.config;
@@ -128,6 +133,7 @@ static enum error heartbeat_make(struct core *core)
         .has_set_aside = &core->broker.has_set_aside,
         .obstacle = obstacle_look,
         .journal_fails = journal_look,
+        .room = room_look,
         .context = core,
     };
     core->lease.held = lease_held;
@@ -378,6 +384,7 @@ static void start_run(struct procedure *self)
         return;
     }
     core->opened = true;
+    core->gate.broker = &core->broker;
     core_disk_start(core);
     core_agreement_start(core);
     if (core->heartbeat != NULL)
@@ -417,6 +424,7 @@ static enum error cluster_parts_make(struct core *core)
         .config = &broker->config,
         .static_config = options->config,
         .founding = options->founding,
+        .broker = broker,
         .node_id = options->node_id,
         .session_timeout_ms = config_node_number(options->config, "broker.session.timeout.ms"),
     };
@@ -478,7 +486,8 @@ enum error core_start(struct core *core, const struct core_options *options)
     broker->data_directory = options->data_directory;
     broker->node_id = options->node_id;
     broker->cluster_name = log_directory_identity(options->directory)->cluster_name;
-    catalog_set_proposer(options->catalog, options->local);
+    room_gate_init(&core->gate, options->local);
+    catalog_set_proposer(options->catalog, &core->gate.proposer);
     enum error error = cluster_view_new(options->executor, options->catalog, &broker->cluster_view);
     if (error == ERROR_NONE && options->caller != NULL)
         error = cluster_parts_make(core);

@@ -2,6 +2,7 @@
 /* The node's parts kept in step: what the catalog says about this node becomes partitions. */
 #include "handle/broker.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/ids.h"
 #include "base/memory.h"
@@ -449,6 +450,20 @@ static void agreement_follow(struct catalog_watcher *watcher)
         node_config_changed(follower, true);
 }
 
+static void peers_count(const struct broker *broker)
+{
+    uint32_t peers = 0;
+    catalog_for_nodes(node, broker->catalog)
+        peers += node->id != broker->node_id && roles_is_broker(broker->catalog, node->id);
+    account_set_peers(peers);
+}
+
+static void nodes_changed(struct catalog_watcher *watcher)
+{
+    peers_count(container_of(watcher, struct broker_follower, watcher)->broker);
+    agreement_follow(watcher);
+}
+
 static bool closes_all(const struct catalog *catalog)
 {
     return catalog_restore_closes_all(catalog) || catalog_awaits_refill(catalog);
@@ -548,8 +563,9 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
                                                  .follows_trash = true,
                                                  .topic_renamed = topic_renamed,
                                                  .config_changed = config_changed,
-                                                 .nodes_changed = agreement_follow};
+                                                 .nodes_changed = nodes_changed};
     follower->retry_timer.fire = retry;
+    peers_count(broker);
     follower->is_all_closed = closes_all(broker->catalog);
     catalog_for_held(topic, broker->catalog)
         follow_topic(follower, topic);

@@ -35,6 +35,7 @@ handle_library = build_target('handle', files(
     'cluster/files_request.c',
     'cluster/list_partition_reassignments.c',
     'cluster/guesses.c',
+    'cluster/memory_room.c',
     'cluster/node_address.c',
     'cluster/raft_voters.c',
     'cluster/reassignment.c',

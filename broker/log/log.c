@@ -11,6 +11,7 @@
  *  6. Text positions of the segments add up, from the batch that held log start at open. */
 #include "log/tier_state.h"
 
+#include "base/account.h"
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -48,6 +49,13 @@ enum error log_segments_reserve(struct log *log)
                : ERROR_OUT_OF_MEMORY;
 }
 
+/* The first one is part of the replica's cost. */
+static void segments_count(struct log *log)
+{
+    size_t count = log->segment_count > 0 ? log->segment_count - 1 : 0;
+    account_set(ACCOUNT_PARTITIONS, &log->counted_bytes, count * LOG_SEGMENT_COST_BYTES);
+}
+
 static void segment_add_last(struct log *log, struct segment *segment)
 {
     ASSERT(log->segment_count < log->segment_capacity);
@@ -57,6 +65,7 @@ static void segment_add_last(struct log *log, struct segment *segment)
         segment->text_position = last->text_position + last->text_bytes;
     }
     log->segments[log->segment_count++] = segment;
+    segments_count(log);
     log_totals_update(log, log->segment_count - 1);
 }
 
@@ -105,6 +114,7 @@ void log_segments_drop(struct log *log, uint32_t first, uint32_t count)
     memmove(&log->segments[first], &log->segments[first + count],
             (log->segment_count - first - count) * sizeof(struct segment *));
     log->segment_count -= count;
+    segments_count(log);
     segments_changed(log, first, count);
 }
 

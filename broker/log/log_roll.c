@@ -2,6 +2,7 @@
 /* Rolling, in three steps: see log_roll.h. */
 #include "log/log_roll.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "log/misdated.h"
 
@@ -34,16 +35,9 @@ static int64_t time_waited_ms(const struct log *log, const struct log_fill *fill
     return executor_wall_clock_ms(log->executor) - fill->created_ms;
 }
 
-bool log_should_roll(const struct log *log, const struct log_fill *fill,
-                     const struct batch_header *header)
+static bool settings_ask_for_roll(const struct log *log, const struct log_fill *fill,
+                                  const struct batch_header *header)
 {
-    if (batch_last_offset(header) - fill->base_offset > INT32_MAX)
-        return true;
-    if (fill->size_bytes == 0)
-        return false;
-    if (fill->size_bytes + header->size > SEGMENT_FILES_MAX_BYTES ||
-        log_misdated_rolls(log, fill->base_offset))
-        return true;
     if (log->config.segment_bytes >= 0 &&
         (int64_t)(fill->size_bytes + header->size) > log->config.segment_bytes)
         return true;
@@ -54,6 +48,28 @@ bool log_should_roll(const struct log *log, const struct log_fill *fill,
     return index_bytes >= TIME_ENTRY_BYTES &&
            (fill->offset_entries >= index_bytes / OFFSET_ENTRY_BYTES ||
             fill->time_entries >= index_bytes / TIME_ENTRY_BYTES - 1);
+}
+
+/* Records are not refused for the memory of their segments. When those have pushed the partitions
+ * well beyond their mark, the segments get the default size instead. */
+static bool roll_is_put_off(const struct log_fill *fill)
+{
+    enum { DEFAULT_SEGMENT_BYTES = 1 << 30, PART_LEFT_FREE = 3 };
+    return fill->size_bytes < DEFAULT_SEGMENT_BYTES &&
+           !account_could_fit(account_held(ACCOUNT_PARTITIONS) / PART_LEFT_FREE);
+}
+
+bool log_should_roll(const struct log *log, const struct log_fill *fill,
+                     const struct batch_header *header)
+{
+    if (batch_last_offset(header) - fill->base_offset > INT32_MAX)
+        return true;
+    if (fill->size_bytes == 0)
+        return false;
+    if (fill->size_bytes + header->size > SEGMENT_FILES_MAX_BYTES ||
+        log_misdated_rolls(log, fill->base_offset))
+        return true;
+    return settings_ask_for_roll(log, fill, header) && !roll_is_put_off(fill);
 }
 
 /* ---- how ---- */

@@ -98,6 +98,9 @@ struct log_front {
 /* A segment of ours ends where the next begins, unless the offsets jump at least this far. */
 enum { LOG_JUMP_OFFSETS = 1 << 30 };
 
+/* With its places in the log's arrays. */
+enum { LOG_SEGMENT_COST_BYTES = sizeof(struct segment) + 48 };
+
 struct log_tier;
 struct tier_move;
 
@@ -113,6 +116,7 @@ struct log {
     uint32_t segment_count;
     uint32_t segment_capacity;
     struct log_front front;
+    size_t counted_bytes;        /* Of the segments, in the account. */
     int64_t rest_due_ms;         /* Monotonic: see log_rest. */
     struct log_tier *tier;       /* NULL: it has no pieces, and none were offered. */
     struct piece_source *source; /* May be NULL. */

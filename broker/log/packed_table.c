@@ -2,6 +2,7 @@
 /* Packing rows of integers into blocks, and reading them. */
 #include "log/packed_table.h"
 
+#include "base/account.h"
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
@@ -72,8 +73,19 @@ static uint32_t tail_count(const struct packed_table *table)
     return table->count - table->block_count * PACKED_BLOCK_ROWS;
 }
 
+static void bytes_add(struct packed_table *table, int64_t change)
+{
+    account_set(ACCOUNT_PARTITIONS, &table->bytes, (size_t)((int64_t)table->bytes + change));
+}
+
+static int64_t block_cost(const struct packed_table *table, const struct packed_block *block)
+{
+    return (int64_t)(block_bytes(block->starts[table->columns]) + sizeof *table->blocks);
+}
+
 void packed_table_done(struct packed_table *table)
 {
+    account_set(ACCOUNT_PARTITIONS, &table->bytes, 0);
     for (uint32_t i = 0; i < table->block_count; i++)
         memory_free(table->blocks[i]);
     memory_free(table->blocks);
@@ -90,6 +102,7 @@ static enum error tail_pack(struct packed_table *table)
     if (block == NULL)
         return ERROR_OUT_OF_MEMORY;
     table->blocks[table->block_count++] = block;
+    bytes_add(table, block_cost(table, block));
     memmove(table->tail, table->tail + (size_t)PACKED_BLOCK_ROWS * table->columns,
             (size_t)tail_count(table) * table->columns * sizeof *table->tail);
     return ERROR_NONE;
@@ -115,6 +128,8 @@ enum error packed_table_reserve(struct packed_table *table, uint32_t columns, ui
     if (grown == NULL)
         return ERROR_OUT_OF_MEMORY;
     table->tail = grown;
+    bytes_add(table,
+              (int64_t)((size_t)(capacity - table->tail_capacity) * columns * sizeof *grown));
     table->tail_capacity = capacity;
     return ERROR_NONE;
 }
@@ -139,6 +154,7 @@ void packed_table_truncate(struct packed_table *table, uint32_t count)
             for (uint32_t column = 0; column < table->columns; column++)
                 table->tail[row * table->columns + column] = block_at(table, block, row, column);
         }
+        bytes_add(table, -block_cost(table, block));
         memory_free(block);
     }
 }
@@ -164,13 +180,4 @@ uint32_t packed_table_skip(const struct packed_table *table, uint32_t index, uin
     uint32_t block = index / PACKED_BLOCK_ROWS;
     bool skips = block < table->block_count && table->blocks[block]->least[column] >= value;
     return skips ? (block + 1) * PACKED_BLOCK_ROWS - 1 : index;
-}
-
-size_t packed_table_bytes(const struct packed_table *table)
-{
-    size_t bytes = table->block_capacity * sizeof *table->blocks +
-                   (size_t)table->tail_capacity * table->columns * sizeof *table->tail;
-    for (uint32_t i = 0; i < table->block_count; i++)
-        bytes += block_bytes(table->blocks[i]->starts[table->columns]);
-    return bytes;
 }

@@ -22,6 +22,7 @@ struct packed_block;
 struct packed_table {
     struct packed_block **blocks;
     int64_t *tail; /* The rows behind the blocks. */
+    size_t bytes;  /* Its memory, as the account has it. */
     uint32_t count;
     uint32_t block_count;
     uint32_t block_capacity;
@@ -47,8 +48,5 @@ uint32_t packed_table_find(const struct packed_table *table, uint32_t column, in
  * Otherwise `index`. */
 uint32_t packed_table_skip(const struct packed_table *table, uint32_t index, uint32_t column,
                            int64_t value);
-
-/* The memory that it has allocated. */
-size_t packed_table_bytes(const struct packed_table *table);
 
 #endif

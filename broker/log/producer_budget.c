@@ -2,6 +2,8 @@
 /* Counts the producers of all logs, and chooses those that a rebuilt state leaves out. */
 #include "log/producer_budget.h"
 
+#include "base/account.h"
+#include "base/numbers.h"
 #include "log/log_state.h"
 #include "log/set_aside.h"
 
@@ -9,7 +11,17 @@
 
 static _Atomic int64_t limit = INT64_MAX / PRODUCER_COST_BYTES;
 static _Atomic int64_t total;
-static _Atomic int64_t log_count; /* Counts only the logs that have producers. */
+static _Atomic int64_t log_count;        /* Counts only the logs that have producers. */
+static _Atomic int64_t room = INT64_MAX; /* The producers that the account's share has room for. */
+
+/* A node that is full of other things still serves the producers of its partitions. */
+enum { GRANTED_PART = 4 };
+
+static void room_look(void)
+{
+    room = larger((int64_t)(account_share(ACCOUNT_PRODUCERS) / PRODUCER_COST_BYTES),
+                  limit / GRANTED_PART);
+}
 
 void producer_budget_set(int64_t bytes)
 {
@@ -19,6 +31,11 @@ void producer_budget_set(int64_t bytes)
 
 void producer_budget_count(struct producer_state *state, uint32_t count)
 {
+    size_t bytes = count == 0 ? 0 : state->capacity * sizeof *state->table;
+    if (bytes != state->counted_bytes) {
+        account_set(ACCOUNT_PRODUCERS, &state->counted_bytes, bytes);
+        room_look();
+    }
     if (count == state->counted)
         return;
     total += (int64_t)count - state->counted;
@@ -26,30 +43,32 @@ void producer_budget_count(struct producer_state *state, uint32_t count)
     state->counted = count;
 }
 
-/* Returns an equal share of `amount`, or 0 while the logs together have fewer producers. */
-static uint32_t share_of(int64_t amount)
+/* Returns an equal share of that part of the budget, or 0 while the logs together have fewer
+ * producers. */
+static uint32_t share_of(int64_t part)
 {
-    int64_t logs = log_count;
+    int64_t logs = log_count, amount = smaller(limit, room) / part;
     if (total < amount || logs <= 0)
         return 0;
     int64_t share = (amount + logs - 1) / logs;
-    return share < PRODUCER_SHARE_MIN ? PRODUCER_SHARE_MIN : (uint32_t)share;
+    return (uint32_t)larger(share, total < room ? PRODUCER_SHARE_MIN : PRODUCER_SHARE_LAST);
 }
 
 bool producer_budget_is_tight(void)
 {
-    return total >= limit / 2;
+    room_look();
+    return total >= smaller(limit, room) / 2;
 }
 
 bool producer_budget_is_crowded(const struct producer_state *state)
 {
-    uint32_t share = share_of(limit / 2);
+    uint32_t share = share_of(2);
     return share > 0 && state->count >= share;
 }
 
 uint32_t producer_budget_log_max(void)
 {
-    return share_of(limit);
+    return share_of(1);
 }
 
 /* ---- rebuilt state ---- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bounds the producer state of all logs of the process (topicfs.producers.bytes.max).
+/* Bounds the producer state of all logs of the process (topicfs.producers.bytes.max). The
+ * account's share lowers that budget when memory is short, to a quarter at most.
  *
  *   half of the budget is used   crowded logs forget the producers that have stopped retrying
  *   all of it is used            the leaders of crowded logs take no new producer
@@ -21,6 +22,7 @@
 enum {
     PRODUCER_COST_BYTES = sizeof(struct producer) * 8 / 3, /* In a table that has just grown. */
     PRODUCER_SHARE_MIN = 100,
+    PRODUCER_SHARE_LAST = 6, /* In its place, when the account's share is used up. */
     /* Three times the longest default of the clients' delivery timeouts. */
     PRODUCER_RETRIES_OVER_MS = 15 * 60 * 1000,
 };

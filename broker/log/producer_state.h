@@ -45,8 +45,9 @@ struct producer_state {
     int64_t *open;     /* First offsets of the open transactions, ascending; NULL: none so far. */
     uint32_t open_count;
     uint32_t open_capacity;
-    uint32_t counted;    /* Its part of the node's total: see producer_budget.h. */
-    uint32_t shed_count; /* The next pass over rebuilt state is due at this count. */
+    uint32_t counted;     /* Its part of the node's total: see producer_budget.h. */
+    uint32_t shed_count;  /* The next pass over rebuilt state is due at this count. */
+    size_t counted_bytes; /* In the account. */
 };
 
 /* A transaction that a marker ended. An aborted one becomes an entry of the transaction index. */

@@ -2,6 +2,7 @@
 /* The list of a log's pieces in memory, and beginning a log anew behind pieces. */
 #include "log/tier_state.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/search.h"
@@ -48,6 +49,8 @@ enum error log_tier_reserve(struct log *log, uint32_t more)
         return ERROR_OUT_OF_MEMORY;
     tier->places = places;
     tier->capacity = capacity;
+    account_set(ACCOUNT_PARTITIONS, &tier->counted_bytes,
+                capacity * (sizeof *pieces + sizeof *places));
     return ERROR_NONE;
 }
 
@@ -58,6 +61,7 @@ void log_tier_free(struct log *log)
         return;
     log_lookup_end(&tier->lookup);
     dropped_reclaim(tier);
+    account_set(ACCOUNT_PARTITIONS, &tier->counted_bytes, 0);
     memory_free(tier->pieces);
     memory_free(tier->places);
     piece_array_unref(tier->offered_array);

@@ -70,6 +70,7 @@ struct log_tier {
     uint32_t count; /* 0: the log start is the local start, and `range` means nothing. */
     uint32_t capacity;
     uint32_t dropped_count; /* So many lie before `pieces` and `places` in their blocks. */
+    size_t counted_bytes;   /* In the account. */
     struct tier_range range;
     bool is_lost;  /* The only piece stands for those that the damaged file had. */
     bool is_stale; /* The manifest has other pieces for these offsets. They are the offered ones. */

@@ -9,6 +9,7 @@ partition_sources = files(
     'disk_budget.c',
     'flush.c',
     'followers.c',
+    'footprint.c',
     'check/found.c',
     'check/inquest.c',
     'gain.c',

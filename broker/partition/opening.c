@@ -310,6 +310,8 @@ static struct opening *opening_take(struct partition_table *table)
     opening->inquest.absences.expects_list = !log_directory_era_is_new(options->directory);
     opening->has_run = false;
     opening->error = refusal_of(partition);
+    if (opening->error == ERROR_NONE && !footprint_load(partition))
+        opening->error = ERROR_OUT_OF_MEMORY;
     if (opening->error == ERROR_NONE)
         opening->error = log_directory_note_present(options->directory, topic, partition->index);
     upkeep_files_check(partition);

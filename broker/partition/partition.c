@@ -151,8 +151,8 @@ void partition_glance(const struct partition *partition, struct partition_glance
         .high_watermark = high_watermark < start ? start : high_watermark,
         .size_bytes = partition->nothing_stored ? 0 : -1,
     };
-    if (partition->opening != NULL && !partition->was_clean) /* The checkpoint may be old. */
-        ret_glance->high_watermark = -1;
+    if ((partition->opening != NULL || partition_is_unloaded(partition)) && !partition->was_clean)
+        ret_glance->high_watermark = -1; /* The checkpoint may be old. */
 }
 
 enum error partition_is_durable(struct partition *partition, int64_t offset, bool *ret_durable)

@@ -87,7 +87,7 @@ int32_t partition_node_without_room(const struct partition *partition)
 {
     const struct followers *followers = partition->followers;
     uint32_t count = partition_producer_count(partition);
-    if (count < PRODUCER_SHARE_MIN)
+    if (count < PRODUCER_SHARE_LAST)
         return -1;
     uint32_t most = producer_budget_log_max();
     if (most > 0 && count >= most)

@@ -8,6 +8,7 @@
 #include "log/text_shift.h"
 #include "partition/copy_pace.h"
 #include "partition/flush.h"
+#include "partition/footprint.h"
 #include "partition/handover.h"
 #include "partition/inherited.h"
 #include "partition/journal/journal.h"
@@ -200,6 +201,7 @@ struct partition {
     uint64_t text_start;    /* For a log that begins anew under readers. */
     uint64_t text_left_out; /* The same. */
     uint32_t copies;        /* See partition_copies. */
+    uint8_t footprint;      /* enum log_footprint */
     struct text_shifts text_shifts;
     int64_t yield_rests_ms; /* Until then the lead is not handed on for a failed disk again. */
     uint32_t offer_round;   /* The last round of retention that offered its log pieces. */
@@ -326,6 +328,7 @@ struct partition_table {
     bool closing;
     struct refusals refusals;
     struct inherited inherited;
+    struct footprint footprint;
 };
 
 /* ---- marker.c ---- */

@@ -164,6 +164,7 @@ void partition_free(struct partition *partition)
 
     if (partition->log != NULL)
         log_discard(partition->log);
+    footprint_remove(partition);
     ASSERT(topic->used > 0);
     topic->used--;
     topic_drop_if_unused(partition->table, topic);
@@ -208,6 +209,7 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->journal.link);
     list_init(&partition->isr_link);
     queue_init(&partition->queue);
+    footprint_add(partition);
     topic->partitions[index] = partition;
     topic->listed++;
     topic->used++;
@@ -245,6 +247,7 @@ enum error partition_table_assign(struct partition_table *table, const char *top
         topic->partitions[index] = NULL;
         topic->listed--;
         topic->used--;
+        footprint_remove(partition);
         memory_free(partition);
     }
     if (error != ERROR_NONE) {

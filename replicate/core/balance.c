@@ -34,6 +34,7 @@ struct place {
     bool leaves;      /* Draining. */
     bool away;        /* Fenced. */
     bool takes;       /* May be given replicas and leaders. */
+    bool is_full;     /* It has no memory for another replica. */
     struct load load;
 };
 
@@ -49,6 +50,7 @@ struct plan {
     bool has_free_node;  /* Some partition is not on every node. */
     bool lacks_replicas; /* Some partition does. */
     uint32_t owed;       /* survivors_replicas_owed for the topic that a pass looks at. */
+    bool is_internal;    /* That topic. */
     uint32_t under_way;
     uint32_t leaving_replicas; /* On nodes that drain or are registered no more. */
     uint32_t lost_replicas;    /* Of these, those that nobody can copy: no leader is there. */
@@ -71,6 +73,8 @@ static void take_node(struct plan *plan, const struct catalog_node *node)
     place->leaves = !roles_takes_replicas(plan->catalog, node);
     place->away = node->fenced;
     place->takes = !node->fenced && !place->leaves && !node->shutting_down;
+    place->is_full =
+        plan->options->is_full != NULL && plan->options->is_full(plan->options->context, node->id);
     plan->taking_count += place->takes;
     plan->has_racks = plan->has_racks || node->rack[0] != '\0';
     plan->calm = plan->calm && (place->takes || place->leaves);
@@ -221,6 +225,7 @@ static void pass_topic(struct plan *plan, const struct catalog_topic *topic)
     for (uint32_t i = 0; i < plan->place_count; i++)
         forget_topic(&plan->places[i].load);
     forget_topic(&plan->total);
+    plan->is_internal = topic->internal;
     for (uint32_t i = 0; plan->partition != count_partition && i < topic->partition_count; i++) {
         bool found = catalog_partition_find(plan->catalog, topic, (int32_t)i, &partition);
         ASSERT(found);
@@ -287,6 +292,13 @@ static uint64_t fullness(const struct place *place, uint32_t at)
     return of_topic << 32 | (load->replicas[OF_ALL] + (at == 0 ? load->preferred[OF_ALL] : 0));
 }
 
+static bool may_get(const struct plan *plan, const struct place *place,
+                    const struct catalog_assignment *target)
+{
+    return place->takes && (!place->is_full || plan->is_internal) &&
+           !ids_contain(target->replicas, target->replica_count, place->id);
+}
+
 /* The node to put at `at`: in a rack of its own if there is one, with the fewest replicas; for the
  * first place also with few preferred leaders. NULL: none may take it. */
 static struct place *best_for(struct plan *plan, const struct catalog_assignment *target,
@@ -297,8 +309,7 @@ static struct place *best_for(struct plan *plan, const struct catalog_assignment
     uint64_t best_fullness = 0;
     for (uint32_t i = 0; i < plan->place_count; i++) {
         struct place *place = &plan->places[i];
-        if (!place->takes || ids_contain(target->replicas, target->replica_count, place->id) ||
-            (needs_rack && place->rack[0] == '\0'))
+        if (!may_get(plan, place, target) || (needs_rack && place->rack[0] == '\0'))
             continue;
         uint32_t mates = rack_mates(plan, target, at, place->rack);
         uint64_t full = fullness(place, at);
@@ -451,7 +462,7 @@ static struct place *emptier(struct plan *plan, const struct catalog_assignment 
     uint32_t mates = giver == NULL ? 0 : rack_mates(plan, target, at, giver->rack);
     for (uint32_t i = 0; giver != NULL && i < plan->place_count; i++) {
         struct place *place = &plan->places[i];
-        if (!place->takes || ids_contain(target->replicas, target->replica_count, place->id) ||
+        if (!may_get(plan, place, target) ||
             !evens_out(plan, giver->load.replicas, place->load.replicas, plan->total.replicas) ||
             rack_mates(plan, target, at, place->rack) > mates)
             continue;

@@ -22,6 +22,8 @@ struct balance_options {
     int16_t replication_factor; /* The others too, but for what an operator placed; 0: as made. */
     /* Hears of each reassignment that counts as under way. May be NULL. */
     void (*under_way)(void *context, struct catalog_partition_name partition);
+    /* Such a node gets replicas only of internal topics. May be NULL. */
+    bool (*is_full)(void *context, int32_t node_id);
     void *context;
 };
 

@@ -22,6 +22,7 @@ enum {
     CONTROLLER_CLOCKS_APART_MS = 10000
 };
 
+struct broker;
 struct cluster_view;
 struct founding;
 
@@ -36,6 +37,7 @@ struct controller_options {
     const struct config_set *const *config;
     const struct config_set *static_config;
     const struct founding *founding; /* Of a founder, else NULL: who else is one. */
+    struct broker *broker;           /* For the nodes' room in memory. NULL: all have room. */
     int32_t node_id;
     int64_t session_timeout_ms; /* broker.session.timeout.ms */
 };

@@ -312,6 +312,8 @@ static void request_fill(struct heartbeat *heartbeat)
         options->disk(options->context, &request->disk_total_bytes, &request->disk_free_bytes);
     if (options->obstacle != NULL)
         request->obstacle = (int8_t)options->obstacle(options->context);
+    if (options->room != NULL)
+        node_news_add_room(options->room(options->context), request);
     request->complaints = heartbeat->complaints;
     node_news_add_own(options->view, request);
     request->wants_shutdown = heartbeat->shutdown >= SHUTDOWN_ASKING;

@@ -22,6 +22,7 @@
 struct cluster_view;
 struct heartbeat;
 struct membership;
+struct memory_room;
 
 /* What the answers come to. Each may be NULL; called as tasks or timers, never from inside a
  * heartbeat_ function. */
@@ -51,6 +52,7 @@ struct heartbeat_options {
     void (*disk)(void *context, int64_t *ret_total_bytes, int64_t *ret_free_bytes);
     enum write_obstacle (*obstacle)(void *context); /* For each beat; may be NULL. */
     bool (*journal_fails)(void *context);           /* The same. */
+    struct memory_room (*room)(void *context);      /* The same. */
     void *context;
     const bool *has_set_aside; /* broker.has_set_aside; may be NULL. */
 };

@@ -3,6 +3,7 @@
  * looks far ahead. In between, each reassignment that ends makes room for the plan's next move. */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "handle/cluster/memory_room.h"
 #include "replicate/core/balance.h"
 #include "replicate/core/controller_state.h"
 
@@ -60,6 +61,15 @@ static void running_add(void *context, struct catalog_partition_name partition)
     struct move_plan *plan = context;
     if (plan->running_count < BALANCE_MOVES_MAX) /* With more, the plan is empty. */
         plan->running[plan->running_count++] = partition;
+}
+
+static bool is_full(void *context, int32_t node_id)
+{
+    struct controller *controller = ((struct move_plan *)context)->controller;
+    struct broker *broker = controller->options.broker;
+    bool is_used_up = broker != NULL && room_is_used_up(broker, node_id);
+    controller->plan_again |= is_used_up; /* Room comes back without notice. */
+    return is_used_up;
 }
 
 static void running_prune(struct move_plan *plan)
@@ -147,20 +157,24 @@ void moves_keep(struct controller *controller)
             (int16_t)config_node_number(config, "offsets.topic.replication.factor"),
         .replication_factor = defaults_factor_for_all(controller),
         .under_way = running_add,
+        .is_full = is_full,
         .context = plan,
     };
     int32_t stuck_node_id = controller->stuck_node_id;
-    if (plan == NULL || balance_plan_moves(controller->options.catalog, &options, plan->moves,
-                                           &plan->count, &stuck_node_id) != ERROR_NONE) {
-        memory_free(plan);
+    if (plan == NULL)
         return; /* Planned again with the next upkeep. */
+    plan->controller = controller;
+    controller->plan_again = false;
+    if (balance_plan_moves(controller->options.catalog, &options, plan->moves, &plan->count,
+                           &stuck_node_id) != ERROR_NONE) {
+        memory_free(plan);
+        controller->plan_again = true;
+        return;
     }
     controller->placements_changed = false;
-    controller->plan_again = false;
     tell_stuck(controller, stuck_node_id);
     if (plan->count == 0 && options.replication_factor > 0)
         defaults_look_for_end(controller, options.replication_factor);
-    plan->controller = controller;
     plan->timer.fire = plan_step;
     controller->plan = plan;
     plan_step(&plan->timer);

@@ -26,6 +26,14 @@ void node_news_add_own(const struct cluster_view *view, struct node_heartbeat_re
             .is_cut_off = complaints.each[i].is_cut_off};
 }
 
+void node_news_add_room(struct memory_room room, struct node_heartbeat_request *request)
+{
+    request->memory_limit_bytes = room.limit_bytes;
+    request->partitions_room_bytes = room.partitions_bytes;
+    request->metadata_room_bytes = room.metadata_bytes;
+    request->is_almost_full = room.is_almost_full;
+}
+
 void node_news_take_complaints(struct cluster_view *view, int32_t controller_id,
                                int64_t interval_ms, const struct node_heartbeat_request *request)
 {
@@ -51,6 +59,8 @@ void node_news_take_heartbeat(struct cluster_view *view,
         .journal_fails = request->journal_fails,
         .tokens = {request->token_id, request->retiring_token_id},
         .naming = naming_from(request->naming, request->naming_count),
+        .memory = {request->memory_limit_bytes, request->partitions_room_bytes,
+                   request->metadata_room_bytes, request->is_almost_full},
         .heard_ms = heard_ms,
     };
     if (view == NULL)
@@ -80,6 +90,8 @@ void node_news_take_reports(struct cluster_view *view,
             .journal_fails = node->journal_fails,
             .tokens = {node->token_id, node->retiring_token_id},
             .naming = naming_from(node->naming, node->naming_count),
+            .memory = {node->memory_limit_bytes, node->partitions_room_bytes,
+                       node->metadata_room_bytes, node->is_almost_full},
         };
         snprintf(report.version, sizeof report.version, "%.*s",
                  SLICE_PRINT(node->software_version));

@@ -15,6 +15,7 @@ void node_news_take_reports(struct cluster_view *view,
 /* This node's verdict, and its complaints about links. Call it after request->node_id is set.
  * request->complaints must have room for LINK_COMPLAINTS_MAX. */
 void node_news_add_own(const struct cluster_view *view, struct node_heartbeat_request *request);
+void node_news_add_room(struct memory_room room, struct node_heartbeat_request *request);
 /* On the controller. */
 void node_news_take_complaints(struct cluster_view *view, int32_t controller_id,
                                int64_t interval_ms, const struct node_heartbeat_request *request);

@@ -9,6 +9,7 @@
  */
 #include "replicate/core/route.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
@@ -43,7 +44,6 @@ struct route {
     struct quorum_watcher quorum_watcher;
     struct list routed; /* struct routed, in the order admitted. */
     struct list queue;  /* struct routed that wait for room in the window. */
-    size_t queued_bytes;
     uint32_t window_used;
     struct timer admit_timer;
     int64_t progress_ms;      /* When a command was last answered as applied. */
@@ -196,6 +196,8 @@ static void take_response(struct routed *routed, const struct propose_response *
         .producer_id_first = response->producer_id_first,
         .node_id_taken = response->node_id_taken,
     };
+    if (outcome.index <= 0 && response->error_code == error_to_kafka(ERROR_MEMORY_LIMIT))
+        outcome.error = ERROR_MEMORY_LIMIT; /* No other refusal of a proposal has this code. */
     bool elsewhere = outcome.index <= 0 && outcome.error == ERROR_NOT_CONTROLLER &&
                      response->leader_id >= 0 && response->leader_id != routed->call.node_id;
     if (elsewhere)
@@ -321,7 +323,7 @@ static void admit(struct routed *routed, bool takes_room)
 static struct routed *queue_take(struct route *route)
 {
     struct routed *routed = container_of(list_take(&route->queue), struct routed, link);
-    route->queued_bytes -= sizeof *routed + routed->size;
+    account_give(ACCOUNT_REQUESTS, sizeof *routed + routed->size);
     return routed;
 }
 
@@ -346,7 +348,9 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
         return;
     }
     bool is_urgent = catalog_command_is_urgent(proposal->bytes, proposal->size);
-    if (!is_urgent && route->queued_bytes >= ROUTE_QUEUE_BYTES_MAX) {
+    if (!is_urgent && !list_empty(&route->queue) &&
+        !account_admits(ACCOUNT_REQUESTS, proposal->size)) {
+        (void)account_refuse(ACCOUNT_REQUESTS, NULL);
         refuse(route, proposal, ERROR_REQUEST_TIMED_OUT);
         return;
     }
@@ -368,7 +372,7 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
         return;
     }
     list_push(&route->queue, &routed->link);
-    route->queued_bytes += sizeof *routed + routed->size;
+    account_add(ACCOUNT_REQUESTS, sizeof *routed + routed->size);
 }
 
 /* ---- life ---- */

@@ -22,7 +22,6 @@ enum {
     ROUTE_RETRY_MS_MAX = 500,
     /* Unanswered commands at a time, besides the urgent ones. The others wait in order. */
     ROUTE_WINDOW = 256,
-    ROUTE_QUEUE_BYTES_MAX = 64 << 20 /* About 100,000 small commands. */
 };
 
 struct route_options {
@@ -41,7 +40,8 @@ enum error route_new(const struct route_options *options, struct route **ret_rou
 
 /* To be given to catalog_set_proposer. Besides what apply said a proposal ends with
  * REQUEST_TIMED_OUT: the outcome is not known, or not applied here, by the deadline, or the queue
- * is full; CLOSING; OUT_OF_MEMORY; STORAGE or DISK_FULL: the leader's disk refuses the log. */
+ * is full; CLOSING; OUT_OF_MEMORY; STORAGE or DISK_FULL: the leader's disk refuses the log;
+ * MEMORY_LIMIT: a node has no room for what it adds. */
 struct catalog_proposer *route_proposer(struct route *route);
 
 /* Whoever waits is answered with CLOSING, and so is who comes later. */

@@ -8,6 +8,7 @@
  *
  * Proposals are answered exactly once: by machine_apply when their entry is applied, otherwise by
  * the callback of raft_apply, by the call itself when it refuses, or at close. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "replicate/engine/engine_io.h"
@@ -356,6 +357,7 @@ void engine_free(struct engine *engine)
     guard_done(engine);
     int refused = pthread_mutex_destroy(&engine->state_lock);
     ASSERT(refused == 0);
+    account_give(ACCOUNT_METADATA, engine->fresh_bytes + engine->trailing_bytes);
     memory_free(engine->members);
     memory_free(engine->raft_transfer);
     memory_free(engine);
@@ -421,7 +423,8 @@ static enum error raft_make(struct engine *engine, const struct engine_options *
     unsigned threshold = or_default(options->snapshot_threshold, SNAPSHOT_THRESHOLD);
     engine->snapshot_threshold = threshold;
     raft_set_snapshot_threshold(raft, threshold);
-    raft_set_snapshot_trailing(raft, threshold < SNAPSHOT_TRAILING ? threshold : SNAPSHOT_TRAILING);
+    engine->snapshot_trailing = threshold < SNAPSHOT_TRAILING ? threshold : SNAPSHOT_TRAILING;
+    raft_set_snapshot_trailing(raft, engine->snapshot_trailing);
     raft_set_pre_vote(raft, true);
     /* Only proposals are refused for want of space: libraft 0.22.1 that refuses its own barrier at
      * an election is left half a leader (convertToLeader), which answers for other leaders' entries

@@ -2,6 +2,7 @@
 /* The state machine that libraft drives: applies committed entries to the catalog, takes and
  * restores snapshots of it. Everything here runs on the loop's thread and enters the monitor to
  * change the catalog. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -91,6 +92,32 @@ static void change_end(struct engine *engine)
     contact_keep(engine);
 }
 
+/* libraft counts entries, and one may have a megabyte. So large ones bring the snapshot forward. */
+static void entry_count(struct engine *engine, size_t size)
+{
+    enum { LEAST_BYTES = 256 << 10, PART_OF_SNAPSHOT = 4, PART_OF_SHARE = 16 };
+    account_set(ACCOUNT_METADATA, &engine->fresh_bytes, engine->fresh_bytes + size);
+    engine->is_log_large |=
+        engine->fresh_bytes > LEAST_BYTES + engine->snapshot_bytes / PART_OF_SNAPSHOT &&
+        engine->fresh_bytes > account_share(ACCOUNT_REPLICATION) / PART_OF_SHARE;
+    if (engine->is_log_large)
+        raft_set_snapshot_threshold(&engine->raft, 1);
+}
+
+/* Of a large log only the entries since the last snapshot stay. */
+static void snapshot_count(struct engine *engine, size_t size)
+{
+    uint64_t fresh_count = raft_last_applied(&engine->raft) - engine->snapshot_index;
+    bool keeps_fewer =
+        engine->is_log_large && fresh_count > 0 && fresh_count < engine->snapshot_trailing;
+    raft_set_snapshot_trailing(&engine->raft,
+                               keeps_fewer ? (unsigned)fresh_count : engine->snapshot_trailing);
+    account_set(ACCOUNT_METADATA, &engine->trailing_bytes, engine->fresh_bytes);
+    account_set(ACCOUNT_METADATA, &engine->fresh_bytes, 0);
+    engine->is_log_large = false;
+    engine->snapshot_bytes = size;
+}
+
 static int machine_apply(struct raft_fsm *machine, const struct raft_buffer *buffer, void **result)
 {
     struct engine *engine = machine->data;
@@ -113,6 +140,7 @@ static int machine_apply(struct raft_fsm *machine, const struct raft_buffer *buf
     if (submission != NULL)
         submission_answer(submission, &outcome);
     change_end(engine);
+    entry_count(engine, size);
     return 0;
 }
 
@@ -134,6 +162,7 @@ static int machine_snapshot(struct raft_fsm *machine, struct raft_buffer **ret_b
                error_text(ERROR_OUT_OF_MEMORY));
         return RAFT_NOMEM;
     }
+    snapshot_count(engine, size);
     engine->snapshot_index = raft_last_applied(&engine->raft);
     raft_set_snapshot_threshold(&engine->raft, engine->snapshot_threshold); /* See image.c. */
     *ret_buffers = buffers;

@@ -111,7 +111,11 @@ struct engine {
     int64_t busy_ms;       /* Spent in applies since the last commit_repeat. */
     bool restore_failed;
     uint64_t snapshot_index;
-    unsigned snapshot_threshold;
+    unsigned snapshot_threshold, snapshot_trailing;
+    size_t snapshot_bytes; /* Of the last one that was taken. */
+    /* Of the entries that libraft keeps in memory: those since that snapshot, and those before. */
+    size_t fresh_bytes, trailing_bytes;
+    bool is_log_large;
 
     struct guard guard;
     struct old_disk old_disk;

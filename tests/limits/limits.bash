@@ -83,7 +83,7 @@ start_limited() {
     local program=$TOPICFS
     [ -d "$(limit_directory node memory)" ] || limit_set node memory "$MIB"
     # The harness looks for these keys in the program.
-    printf '#!/bin/sh\n# %s\nexec sh -c %q %q %q "$@"\n' 'topicfs.registry.listener topicfs.admit' \
+    printf '#!/bin/sh\n# %s\nexec sh -c %q %q %q "$@"\n' "$(grep -aoF -e topicfs.registry.listener -e topicfs.admit "$program" | sort -u | xargs)" \
         "$limit_entry" "$TEST_DIR/.groups.node" "$program" > "$TEST_DIR/limited"
     chmod +x "$TEST_DIR/limited"
     TOPICFS=$TEST_DIR/limited start_node "$@"

@@ -119,8 +119,8 @@ static struct costs costs_of(int aborts)
 
     struct log *log = fixture.log;
     for (uint32_t i = 0; i < SEGMENTS; i++)
-        costs.memory_bytes += packed_table_bytes(&log->segments[i]->aborted.entries) +
-                              packed_table_bytes(&log->committed.lists[i].gaps);
+        costs.memory_bytes +=
+            log->segments[i]->aborted.entries.bytes + log->committed.lists[i].gaps.bytes;
     costs.memory_bytes += log->committed.queue_capacity * sizeof *log->committed.queue;
 
     uint64_t bytes = bytes_so_far(&fixture);

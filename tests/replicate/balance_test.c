@@ -69,6 +69,27 @@ TEST(a_new_node_gets_its_share)
         assert_in_range(moves_replicas_of(f, id), 7, 8);
 }
 
+static bool is_fourth(void *context, int32_t node_id)
+{
+    (void)context;
+    return node_id == 4;
+}
+
+TEST(a_node_without_memory_gets_only_internal_topics)
+{
+    struct moves_fixture *f = *state;
+    static const char *const replicas[] = {"1,2", "2,3", "3,1", "1,2", "2,3", "3,1"};
+    moves_add_nodes(f, 1, 4);
+    f->options.is_full = is_fourth;
+    cluster_topic(&f->cluster, "orders", replicas, 6);
+    moves_plan(f);
+    assert_int_equal(f->count, 0);
+    cluster_topic(&f->cluster, "__consumer_offsets", replicas, 6);
+    for (moves_plan(f); f->count > 0; moves_plan(f))
+        moves_carry_out(f);
+    assert_in_range(moves_replicas_of(f, 4), 1, 6);
+}
+
 /* Switched off, nothing is spread. */
 TEST(spreading_can_be_off)
 {

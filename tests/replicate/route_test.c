@@ -2,6 +2,7 @@
 /* A command finds the leader, whatever happens on the way, and is answered once. */
 #include "replicate/core/route.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 #include "replicate/cluster_fixture.h"
 #include "tests/test.h"
@@ -515,13 +516,19 @@ TEST(a_queue_that_stands_still_ends_at_the_deadline_or_the_stop)
     assert_true(route_idle(f->routes[0]));
 }
 
-TEST(a_full_queue_refuses_at_once)
+static int64_t nothing_measured(void)
 {
-    enum { FITTING = ROUTE_QUEUE_BYTES_MAX / CATALOG_COMMAND_BYTES_MAX };
+    return 0;
+}
+
+TEST(a_queue_that_has_its_share_of_memory_refuses_at_once)
+{
+    enum { LIMIT_MIB = 64, FITTING = LIMIT_MIB / 2 };
     struct fixture *f = *state;
     struct proposed *many = propose_many(f, ROUTE_WINDOW);
     struct proposed large[FITTING + 1];
     struct catalog_proposer *proposer = route_proposer(f->routes[0]);
+    account_open(LIMIT_MIB << 20, nothing_measured);
     for (int i = 0; i <= FITTING; i++) {
         large[i] =
             (struct proposed){.proposal = {.done = proposal_done,
@@ -531,8 +538,9 @@ TEST(a_full_queue_refuses_at_once)
                               .catalog = many->catalog};
         proposer->submit(proposer, &large[i].proposal);
     }
+    account_open(0, NULL);
     cluster_run_for(&f->cluster, 1);
-    assert_int_equal(large[FITTING - 1].done, 0);
+    assert_int_equal(large[FITTING / 2].done, 0);
     assert_int_equal(large[FITTING].proposal.outcome.error, ERROR_REQUEST_TIMED_OUT);
     route_stop(f->routes[0]);
     cluster_run_for(&f->cluster, 1);

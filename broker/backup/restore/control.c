@@ -27,7 +27,8 @@ static void command_done(struct proposal *proposal)
     if (error != ERROR_NONE)
         restorer->commands_retry_ms = restorer_now_ms(restorer) + COMMANDS_RETRY_MS;
     bool is_final = error == ERROR_INVALID_REQUEST || error == ERROR_INVALID_CONFIG ||
-                    error == ERROR_TOO_LARGE || error == ERROR_MALFORMED;
+                    error == ERROR_TOO_LARGE || error == ERROR_MALFORMED ||
+                    error == ERROR_MEMORY_LIMIT;
     if (is_final && command->job_ms == restorer->job.started_ms &&
         restorer->refusal.code == ERROR_NONE)
         (void)failure_at(&restorer->refusal, error, "restore %s",

@@ -5,6 +5,7 @@
 #include "catalog/survivors.h"
 #include "client/await.h"
 #include "client/consumer.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/security/open_brokers.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_list_offsets.h"
@@ -223,14 +224,18 @@ static bool topic_check(void *context, const struct catalog_topic *source)
     return !is_users_topic;
 }
 
-/* Counts the job's partitions, and refuses topics that clash or exceed the quota. */
+/* Counts the job's partitions, and refuses topics that clash or exceed a limit. */
 static enum error topics_check(struct ordering *ordering, struct arena *arena)
 {
     struct slice reason = SLICE_NULL;
     restore_topic_each(ordering->image, &ordering->job, topic_check, ordering);
-    if (ordering->failure.code != ERROR_NONE || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0 ||
-        topic_quota_check(ordering->broker, arena, ordering->job.partitions, &reason) == ERROR_NONE)
+    if (ordering->failure.code != ERROR_NONE)
         return ordering->failure.code;
+    uint32_t count = ordering->job.partitions;
+    if (((ordering->job.flags & RESTORE_BY_REFERENCE) != 0 ||
+         topic_quota_check(ordering->broker, arena, count, &reason) == ERROR_NONE) &&
+        room_check_count(ordering->broker, count, arena, &reason) == ERROR_NONE)
+        return ERROR_NONE;
     return failure_because(
         &ordering->failure, ERROR_INVALID_REQUEST, "%.*s",
         SLICE_PRINT(slice_is_null(reason) ? slice_of("too many partitions") : reason));

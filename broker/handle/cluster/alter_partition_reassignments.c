@@ -3,6 +3,7 @@
  * and the answer waits for all of them. Kafka's
  * ReplicationControlManager.alterPartitionReassignments. */
 #include "catalog/roles.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/cluster/reassignment.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
@@ -34,14 +35,17 @@ static void window_fill(struct reassigning *all);
 static void one_done(struct proposal *proposal)
 {
     struct reassign_one *one = container_of(proposal, struct reassign_one, proposal);
+    struct request *request = one->all->request;
     enum error error = proposal->outcome.error;
     if (error == ERROR_UNKNOWN_TOPIC_ID) /* Deleted meanwhile; it was asked for by name. */
         error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     if (error != ERROR_NONE)
-        refuse(one, error, SLICE_NULL);
+        refuse(
+            one, error,
+            slice_of(room_error_text(request->broker, &request->arena, ACCOUNT_PARTITIONS, error)));
     one->all->unanswered--;
     window_fill(one->all);
-    request_release(one->all->request);
+    request_release(request);
 }
 
 /* For the reason only: the command is checked again at its log position. */

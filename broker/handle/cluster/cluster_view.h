@@ -30,6 +30,14 @@ enum cluster_node_state {
     CLUSTER_NODE_SHUTTING_DOWN
 };
 
+/* See memory_room.h. A node of release 0.7.0 tells none, and counts as having room. */
+struct memory_room {
+    int64_t limit_bytes;      /* 0: not told. */
+    int64_t partitions_bytes; /* The most that all topics and this node's replicas may take. */
+    int64_t metadata_bytes;   /* The same for the rest of the catalog. */
+    bool is_almost_full;
+};
+
 /* What a heartbeat says beside the catalog. Numbers are -1 while they are not known. */
 struct cluster_node_report {
     char version[CLUSTER_VERSION_BYTES]; /* "": not known. */
@@ -41,6 +49,7 @@ struct cluster_node_report {
     bool journal_fails;
     struct token_ids tokens;
     struct naming naming;
+    struct memory_room memory;
 };
 
 struct cluster_node_view {

@@ -32,6 +32,10 @@ static void tell_node(struct told_nodes *nodes, const struct catalog_node *node)
     told->heard_ms = report.heard_ms;
     told->has_set_aside = report.has_set_aside;
     told->journal_fails = report.journal_fails;
+    told->memory_limit_bytes = report.memory.limit_bytes;
+    told->partitions_room_bytes = report.memory.partitions_bytes;
+    told->metadata_room_bytes = report.memory.metadata_bytes;
+    told->is_almost_full = report.memory.is_almost_full;
     told->token_id = report.tokens.current;
     told->retiring_token_id = report.tokens.retiring;
     nodes->refused = nodes->refused || told->software_version.data == NULL;

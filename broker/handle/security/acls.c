@@ -3,6 +3,7 @@
  * authorizer each says so in the words of an Apache Kafka without one. */
 #include "handle/security/acls.h"
 
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/request_walk.h"
@@ -246,7 +247,9 @@ static void change_done(struct proposal *proposal)
     struct rule_change *change = container_of(proposal, struct rule_change, proposal);
     enum error error = proposal->outcome.error;
     if (error != ERROR_NONE)
-        refuse(change, error, error_text(error));
+        refuse(change, error,
+               room_error_text(change->request->broker, &change->request->arena, ACCOUNT_METADATA,
+                               error));
     request_release(change->request);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AlterClientQuotas: each entity's changes are proposed together. Kafka's
  * ClientQuotaControlManager, but that an address has to be written as an address. */
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
@@ -35,7 +36,9 @@ static void change_done(struct proposal *proposal)
 {
     struct quota_change *change = container_of(proposal, struct quota_change, proposal);
     if (proposal->outcome.error != ERROR_NONE)
-        refuse(change, proposal->outcome.error, SLICE_NULL);
+        refuse(change, proposal->outcome.error,
+               slice_of(room_error_text(change->request->broker, &change->request->arena,
+                                        ACCOUNT_METADATA, proposal->outcome.error)));
     request_release(change->request);
 }
 

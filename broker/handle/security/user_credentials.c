@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AlterUserScramCredentials: gives users passwords for SCRAM and takes them away. Kafka's
  * ScramControlManager. Each user gets one result. */
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
@@ -32,7 +33,9 @@ static void change_done(struct proposal *proposal)
 {
     struct user_change *change = container_of(proposal, struct user_change, proposal);
     if (proposal->outcome.error != ERROR_NONE)
-        refuse(change, proposal->outcome.error, error_text(proposal->outcome.error));
+        refuse(change, proposal->outcome.error,
+               room_error_text(change->request->broker, &change->request->arena, ACCOUNT_METADATA,
+                               proposal->outcome.error));
     request_release(change->request);
 }
 

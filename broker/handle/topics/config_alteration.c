@@ -3,6 +3,7 @@
  * ConfigurationControlManager. */
 #include "handle/topics/config_alteration.h"
 
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/records/duplicates.h"
 #include "handle/request_walk.h"
@@ -41,7 +42,9 @@ static void one_done(struct config_change *change)
 {
     struct alter_one *one = container_of(change, struct alter_one, change);
     if (change->error != ERROR_NONE)
-        refuse(one, change->error, SLICE_NULL);
+        refuse(one, change->error,
+               slice_of(room_error_text(one->request->broker, &one->request->arena,
+                                        ACCOUNT_METADATA, change->error)));
     else
         config_tell_without_effect(one->request->broker, config_edit_scope(&one->edit),
                                    one->edit.resource_name, one->edit.pairs, one->edit.pair_count);

@@ -3,6 +3,7 @@
  * answer. Kafka's ReplicationControlManager.createPartitions. */
 #include "base/assertion.h"
 #include "catalog/mirroring.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
@@ -47,7 +48,9 @@ static void one_done(struct proposal *proposal)
     if (one->is_pending)
         settle(one);
     if (proposal->outcome.error != ERROR_NONE)
-        refuse(one, proposal->outcome.error, SLICE_NULL);
+        refuse(one, proposal->outcome.error,
+               slice_of(room_error_text(one->request->broker, &one->request->arena,
+                                        ACCOUNT_PARTITIONS, proposal->outcome.error)));
     request_release(one->request);
 }
 
@@ -167,6 +170,17 @@ static void grow_start(struct request *request, uint32_t index, struct grow_one 
         refuse(one, error, reason);
         return;
     }
+    struct catalog_command command = {.kind = CATALOG_PARTITIONS_ADD,
+                                      .topic_id = topic->id,
+                                      .expected_count = topic->partition_count,
+                                      .assignments = one->assignments,
+                                      .assignment_count = one->count,
+                                      .placed = body->topics[index].assignments != NULL};
+    error = room_check(request->broker, &command, &request->arena, &reason);
+    if (error != ERROR_NONE) {
+        refuse(one, error, reason);
+        return;
+    }
     if (!quotas_admit_partitions(request, one->count, STRICT_QUOTA_SINCE)) {
         refuse(one, ERROR_THROTTLING_QUOTA_EXCEEDED, SLICE_NULL);
         return;
@@ -175,12 +189,6 @@ static void grow_start(struct request *request, uint32_t index, struct grow_one 
         one->dry_count += one->count;
         return;
     }
-    struct catalog_command command = {.kind = CATALOG_PARTITIONS_ADD,
-                                      .topic_id = topic->id,
-                                      .expected_count = topic->partition_count,
-                                      .assignments = one->assignments,
-                                      .assignment_count = one->count,
-                                      .placed = body->topics[index].assignments != NULL};
     one->is_pending = true;
     one->proposal.done = one_done;
     request_hold(request);

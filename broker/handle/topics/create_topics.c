@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CreateTopics: every topic is checked, then proposed on its own; the answer waits for all of them.
  * Kafka's ReplicationControlManager.createTopics. */
+#include "handle/cluster/memory_room.h"
 #include "handle/handlers.h"
 #include "handle/records/duplicates.h"
 #include "handle/request_walk.h"
@@ -85,7 +86,9 @@ static void one_done(struct topic_creation *creation)
 {
     struct create_one *one = container_of(creation, struct create_one, creation);
     if (creation->error != ERROR_NONE) {
-        refuse(one, creation->error, SLICE_NULL);
+        refuse(one, creation->error,
+               slice_of(room_error_text(creation->broker, &one->request->arena, ACCOUNT_PARTITIONS,
+                                        creation->error)));
     } else {
         one->answer->topic_id = creation->topic_id;
         const struct catalog_topic *topic =
@@ -180,8 +183,11 @@ static enum error dry_run_check(struct request *request, uint32_t index,
     }
     if (topic_is_internal(one->creation.name))
         return ERROR_NONE;
-    return topic_quota_check(request->broker, &request->arena,
-                             one->dry_count + one->creation.assignment_count, ret_reason);
+    uint32_t count = one->dry_count + one->creation.assignment_count;
+    enum error error = topic_quota_check(request->broker, &request->arena, count, ret_reason);
+    return error != ERROR_NONE || one->dry_count == 0
+               ? error
+               : room_check_count(request->broker, count, &request->arena, ret_reason);
 }
 
 /* False: out of memory. */

@@ -31,6 +31,7 @@ struct metadata {
     uint32_t pending;
     const struct slice *names; /* NULL unless all topics are wanted. */
     int64_t applied_index;     /* In the first turn. */
+    bool lacks_memory;         /* For a topic that it would create. */
 };
 
 /* With an id, the Java client sends an empty name instead of null. */
@@ -168,9 +169,10 @@ static bool is_past_limit(struct request *request, struct slice name)
            topic_quota_check(broker, &request->arena, count, &reason) != ERROR_NONE;
 }
 
-static bool fill_asked(struct request *request, const struct metadata_request_topic *asked,
+static bool fill_asked(const struct metadata *metadata, const struct metadata_request_topic *asked,
                        struct metadata_response_topic *answer)
 {
+    struct request *request = metadata->request;
     const struct catalog_topic *topic = find_topic(request, asked);
     enum error error = hidden_error(request, asked, topic);
     if (topic != NULL && error == ERROR_NONE)
@@ -183,6 +185,9 @@ static bool fill_asked(struct request *request, const struct metadata_request_to
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && may_create(request) &&
         is_past_limit(request, asked->name))
         error = ERROR_QUOTA_EXCEEDED;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && metadata->lacks_memory &&
+        request->broker->partitions_pending == 0 && !topic_is_internal(asked->name))
+        error = ERROR_MEMORY_LIMIT;
     metadata_response_topic_init(answer);
     answer->error_code = error_to_kafka(error);
     answer->name = is_by_name(asked) ? asked->name : SLICE_NULL;
@@ -205,7 +210,7 @@ static bool topic_step(struct request_walk *walk, uint32_t index)
             return true;
         if (!fill_topic(request, topic, answer))
             return false;
-    } else if (!fill_asked(request, &body->topics[index], answer)) {
+    } else if (!fill_asked(metadata, &body->topics[index], answer)) {
         return false;
     }
     response->topics_count++;
@@ -338,21 +343,22 @@ static void creation_done(struct topic_creation *creation)
     metadata_release(container_of(creation, struct metadata_creation, creation)->metadata);
 }
 
-static const char limit_event[] =
-    "topics are not created automatically: topicfs.partitions.max is reached";
+static const char limit_event[] = "topics are not created automatically: ";
 
 static void limit_event_find(void *is_last, const struct cluster_event *event)
 {
-    *(bool *)is_last = strcmp(event->text, limit_event) == 0;
+    *(bool *)is_last = slice_starts_with(slice_of(event->text), limit_event);
 }
 
-/* The answer has no place for a reason, so the cluster's events name the key. */
-static void limit_tell(struct cluster_view *view)
+/* The answer has no place for a reason, so the cluster's events name the limit. */
+static void limit_tell(struct cluster_view *view, struct slice reason)
 {
     bool is_last = false;
+    if (view == NULL)
+        return;
     cluster_view_event_each(view, limit_event_find, &is_last);
     if (!is_last)
-        cluster_view_note(view, "%s", limit_event);
+        cluster_view_note(view, "%s%.*s", limit_event, SLICE_PRINT(reason));
 }
 
 static void create_missing(struct metadata *metadata, struct slice name)
@@ -370,8 +376,11 @@ static void create_missing(struct metadata *metadata, struct slice name)
                                                  .done = creation_done};
     enum error error =
         topic_creation_plan(request->broker, &request->arena, &creation->creation, &reason);
-    if (error == ERROR_QUOTA_EXCEEDED && request->broker->cluster_view != NULL)
-        limit_tell(request->broker->cluster_view);
+    metadata->lacks_memory |= error == ERROR_MEMORY_LIMIT;
+    if (error == ERROR_QUOTA_EXCEEDED)
+        limit_tell(request->broker->cluster_view, slice_of("topicfs.partitions.max is reached"));
+    if (error == ERROR_MEMORY_LIMIT && !slice_is_null(reason))
+        limit_tell(request->broker->cluster_view, reason);
     if (error != ERROR_NONE)
         return;
     metadata->pending++;

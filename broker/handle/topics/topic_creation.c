@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "catalog/growth.h"
 #include "catalog/placement.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
 #include "handle/security/audit.h"
@@ -109,8 +110,8 @@ static int64_t default_factor(struct broker *broker, bool internal)
     return wanted <= most ? wanted : (most == 0 ? 1 : most);
 }
 
-enum error topic_creation_plan(struct broker *broker, struct arena *arena,
-                               struct topic_creation *creation, struct slice *ret_reason)
+static enum error check_and_place(struct broker *broker, struct arena *arena,
+                                  struct topic_creation *creation, struct slice *ret_reason)
 {
     *ret_reason = SLICE_NULL;
     enum error error = check_name(broker, arena, creation, ret_reason);
@@ -140,6 +141,19 @@ enum error topic_creation_plan(struct broker *broker, struct arena *arena,
     creation->assignment_count = (uint32_t)partitions;
     return topic_place_partitions(broker, arena, NULL, (uint32_t)partitions, (uint32_t)factor,
                                   &creation->assignments, ret_reason);
+}
+
+enum error topic_creation_plan(struct broker *broker, struct arena *arena,
+                               struct topic_creation *creation, struct slice *ret_reason)
+{
+    enum error error = check_and_place(broker, arena, creation, ret_reason);
+    if (error != ERROR_NONE)
+        return error;
+    struct catalog_command command = {.kind = CATALOG_TOPIC_CREATE,
+                                      .topic_name = creation->name,
+                                      .assignments = creation->assignments,
+                                      .assignment_count = creation->assignment_count};
+    return room_check(broker, &command, arena, ret_reason);
 }
 
 void topic_creation_settle(struct topic_creation *creation)

@@ -34,9 +34,9 @@ struct topic_creation {
 /* Whether the name collides with one that the node needs for itself. */
 bool topic_is_reserved(struct slice name);
 
-/* Checks name, counts and collisions, and places the replicas: everything CreateTopics checks but
- * configuration. With ERROR_NONE the assignments are in the arena and in *creation. `ret_reason`
- * gets one clause for the answer. */
+/* Checks name, counts, collisions and memory, and places the replicas: everything CreateTopics
+ * checks but configuration. With ERROR_NONE the assignments are in the arena and in *creation.
+ * `ret_reason` gets one clause for the answer. */
 enum error topic_creation_plan(struct broker *broker, struct arena *arena,
                                struct topic_creation *creation, struct slice *ret_reason);
 

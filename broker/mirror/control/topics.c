@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Makes, adopts, grows and configures the local topics as a discovery has found. */
 #include "catalog/fork_note.h"
+#include "handle/cluster/memory_room.h"
 #include "handle/topics/topic_creation.h"
 #include "mirror/control/job.h"
 
@@ -12,7 +13,8 @@ static void refuse(struct mirror_job *job, struct found_topic *found, enum error
     found->problem =
         mirror_findings_text(&job->discovery.found, "this cluster cannot %s it: %.*s",
                              found->verdict == FOUND_NEW ? "make" : "change", SLICE_PRINT(reason));
-    found->is_passing = error != ERROR_INVALID_TOPIC && error != ERROR_QUOTA_EXCEEDED;
+    found->is_passing = error != ERROR_INVALID_TOPIC && error != ERROR_QUOTA_EXCEEDED &&
+                        error != ERROR_MEMORY_LIMIT;
     if (found->verdict != FOUND_COPIED)
         found->verdict = FOUND_SKIPPED;
 }
@@ -133,6 +135,8 @@ static void topic_grow(struct mirror_job *job, struct found_topic *found,
         error = topic_place_partitions(job->broker, arena, local, command.assignment_count,
                                        first.replica_count - first.removing_count,
                                        &command.assignments, &reason);
+    if (error == ERROR_NONE)
+        error = room_check(job->broker, &command, arena, &reason);
     if (error == ERROR_NONE)
         mirror_change(job, &command, &found->change_error);
     else
