@@ -4,6 +4,7 @@
  *   dirty --(settled: written back)--> clean --(closed)--> parked --(the next call)--> clean */
 #include "base/file_cache_state.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/descriptors.h"
 #include "base/disk_wait.h"
@@ -241,6 +242,15 @@ static enum error inner_open(struct cached_file *file, bool is_patient,
     }
 }
 
+/* An open file pins its inode in the kernel. That counts against the memory limit, and the kernel
+ * shows it as reclaimable. So open files get a part of the memory that is free. */
+static bool lacks_memory(const struct file_cache *cache)
+{
+    enum { FILES_GRANTED = 512, FILE_BYTES = 1400, PART_OF_SHARE = 8 };
+    return cache->parkable_count > FILES_GRANTED &&
+           cache->parkable_count > account_share(ACCOUNT_FILES) / PART_OF_SHARE / FILE_BYTES;
+}
+
 enum error cached_file_open(struct cached_file *file, bool is_patient)
 {
     struct file_cache *cache = file_cache_of(file);
@@ -259,7 +269,8 @@ enum error cached_file_open(struct cached_file *file, bool is_patient)
     if (!cached_file_is_parkable(file))
         return ERROR_NONE;
     cache->parkable_count++;
-    if (storage_files_scarce(cache->inner) && cache->parkable_count > OPEN_FILES_MIN)
+    if ((storage_files_scarce(cache->inner) && cache->parkable_count > OPEN_FILES_MIN) ||
+        lacks_memory(cache))
         (void)file_cache_park(cache);
     return ERROR_NONE;
 }

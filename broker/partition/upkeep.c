@@ -32,11 +32,12 @@ void upkeep_files_check(struct partition *partition)
     if (now_ms < table->files_told_ms)
         return;
     table->files_told_ms = now_ms + FILES_TOLD_MS;
-    partition_report(
-        partition, REPORT_WARNING, "files_scarce",
-        "reason=\"the limit of open files is near\" lost=nothing do=\"raise it (ulimit "
-        "-n, LimitNOFILE=): until then appends wait while other files are written back and "
-        "closed\"");
+    partition_report(partition, REPORT_WARNING, "files_scarce",
+                     "reason=\"the limit of open files, or of memory for them, is near\" "
+                     "lost=nothing do=\"raise it (ulimit "
+                     "-n, LimitNOFILE=; the memory limit): until then appends wait while other "
+                     "files are written back and "
+                     "closed\"");
 }
 
 static void files_report_enough(struct partition *partition)
