@@ -16,7 +16,7 @@ enum { KAFKA_PORT_MIN = 8 };
 static const struct {
     int part, least, most;
 } table[DESCRIPTOR_USES] = {
-    [DESCRIPTORS_STATUS_PORT] = {32, 4, 128}, [DESCRIPTORS_REGISTRY_PORT] = {16, 4, 1024},
+    [DESCRIPTORS_STATUS_PORT] = {32, 4, 128}, [DESCRIPTORS_REGISTRY_PORT] = {8, 8, 1024},
     [DESCRIPTORS_FILES_PORT] = {8, 8, 16384}, [DESCRIPTORS_LOGS] = {8, 16, 1024},
     [DESCRIPTORS_WORK] = {16, 64, 512},       [DESCRIPTORS_RESERVE] = {8, 0, 1024},
 };

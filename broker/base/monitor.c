@@ -431,28 +431,20 @@ static void work_run(struct thread_pool *threads, struct list *job, void **sessi
     leave(monitor, pool);
 }
 
-/* In the order in which the classes get threads. A class without one uses those of its helper. So
- * two threads keep long work away from appends. No work waits for another, so one is enough. */
-static const struct {
-    enum work_class class, helper;
-} ranks[WORK_CLASSES] = {
-    {WORK_LOG, WORK_LOG},        {WORK_REQUEST, WORK_LOG},  {WORK_SYNC, WORK_LOG},
-    {WORK_UPKEEP, WORK_REQUEST}, {WORK_COLD, WORK_REQUEST}, {WORK_URGENT, WORK_LOG},
-};
-
+/* A class without a thread uses those of its helper. So two threads keep long work away from
+ * appends. No work waits for another, so one is enough. */
 static enum work_class helper_of(enum work_class class)
 {
-    int rank = 0;
-    while (ranks[rank].class != class)
-        rank++;
-    return ranks[rank].helper;
+    return class == WORK_UPKEEP || class == WORK_COLD ? WORK_REQUEST : WORK_LOG;
 }
 
 void monitor_limit_pools(struct monitor *monitor, int count)
 {
+    static const enum work_class ranks[WORK_CLASSES] = {WORK_LOG,    WORK_REQUEST, WORK_SYNC,
+                                                        WORK_UPKEEP, WORK_COLD,    WORK_URGENT};
     ASSERT(count > 0);
     for (int rank = count; rank < WORK_CLASSES; rank++)
-        monitor->pools[ranks[rank].class].is_unused = true;
+        monitor->pools[ranks[rank]].is_unused = true;
 }
 
 static void monitor_work_submit(struct executor *executor, enum work_class class, struct work *work)

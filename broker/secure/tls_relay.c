@@ -137,6 +137,7 @@ int tls_relay_start(struct tls_session *session, int descriptor)
         memory_free(relay);
         tls_session_free(session);
         (void)close(descriptor);
+        errno = ENOMEM;
         return -1;
     }
     relay->session = session;
@@ -145,6 +146,7 @@ int tls_relay_start(struct tls_session *session, int descriptor)
     if (!thread_start(relay)) {
         relay_free(relay);
         (void)close(pair[1]);
+        errno = EAGAIN;
         return -1;
     }
     return pair[1];

@@ -9,7 +9,8 @@
 #include "secure/tls_session.h"
 
 /* Takes over the session, after its handshake, and its socket. The socket for the owner, which is
- * non-blocking; -1: refused, and all is closed. When either side closes, so does the other. */
+ * non-blocking; -1: refused, and all is closed; errno is EAGAIN if the thread was. When either side
+ * closes, so does the other. */
 int tls_relay_start(struct tls_session *session, int descriptor);
 
 #endif

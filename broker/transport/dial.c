@@ -196,7 +196,9 @@ static void dial_succeed(struct dial *dial, struct tls_session *tls)
         descriptor = tls_relay_start(tls, descriptor);
         tls = NULL;
     }
-    enum error error = descriptor < 0 ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    enum error error = ERROR_NONE;
+    if (descriptor < 0)
+        error = errno == EAGAIN ? ERROR_OUT_OF_THREADS : ERROR_OUT_OF_MEMORY;
     options.done(options.context, error, descriptor, tls,
                  error == ERROR_NONE ? "" : error_text(error), false);
 }
