@@ -51,6 +51,14 @@ struct client_record *client_consumer_take(struct client_consumer *consumer)
     return link == NULL ? NULL : container_of(link, struct client_record, link);
 }
 
+void client_consumer_drop_records(struct client_consumer *consumer)
+{
+    if (list_empty(&consumer->records))
+        return;
+    consumer->next = container_of(consumer->records.next, struct client_record, link)->offset;
+    records_free(&consumer->records);
+}
+
 /* ---- decoding, outside the monitor ---- */
 
 struct decoder {
@@ -158,13 +166,20 @@ static bool is_full(const struct decoder *decoder)
     return decoder->count >= DECODED_MAX || decoder->size >= DECODED_BYTES_MAX;
 }
 
+static bool takes_turns(const struct client_consumer *consumer)
+{
+    return consumer->supplier != NULL && consumer->supplier->may_decode != NULL;
+}
+
 static enum error batch_decode(struct decoder *decoder, const struct batch_header *header)
 {
     struct client_consumer *consumer = decoder->consumer;
     struct record_walk walk;
     struct record record;
     enum error error =
-        record_walk_init(&walk, header, &decoder->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
+        takes_turns(consumer)
+            ? unpacking_walk_init(&consumer->unpacking, &walk, header, &decoder->codecs)
+            : record_walk_init(&walk, header, &decoder->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
     decoder->at.has_append_time = walk.has_append_timestamp;
     while (error == ERROR_NONE && !is_full(decoder) && record_walk_next(&walk, &record)) {
         if (record.offset < consumer->decoded_to || record.offset >= consumer->end)
@@ -434,7 +449,6 @@ static void decode_done(struct work *work)
     bool has_given = consumer->take != NULL && (consumer->decode_error == ERROR_NONE ||
                                                 consumer->decoded_to > consumer->next);
     consumer->is_decoding = false;
-    supplier_stop(consumer);
     if (consumer->decoded_to > consumer->next) {
         consumer->damage = (struct client_damage){0};
         consumer->retry_until_ms = 0;
@@ -443,28 +457,48 @@ static void decode_done(struct work *work)
     client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
                       consumer->sender.leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
+    supplier_stop(consumer);
     consumer->is_held = has_given || consumer->decode_error == ERROR_PENDING;
     /* The next read meets the error again. */
-    if (consumer->is_held || !list_empty(&consumer->records) || is_unchecked)
+    if (consumer->is_held || !list_empty(&consumer->records) || is_unchecked ||
+        consumer->decode_error == ERROR_OVERLOADED)
         consumer->decode_error = ERROR_NONE;
     if (client_error_is_damage(consumer->decode_error))
         damage_note(consumer, CLIENT_DAMAGE_RECEIVED, consumer->sender.node_id);
     go_on(consumer);
 }
 
-void client_consumer_supply(struct client_consumer *consumer,
-                            const struct fetch_response_partition_data *batches,
-                            struct client_route sender)
+void client_consumer_decode(struct client_consumer *consumer, enum error error)
 {
+    if (error != ERROR_NONE) {
+        supplier_stop(consumer);
+        consumer->error = error;
+        go_on(consumer);
+        return;
+    }
     consumer->awaits_supplier = false;
-    consumer->batches = batches;
-    consumer->stable_end = batches->last_stable_offset;
-    consumer->sender = sender;
     consumer->is_decoding = true;
     consumer->decoded_to = consumer->next;
     consumer->decoded_epoch = -1;
     consumer->work = (struct work){.run = decode_try, .done = decode_done};
     executor_work(consumer->broker->executor, &consumer->work);
+}
+
+void client_consumer_supply(struct client_consumer *consumer,
+                            const struct fetch_response_partition_data *batches,
+                            struct client_route sender)
+{
+    size_t bytes = batches->records.data.size;
+    for (uint32_t i = 0; i < batches->records.parts_count; i++)
+        bytes += batches->records.parts[i].size;
+    consumer->awaits_supplier = true;
+    consumer->batches = batches;
+    consumer->stable_end = batches->last_stable_offset;
+    consumer->sender = sender;
+    consumer->unpacking.granted = bytes > 0 ? consumer->unpacking.wanted : 0;
+    if (!takes_turns(consumer) || bytes == 0 ||
+        consumer->supplier->may_decode(consumer->supplier, bytes, consumer->unpacking.granted))
+        client_consumer_decode(consumer, ERROR_NONE);
 }
 
 /* The offset `next` is out of range. False: the consumer has failed. */
@@ -552,8 +586,10 @@ void client_consumer_fetch(struct client_consumer *consumer)
 
 void client_consumer_end(struct client_consumer *consumer)
 {
-    if (consumer->awaits_supplier)
+    if (consumer->awaits_supplier) {
         supplier_stop(consumer);
+        client_request_done(&consumer->request); /* Its answer may wait for memory. */
+    }
     consumer->is_ending = true;
     records_free(&consumer->records);
     executor_timer_stop(consumer->broker->executor, &consumer->timer);

@@ -15,6 +15,7 @@
 #include "client/place.h"
 #include "record/batch.h"
 #include "record/record.h"
+#include "record/unpacking.h"
 #include "wire/records.h"
 
 /* One record, as a line. Its holder frees it with memory_free. */
@@ -55,6 +56,9 @@ struct client_supplier {
      * thread of the pool. Such batches are never called damaged: the consumer stops before them,
      * and starts the supplier again. */
     bool (*admits)(struct client_supplier *supplier, const struct batch_header *header);
+    /* Optional: batches of `bytes` are to be decoded, with a grant of `unpacked_bytes`. False: it
+     * calls client_consumer_decode when there is memory for that. `stop` follows in either case. */
+    bool (*may_decode)(struct client_supplier *supplier, size_t bytes, size_t unpacked_bytes);
 };
 
 struct client_consumer {
@@ -121,6 +125,7 @@ struct client_consumer {
     struct work work;
     bool is_decoding;
     bool is_ending;
+    struct unpacking unpacking;
     struct list decoded;
     size_t decoded_bytes;
     int64_t decoded_to;
@@ -160,6 +165,12 @@ void client_consumer_supply(struct client_consumer *consumer,
                             const struct fetch_response_partition_data *batches,
                             struct client_route sender);
 void client_consumer_ask_leader(struct client_consumer *consumer);
+
+/* Ends the wait of client_supplier.may_decode. An error is final. */
+void client_consumer_decode(struct client_consumer *consumer, enum error error);
+
+/* Frees the records, which the next fetch brings again. */
+void client_consumer_drop_records(struct client_consumer *consumer);
 
 /* Takes the first record off `records`. NULL: there is none. */
 struct client_record *client_consumer_take(struct client_consumer *consumer);

@@ -29,6 +29,7 @@ static bool results_take(struct op *op)
     if (node->file != NULL && op->error == ERROR_NONE) {
         node->file->text = node->text;
         node->text = (struct text){0};
+        open_file_count(node->file);
     }
     session->listing = node->listing;
     node->listing = (struct listing){0};

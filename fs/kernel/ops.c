@@ -313,9 +313,12 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     struct principal *caller = guard_caller(tree, request);
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);
+    char reason[REASON_BYTES] = OPEN_FILES_REASON;
     struct open_file *file = NULL;
     enum error error = ERROR_STALE;
-    if (alive)
+    if (alive && open_file_lacks_memory(tree, inode, true, reason))
+        error = ERROR_MEMORY_LIMIT;
+    else if (alive)
         error = open_file_new(tree, inode, fuse_req_ctx(request)->uid, &file);
     if (file != NULL) {
         file->caller = caller;
@@ -323,8 +326,8 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         kept_open(tree, file);
     }
     monitor_leave(tree->monitor);
-    if (error == ERROR_TOO_MANY_OPEN_FILES) {
-        ops_refuse(request, number, "opendir", NULL, error, OPEN_FILES_REASON);
+    if (error == ERROR_TOO_MANY_OPEN_FILES || error == ERROR_MEMORY_LIMIT) {
+        ops_refuse(request, number, "opendir", NULL, error, reason);
         return;
     }
     if (error != ERROR_NONE) {
@@ -441,6 +444,7 @@ static bool reply_listed(struct op *op)
     listing_done(&file->listing);
     file->listing = node->listing;
     node->listing = (struct listing){0};
+    open_file_count(file);
     file->is_relisted = false;
     reply_entries(op->fuse, op->tree, file, node->number, (uint64_t)node->value, node->flags != 0,
                   op->inside);

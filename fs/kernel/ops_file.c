@@ -71,6 +71,7 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
     };
     op->file->text = op->text;
     op->text = (struct text){0};
+    open_file_count(op->file);
     open_keep(&op->op, op->file);
 }
 

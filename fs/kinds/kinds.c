@@ -75,7 +75,6 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     list_init(&state->key_indexes);
     list_init(&state->key_drafts);
     recent_init(&state->recent, tree, RECENT_BYTES_MAX);
-    read_memory_init(&state->read_memory, tree);
     return ERROR_NONE;
 }
 

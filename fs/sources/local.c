@@ -211,7 +211,7 @@ static enum error anchor_follow(struct tree *tree, struct log *log,
     else if (anchor->offset < log_start_offset(log))
         *text = log_view_start(log, tree_view(tree));
     /* If the offset lies in a hole, its old position may be another record's by now. */
-    return error == ERROR_CORRUPT_MESSAGE ? error : ERROR_NONE;
+    return error == ERROR_CORRUPT_MESSAGE || error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
 }
 
 static enum error batches_locate(struct source_cursor *cursor, const struct source_point *at,

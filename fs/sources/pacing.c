@@ -2,12 +2,14 @@
 /* When a read fetches, and how much. A link may be slow, and a thousand files may be open. */
 #include "fs/sources/leader.h"
 
+#include "base/account.h"
 #include "base/numbers.h"
 
 enum {
     /* Kafka sends a whole batch however little is asked for, so their number bounds the memory. */
     TURNS_MAX = 32,
-    AHEAD_MAX = 8, /* So many files at a time keep any link busy. */
+    AHEAD_MAX = 8,       /* So many files at a time keep any link busy. */
+    STREAMING_PART = 16, /* Of the readers' memory, for one fetch of each file that streams. */
     FETCH_BYTES_MIN = 64 << 10,
     FETCH_BYTES_FIRST = 256 << 10,
     FETCH_BYTES_MAX = 4 << 20,
@@ -43,7 +45,8 @@ int32_t pacing_fetch_bytes(const struct source_read *read)
         cursor->fetch_bytes = (int32_t)clamp(2 * cursor->fetch_bytes, 0, FETCH_BYTES_MAX);
     cursor->has_sought = seeks;
     /* A file that streams over a slow link holds two fetches, and they may be compressed. */
-    int64_t share = SOURCE_HELD_BYTES_MAX / 3 / (read->tree->sources->streaming_count + 1);
+    int64_t share = (int64_t)account_share(ACCOUNT_READERS) / STREAMING_PART /
+                    (read->tree->sources->streaming_count + 1);
     int64_t most =
         is_fast && seeks ? FETCH_BYTES_MAX : clamp(share, FETCH_BYTES_MIN, cursor->fetch_bytes);
     /* Records have more bytes than their text, and the first batch begins before the point. */

@@ -355,9 +355,6 @@ bool source_cursor_is_set_back(const struct source_cursor *cursor);
 size_t source_cursor_bytes(const struct source_cursor *cursor);
 void source_cursor_rest(struct source_cursor *cursor, bool asks_less);
 
-/* All readers over a slow link together hold about this much. */
-enum { SOURCE_HELD_BYTES_MAX = 48 << 20 };
-
 /* `offset` must not lie behind the end of the extent. */
 struct source_point source_point_at(const struct source *source, int64_t offset);
 

@@ -2,6 +2,7 @@
 /* Chooses the row for each read of a consumer, and has the rows' operations for it. */
 #include "fs/sources/supply.h"
 
+#include "base/numbers.h"
 #include "fs/sources/rows.h"
 #include "handle/records/fetch_response.h"
 #include "handle/security/access.h"
@@ -124,6 +125,37 @@ void local_supply(struct source_supply *supply, struct source *source)
     }
 }
 
+/* ---- memory ---- */
+
+static void turn_came(struct turn *turn, enum error error)
+{
+    client_consumer_decode(container_of(turn, struct source_supply, turn)->consumer, error);
+}
+
+/* Lines take about twice the bytes of their batches, and the other partitions are much alike. */
+static bool may_decode(struct client_supplier *supplier, size_t bytes, size_t unpacked_bytes)
+{
+    struct source_supply *supply = container_of(supplier, struct source_supply, supplier);
+    int64_t own = 2 * (int64_t)bytes;
+    int64_t others = smaller(own * (supply->consumer_count - 1), CONSUMERS_BYTES_MAX);
+    return turn_take(&supply->turn, supply->holder, (size_t)(own + others), 2 * unpacked_bytes);
+}
+
+void source_supply_attach(struct source_supply *supply, struct holder *holder,
+                          uint32_t consumer_count)
+{
+    supply->holder = holder;
+    supply->consumer_count = consumer_count;
+    supply->turn.go = turn_came;
+    supply->supplier.may_decode = may_decode;
+}
+
+void source_supply_detach(struct source_supply *supply)
+{
+    turn_end(&supply->turn);
+    supply->holder = NULL;
+}
+
 /* ---- life ---- */
 
 static void woken(struct source_wait *wait)
@@ -151,6 +183,7 @@ static void supply_stop(struct client_supplier *supplier)
     log_lookup_end(&supply->lookup);
     log_slice_release(&supply->slice);
     arena_done(&supply->arena);
+    turn_end(&supply->turn);
 }
 
 void source_consumer_init(struct client_consumer *consumer, struct source_supply *supply,

@@ -14,11 +14,16 @@
 #include "log/check/damage.h"
 #include "wire/api_fetch.h"
 
+enum { CONSUMERS_BYTES_MAX = 8 << 20 /* The lines that one reader holds of all its partitions. */ };
+
 /* Private. It lives as long as its consumer. */
 struct source_supply {
     struct client_supplier supplier;
     struct client_consumer *consumer;
     struct tree *tree;
+    struct holder *holder; /* NULL: the consumer takes no turns. */
+    uint32_t consumer_count;
+    struct turn turn;
 
     /* For a log on this node. */
     struct log_lookup lookup;
@@ -35,5 +40,11 @@ struct source_supply {
 /* client_consumer_init for a consumer that reads through the table, with the mount's isolation. */
 void source_consumer_init(struct client_consumer *consumer, struct source_supply *supply,
                           struct tree *tree, struct slice user);
+
+/* From now on each decoding is a turn of the holder, which has so many consumers. */
+void source_supply_attach(struct source_supply *supply, struct holder *holder,
+                          uint32_t consumer_count);
+/* Before the holder is freed. client_consumer_end has to follow. */
+void source_supply_detach(struct source_supply *supply);
 
 #endif

@@ -2,6 +2,7 @@
 /* The inode table: chained buckets that double with what they hold. */
 #include "fs/tree/inode.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/hash.h"
 #include "base/memory.h"
@@ -71,8 +72,15 @@ const struct inode_ops *inode_ops_of(const struct inode *inode)
     return inode->class->attributes != NULL ? inode->class->attributes : &none;
 }
 
+/* Its names and its place in the hand-over store are a guess. */
+static size_t inode_bytes(const struct inode *inode)
+{
+    return 2 * sizeof *inode + inode_ops_of(inode)->state_size;
+}
+
 static void inode_free(struct inode *inode)
 {
+    account_give(ACCOUNT_FILES, inode_bytes(inode));
     if (inode_ops_of(inode)->done != NULL)
         inode_ops_of(inode)->done(inode);
     memory_free(inode->error);
@@ -156,6 +164,7 @@ static struct inode *inode_new(struct inode_table *table, const struct inode_key
     if (inode == NULL)
         return NULL;
     inode->class = key->class;
+    account_add(ACCOUNT_FILES, inode_bytes(inode));
     inode->state = state_size > 0 ? inode + 1 : NULL;
     const char *file_name = key->file_name;
     inode->name = memory_copy_text(key->name.data, key->name.size);

@@ -2,6 +2,7 @@
 /* Open files: their life, and how many each user may have. */
 #include "fs/tree/open_file.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/process/writer.h"
@@ -14,6 +15,54 @@
 #include "fs/tree/user_inode.h"
 
 #include <fcntl.h>
+#include <stdio.h>
+
+enum {
+    READER_BYTES = 16 << 10, /* A reader of records keeps its last bytes. */
+    RESERVED_PART = 16,      /* Of the memory for open files: readers of records leave it free. */
+};
+
+void open_file_count(struct open_file *file)
+{
+    const struct listing *listing = &file->listing;
+    size_t bytes = sizeof *file + file->ops->state_size + file->text.capacity +
+                   listing->bytes.capacity + listing->positions.capacity +
+                   listing->capacity * sizeof *listing->starts;
+    if (file->is_rendered)
+        bytes += file->text.size; /* The hand-over store has a copy. */
+    if (file->ops->has_layouts && file->keeps_positions)
+        bytes += READER_BYTES;
+    account_set(ACCOUNT_FILES, &file->counted_bytes, bytes);
+}
+
+static bool tells_of_memory(const struct inode *inode)
+{
+    static const char *const classes[] = {"health", "errors", "own-errors", "cluster-memory"};
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (strcmp(inode->class->name, classes[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool is_admitted(bool reads_records)
+{
+    size_t reserved = reads_records ? account_share(ACCOUNT_FILES) / RESERVED_PART : 0;
+    return account_admits(ACCOUNT_FILES, READER_BYTES + reserved);
+}
+
+bool open_file_lacks_memory(struct tree *tree, const struct inode *inode, bool reads, char *reason)
+{
+    char limit[ACCOUNT_TEXT_BYTES];
+    bool reads_records = reads && inode->class->file != NULL && inode->class->file->has_layouts;
+    if (is_admitted(reads_records) || tells_of_memory(inode))
+        return false;
+    holders_rest(&tree->holders);
+    if (is_admitted(reads_records))
+        return false;
+    (void)snprintf(reason, REASON_BYTES, "%s: close files, or raise the limit",
+                   account_refuse(ACCOUNT_FILES, limit));
+    return true;
+}
 
 static struct file_owner *owner_find(struct tree *tree, uid_t uid)
 {
@@ -77,6 +126,7 @@ static enum error file_new(struct tree *tree, struct inode *inode, const struct 
     list_push(&tree->open_files, &file->link);
     if (ops->init != NULL)
         ops->init(file);
+    open_file_count(file);
     *ret_file = file;
     return ERROR_NONE;
 }
@@ -101,10 +151,15 @@ struct open_file *open_file_begin(struct node_op *op, struct inode *inode)
 struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
                                      const struct file_ops *ops)
 {
+    char reason[REASON_BYTES];
     int access = op->flags & O_ACCMODE;
     if (!user_inode_serves(op, inode)) {
         node_op_fail(op, ERROR_STALE,
                      "the file was looked up for another user: open it by its name");
+        return NULL;
+    }
+    if (open_file_lacks_memory(op->op.tree, inode, access != O_WRONLY, reason)) {
+        op_complete(&op->op, ERROR_MEMORY_LIMIT, reason);
         return NULL;
     }
     enum error error = file_new(op->op.tree, inode, ops, op->uid, &op->file);
@@ -115,6 +170,7 @@ struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
     struct open_file *file = op->file;
     file->is_writable = access != O_RDONLY;
     file->keeps_positions = access != O_WRONLY || !(op->flags & O_APPEND);
+    open_file_count(file);
     file->opener = op->thread;
     held_file_begin(file, op->process);
     file->caller = op->op.caller;
@@ -177,6 +233,7 @@ static void open_file_done(struct tree *tree, struct open_file *file)
 {
     if (file->ops->done != NULL)
         file->ops->done(tree, file);
+    account_set(ACCOUNT_FILES, &file->counted_bytes, 0);
     text_done(&file->text);
     listing_done(&file->listing);
     inode_unref(&tree->inodes, file->inode, 1);

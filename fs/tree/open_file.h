@@ -61,6 +61,7 @@ struct open_file {
     /* `late.inode` is set once a close has left the store to the release. */
     struct late_store late;
 
+    size_t counted_bytes;   /* See open_file_count. */
     struct text text;       /* Small files: the contents as they were at open. */
     struct listing listing; /* Directories. */
 };
@@ -79,6 +80,13 @@ struct file_owner {
  */
 enum error open_file_new(struct tree *tree, struct inode *inode, uid_t uid,
                          struct open_file **ret_file);
+
+/* Counts the file in the account, after its text or its listing has changed. The rest of a reader's
+ * memory is that of its holder. One thread at a time. */
+void open_file_count(struct open_file *file);
+
+/* Whether memory is too short for a user's open. `reason` has REASON_BYTES. Inside the monitor. */
+bool open_file_lacks_memory(struct tree *tree, const struct inode *inode, bool reads, char *reason);
 
 #define OPEN_FILES_REASON                                                                          \
     "topicfs.mount.open.files.max, or one user's half of it, is reached: close files or raise it"

@@ -2,6 +2,7 @@
 /* A short stack of blocks; what does not fit on it goes back to the heap. */
 #include "fs/tree/pool.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 
 #include <stdbool.h>
@@ -42,13 +43,19 @@ void block_pool_give(struct block_pool *pool, uint8_t *block)
     memory_free(block);
 }
 
+/* A file cannot give its block back, because its reader has passed those bytes. So the blocks get
+ * only a small part of the memory for open files. */
 static bool lent_count_add(struct block_pool *pool, int change)
 {
+    enum { LENT_PART = 16 };
+    size_t most = change < 0 ? 0 : account_share(ACCOUNT_FILES) / LENT_PART / pool->block_size;
     (void)pthread_mutex_lock(&pool->lock);
-    bool fits = change < 0 || pool->lent_count < POOL_BLOCKS_LENT_MAX;
+    bool fits = change < 0 || (pool->lent_count < POOL_BLOCKS_LENT_MAX && pool->lent_count < most);
     if (fits)
         pool->lent_count += (uint32_t)change;
     (void)pthread_mutex_unlock(&pool->lock);
+    if (fits)
+        (change < 0 ? account_give : account_add)(ACCOUNT_FILES, pool->block_size);
     return fits;
 }
 

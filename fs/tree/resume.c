@@ -185,6 +185,7 @@ static enum error file_fill(struct tree *tree, struct open_file *file, const str
     text_add_bytes(&file->text, text.data, text.size);
     if (file->text.failed)
         return ERROR_OUT_OF_MEMORY;
+    open_file_count(file);
     return file->ops->resume == NULL ? ERROR_NONE : file->ops->resume(tree, file, was);
 }
 

@@ -69,6 +69,7 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
         return ERROR_OUT_OF_MEMORY;
     }
     block_pool_init(&tree->blocks, TREE_BLOCK_BYTES);
+    holders_init(&tree->holders, tree_executor(tree));
     catalog_watch(broker->catalog, &tree->topics_watcher);
     return ERROR_NONE;
 }

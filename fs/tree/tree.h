@@ -6,6 +6,7 @@
 #include "fs/tree/abilities.h"
 #include "fs/tree/errors.h"
 #include "fs/tree/guard.h"
+#include "fs/tree/holders.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/op.h"
 #include "fs/tree/options.h"
@@ -71,8 +72,9 @@ struct tree {
     struct list file_owners; /* struct file_owner. */
     atomic_uint operations;  /* Ops not freed yet; any thread. */
     struct error_list errors;
-    struct guard guard;       /* Access rules. */
-    struct kept *kept;        /* For the next program; NULL: the mount ends with this one. */
+    struct guard guard; /* Access rules. */
+    struct kept *kept;  /* For the next program; NULL: the mount ends with this one. */
+    struct holders holders;
     struct block_pool blocks; /* Any thread. */
     int64_t started_ms;       /* Wall clock. */
     struct catalog_watcher topics_watcher;

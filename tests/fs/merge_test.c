@@ -104,6 +104,18 @@ TEST(as_they_come_nothing_is_waited_for)
     merge_done(&merge);
 }
 
+TEST(as_they_come_dropped_records_are_needed_while_another_partition_waits)
+{
+    struct merge merge;
+    assert_int_equal(merge_init(&merge, 2), ERROR_NONE);
+    merge.as_they_come = true;
+    feed(&merge, 1, "x9", false);
+    merge_drop_source(&merge, 1);
+    assert_false(merge_is_ready(&merge));
+    assert_true(merge_needs(&merge, 1));
+    merge_done(&merge);
+}
+
 /* Many partitions under a bound: what is dropped is fed again when it is needed. */
 TEST(dropped_records_come_again)
 {

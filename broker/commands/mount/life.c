@@ -2,9 +2,11 @@
 /* Other threads only raise events. The main thread waits for them and takes the steps. */
 #include "commands/mount/life.h"
 
+#include "base/account.h"
 #include "base/crash.h"
 #include "base/report.h"
 #include "base/report_output.h"
+#include "config/node/memory_gauge.h"
 #include "config/node/resources.h"
 #include "daemon/confinement.h"
 #include "daemon/control.h"
@@ -143,6 +145,8 @@ static enum error companions_start(struct life *life, struct failure *failure)
         error = mounter_new(&life->mounter, failure);
     if (error == ERROR_NONE)
         error = toucher_new(&life->toucher, failure);
+    if (error == ERROR_NONE)
+        memory_gauge_open("/proc/self");
     if (error == ERROR_NONE && !remote_properties_run_programs(life->properties))
         error = confine_rights(failure);
     return error;
@@ -236,6 +240,7 @@ static enum error serve(struct life *life, struct failure *failure)
         error = mount_begin(life, failure);
     if (error != ERROR_NONE)
         return error;
+    account_guard_heap();
     if (events == 0)
         background_note(life->background, "no broker answers yet: mounted anyway, see .health");
     report(REPORT_INFO, "mounted", "", "path=%s brokers=%s access=%s", life->path,

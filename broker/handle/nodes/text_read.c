@@ -91,7 +91,7 @@ static enum error position_find(struct log *log, const struct text_read_request 
         response->position = (int64_t)found;
     if (log_lookup_is_pending(lookup))
         return ERROR_PENDING;
-    return error == ERROR_CORRUPT_MESSAGE ? error : ERROR_NONE;
+    return error == ERROR_CORRUPT_MESSAGE || error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
 }
 
 static enum error text_read(struct request *request, struct partition *partition)

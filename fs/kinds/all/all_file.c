@@ -185,13 +185,15 @@ static void all_close(struct tree *tree, struct open_file *file)
 static size_t all_held_bytes(struct open_file *file)
 {
     const struct all_reader *reader = all_file_of(file)->all_reader;
-    return appender_held_bytes(file) + (reader == NULL ? 0 : all_reader_held_bytes(reader));
+    return appender_held_bytes(file) + (reader == NULL ? 0 : holder_bytes(&reader->owner.holder));
 }
 
 static enum error all_first_offsets(struct open_file *file, struct next_offsets *ret_offsets)
 {
     size_t given;
-    struct range *rest = all_stream_rest(all_file_of(file)->all_reader->stream, &given);
+    struct all_reader *reader = all_file_of(file)->all_reader;
+    struct range *rest =
+        all_wake(reader) != ERROR_NONE ? NULL : all_stream_rest(reader->stream, &given);
     enum error error = rest == NULL                     ? ERROR_OUT_OF_MEMORY
                        : rest->count > NEXT_OFFSETS_MAX ? ERROR_TOO_LARGE
                        : rest->skip > 0                 ? ERROR_PENDING
@@ -238,7 +240,7 @@ bool search_file_takes(const struct inode_class *class)
 
 static size_t search_held_bytes(struct open_file *file)
 {
-    return all_reader_held_bytes(all_file_of(file)->all_reader);
+    return holder_bytes(&all_file_of(file)->all_reader->owner.holder);
 }
 
 struct search_progress search_file_progress(const struct open_file *file)

@@ -7,7 +7,10 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader_state.h"
 
-enum { PASS_BYTES = 2 << 20 /* A seek leaves borders so far apart. */ };
+enum {
+    PASS_BYTES = 2 << 20,          /* A seek leaves borders so far apart. */
+    WAITING_FILL_BYTES = 16 << 10, /* Thousands of followers may wait. */
+};
 
 static enum error seek_refuse(struct all_reader *reader, const char *reason)
 {
@@ -152,6 +155,11 @@ enum error move_on(struct all_reader *reader, uint64_t from, size_t read_size)
         return ERROR_NONE;
     }
     reader->fill_size = reader->is_exact ? read_size : WINDOW_BYTES - WINDOW_KEPT_BYTES;
+    if (reader->as_they_come && reader->fill_size > WAITING_FILL_BYTES &&
+        !all_stream_is_ready(reader->stream)) {
+        reader->fill_size = WAITING_FILL_BYTES;
+        window_shrink(window, 2 * (size_t)WAITING_FILL_BYTES);
+    }
     if (!window_reserve(window, reader->fill_size))
         return ERROR_OUT_OF_MEMORY;
     fill_start(reader);

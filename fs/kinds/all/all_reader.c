@@ -2,6 +2,7 @@
 /* read(2) on the merged records of a topic. */
 #include "fs/kinds/all/all_reader.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader_state.h"
 #include "fs/tree/activity.h"
@@ -22,7 +23,7 @@ struct read_op {
     struct all_reader *reader;
     uint64_t file_position;
     uint64_t position; /* In the stream. */
-    uint8_t *block;
+    uint8_t *block; /* Of the pool if the answer is large, else of the heap. A wait needs none. */
     size_t size;
     size_t used;
     bool waits;
@@ -31,7 +32,6 @@ struct read_op {
     bool has_looked;   /* For new records behind the end. */
     bool has_searched; /* A search answers after one read of the stream. */
     bool would_wait;   /* And the file is open with O_NONBLOCK. */
-    uint8_t exact[];   /* The block of an exact reader. */
 };
 
 static void reader_serve(struct all_reader *reader);
@@ -57,6 +57,11 @@ static size_t read_available(const struct all_reader *reader, const struct read_
     return left < read->size ? (size_t)left : read->size;
 }
 
+static bool is_pooled(size_t count)
+{
+    return count >= WINDOW_KEPT_BYTES;
+}
+
 static enum error read_copy(struct all_reader *reader, struct read_op *read)
 {
     const struct all_window *window = &reader->window;
@@ -64,7 +69,11 @@ static enum error read_copy(struct all_reader *reader, struct read_op *read)
     size_t count = read_available(reader, read);
     if (!window_has(window, read->position))
         return ERROR_NONE;
-    if (!all_place_note(reader, read->position, read->position + count, read->op.request))
+    read->used = count;
+    read->block =
+        is_pooled(count) ? block_pool_take(&reader->tree->blocks) : memory_allocate_raw(count);
+    if (read->block == NULL ||
+        !all_place_note(reader, read->position, read->position + count, read->op.request))
         return ERROR_OUT_OF_MEMORY;
     bool goes_on = is_near(reader, read->position) || read->position == reader->file->end_told;
     if (count > 0)
@@ -76,7 +85,6 @@ static enum error read_copy(struct all_reader *reader, struct read_op *read)
         memcpy(read->block, window->bytes + (read->position - window_begin(window)), count);
         reader->end_was_told = false;
     }
-    read->used = count;
     return ERROR_NONE;
 }
 
@@ -261,6 +269,8 @@ static uint64_t read_keeps_from(const struct all_reader *reader, const struct re
     bool goes_back = reader->is_seeking && read->position < reader->given_to;
     uint64_t kept = goes_back ? WINDOW_BYTES : WINDOW_KEPT_BYTES;
     size_t available = reader->is_seeking ? 0 : read_available(reader, read);
+    if (reader->follows && !account_admits(ACCOUNT_FILES, WINDOW_BYTES))
+        kept = 0; /* It cannot give them back while it waits. */
     kept = kept > available + STEP_BACK_BYTES ? kept - available : STEP_BACK_BYTES;
     return read->position > kept ? read->position - kept : 0;
 }
@@ -281,10 +291,31 @@ static bool read_meets_end(struct all_reader *reader, struct read_op *read)
     return true;
 }
 
+static void turn_came(struct turn *turn, enum error error)
+{
+    struct all_reader *reader = container_of(turn, struct all_reader, turn);
+    ASSERT(error == ERROR_NONE); /* Only a turn to unpack is refused. */
+    reader->awaits_turn = false;
+    reader_serve(reader);
+}
+
+/* A follower may wait long, so only the decoding of its records takes turns. */
+static bool has_turn(struct all_reader *reader)
+{
+    size_t bytes = WINDOW_BYTES + all_stream_expected_bytes(layout_last(&reader->layout)->count);
+    reader->awaits_turn =
+        !reader->follows && !turn_take(&reader->turn, &reader->owner.holder, bytes, 0);
+    return !reader->awaits_turn;
+}
+
 /* NONE: the window has the answer. PENDING: something is under way. */
 static enum error read_step(struct all_reader *reader, struct read_op *read)
 {
-    enum error error = read->is_placed ? ERROR_NONE : read_place(reader, read);
+    if (reader->stream == NULL && !has_turn(reader))
+        return ERROR_PENDING;
+    enum error error = all_wake(reader);
+    if (error == ERROR_NONE && !read->is_placed)
+        error = read_place(reader, read);
     if (error != ERROR_NONE)
         return error;
     read->is_placed = true;
@@ -292,6 +323,8 @@ static enum error read_step(struct all_reader *reader, struct read_op *read)
     if (available == read->size || read->has_searched ||
         (available > 0 && (reader->follows || reader->is_exact)))
         return ERROR_NONE;
+    if (!has_turn(reader))
+        return ERROR_PENDING;
     error = move_prepare(reader);
     if (error != ERROR_NONE)
         return error;
@@ -313,7 +346,8 @@ static enum error read_step(struct all_reader *reader, struct read_op *read)
 
 static void reader_serve(struct all_reader *reader)
 {
-    while (reader->task == TASK_NONE && reader->look == NULL && !list_empty(&reader->waiting)) {
+    while (reader->task == TASK_NONE && reader->look == NULL && !reader->awaits_turn &&
+           !list_empty(&reader->waiting)) {
         struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
         enum error error = read_step(reader, read);
         if (error == ERROR_NONE && reader->is_seeking)
@@ -321,6 +355,9 @@ static void reader_serve(struct all_reader *reader)
         if (error != ERROR_PENDING && reader->task == TASK_NONE)
             read_answer(reader, read, error, error == ERROR_STALE ? reader->owner.reason : NULL);
     }
+    if (reader->task == TASK_NONE && !reader->awaits_turn)
+        turn_end(&reader->turn);
+    holder_count(&reader->owner.holder);
 }
 
 static struct read_op *read_of(struct op *op)
@@ -337,8 +374,10 @@ static void read_cancel(struct op *op)
 
 static void read_release(struct op *op)
 {
-    if (read_of(op)->block != read_of(op)->exact)
+    if (is_pooled(read_of(op)->used))
         block_pool_give(&op->tree->blocks, read_of(op)->block);
+    else
+        memory_free(read_of(op)->block);
     memory_free(read_of(op));
 }
 
@@ -355,17 +394,7 @@ static bool read_reply(struct op *op)
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
                      const struct file_io *io)
 {
-    size_t exact_size = reader->is_exact ? io->size : 0;
-    struct read_op *read = memory_allocate_raw(sizeof *read + exact_size);
-    uint8_t *block = read == NULL     ? NULL
-                     : exact_size > 0 ? read->exact
-                                      : block_pool_take(&tree->blocks);
-    if (block == NULL) {
-        memory_free(read);
-        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    memset(read, 0, sizeof *read);
+    struct read_op *read = memory_new(sizeof *read);
     op_begin(&read->op, tree, request, reader->file->inode, "read");
     read->op.reply = read_reply;
     read->op.replies_outside = true;
@@ -374,14 +403,14 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     read->op.is_interruptible = reader->follows;
     read->reader = reader;
     read->file_position = read->position = io->position;
-    read->block = block;
     read->size = io->size < tree->blocks.block_size ? io->size : tree->blocks.block_size;
     read->waits = io->waits;
     read->needs_all = io->needs_all && !reader->follows;
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
-    all_stream_retry(reader->stream);
+    if (reader->stream != NULL)
+        all_stream_retry(reader->stream);
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
     if (!io->waits && reader->follows && !read->op.complete &&
@@ -400,7 +429,7 @@ bool all_reader_is_ready(struct all_reader *reader)
         return true;
     if (reader->task != TASK_NONE)
         return false;
-    if (move_prepare(reader) != ERROR_NONE)
+    if (all_wake(reader) != ERROR_NONE || move_prepare(reader) != ERROR_NONE)
         return true;
     return all_stream_is_ready(reader->stream);
 }
@@ -436,7 +465,9 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         .has_end = range->has_end,
         .follows = file->inode->class->follows && !range->has_end,
         .timer = {.fire = partitions_look},
+        .turn = {.go = turn_came},
     };
+    holder_open(&reader->owner.holder, &tree->holders, &all_holder_ops);
     bool is_of_door = tree->guard.visitors != NULL;
     reader->is_exact = all_file_of(file)->search != NULL || (reader->follows && is_of_door);
     reader->owner.wants_borders = !reader->is_exact;
@@ -448,8 +479,7 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
     list_init(&reader->layout.borders);
     list_init(&reader->window.borders);
     bool is_whole = (is_resumed ? all_place_resume(reader) : all_place_begin(reader, range)) &&
-                    move_to_excerpt(reader, &reader->place) == ERROR_NONE &&
-                    move_prepare(reader) == ERROR_NONE;
+                    all_wake(reader) == ERROR_NONE;
     memory_free(range);
     /* Only a merge finds the first record of `@-N`, and it must not wait for the first read. */
     if (is_whole && !is_of_door && !reader->is_spent && window_last(&reader->window)->skip > 0)
@@ -458,6 +488,7 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         all_reader_close(reader);
         return NULL;
     }
+    holder_count(&reader->owner.holder);
     if (!reader->has_end && file->inode->index < 0)
         executor_timer_start(tree_executor(tree), &reader->timer, PARTITIONS_LOOK_MS);
     return reader;
@@ -474,18 +505,14 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
     return reader_new(tree, file, range_copy(range), NULL, true);
 }
 
-size_t all_reader_held_bytes(const struct all_reader *reader)
-{
-    return reader->window.size + reader->place.size + reader->again.size +
-           all_stream_held_bytes(reader->stream);
-}
-
 void all_reader_close(struct all_reader *reader)
 {
     if (reader == NULL)
         return;
     if (reader->look != NULL)
         reader->look->file = NULL;
+    holder_close(&reader->owner.holder);
+    turn_end(&reader->turn);
     executor_timer_stop(tree_executor(reader->tree), &reader->timer);
     all_stream_close(reader->stream, reader->window.bytes);
     memory_free(reader->owner.places);

@@ -31,7 +31,6 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
 void all_reader_keep(struct all_reader *reader);
 /* Drops the records that were fetched ahead, since a size was found that may lack them. */
 void all_reader_refetch(struct all_reader *reader);
-size_t all_reader_held_bytes(const struct all_reader *reader);
 /* No read is left. Accepts NULL. */
 void all_reader_close(struct all_reader *reader);
 

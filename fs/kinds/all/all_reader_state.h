@@ -40,12 +40,14 @@ struct all_reader {
      * so the stream is never ahead of them, and has a border only at an end. */
     bool is_exact;
 
-    struct all_stream *stream;
-    struct border *goal; /* The stream ends there, */
-    bool as_they_come;   /* or it has no end. */
-    bool is_spent;       /* The stream does not continue the window. */
-    bool is_over;        /* The last end is reached, and nothing came with it. */
-    bool has_failed;     /* The last read of the stream has. */
+    struct turn turn; /* A read needs the stream. A follower's ends before it waits. */
+    bool awaits_turn;
+    struct all_stream *stream; /* NULL: the reader rests, and its window is empty. */
+    struct border *goal;       /* The stream ends there, */
+    bool as_they_come;         /* or it has no end. */
+    bool is_spent;             /* The stream does not continue the window. */
+    bool is_over;              /* The last end is reached, and nothing came with it. */
+    bool has_failed;           /* The last read of the stream has. */
     enum all_task task;
     size_t fill_size;
     bool is_seeking;    /* The window may hold other bytes than the file had there. */
@@ -96,6 +98,13 @@ void move_add_end(struct all_reader *reader, struct border *end);
 
 /* A follower goes on with so many partitions, if it can just now. Also during a task. */
 void move_widen(struct all_reader *reader, uint32_t count);
+
+/* ---- all_memory.c ---- */
+
+extern const struct holder_ops all_holder_ops;
+
+/* A reader that rests gets its window and a stream again. Errors as move_prepare. */
+enum error all_wake(struct all_reader *reader);
 
 /* ---- all_kept.c ---- */
 

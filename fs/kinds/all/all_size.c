@@ -112,9 +112,20 @@ static void stretch_drop(struct all_count *count)
     count->from = count->to = NULL;
 }
 
+static struct holding count_measure(struct holder *holder)
+{
+    return all_stream_measure(container_of(holder, struct all_count, owner.holder)->stream);
+}
+
+static bool count_rest(struct holder *holder)
+{
+    return all_stream_drop_records(container_of(holder, struct all_count, owner.holder)->stream);
+}
+
 static void count_stop(void *state)
 {
     struct all_count *count = state;
+    holder_close(&count->owner.holder);
     stretch_drop(count);
     memory_free(count->range);
     if (count->file != NULL)
@@ -225,6 +236,7 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
 static void count_begin(struct node_op *op, struct range *range, struct size_budget *budget)
 {
     static const struct op_state_class class = {sizeof(struct all_count), count_stop, NULL};
+    static const struct holder_ops ops = {count_measure, count_rest};
     struct all_reader *reader = reader_of(op);
     struct all_count *count = node_op_state(op, &class);
     if (count == NULL) {
@@ -233,6 +245,7 @@ static void count_begin(struct node_op *op, struct range *range, struct size_bud
     }
     *count =
         (struct all_count){.owner = {.read = counted, .budget = budget}, .op = op, .range = range};
+    holder_open(&count->owner.holder, &op->op.tree->holders, &ops);
     if (reader == NULL) {
         count_range(count, range);
         return;

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetching what the merge needs, and a little ahead of it. */
-#include "fs/kinds/all/all_stream.h"
+#include "fs/kinds/all/all_stream_state.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/formats/search.h"
 #include "fs/kinds/all/border.h"
 #include "fs/kinds/records/inode_records.h"
 #include "fs/kinds/records/reason.h"
-#include "fs/kinds/records/schema_fetch.h"
-#include "fs/sources/supply.h"
 #include "fs/tree/principals.h"
 #include "handle/broker.h"
 
@@ -21,62 +18,6 @@ enum {
     BORDER_APART_BYTES = 8 << 10,
     BORDER_APART_PARTITION_BYTES = 64,
 };
-
-struct all_stream {
-    struct tree *tree;
-    struct inode *inode; /* One reference. */
-    struct all_stream_owner *owner;
-    struct client_consumer **consumers;
-    uint32_t consumers_open;
-    struct merge merge; /* While `merging` a thread of the pool uses it. */
-    bool merging;
-    bool closing;
-    struct task task;       /* Looks at what has come. */
-    size_t piece_bytes_max; /* The most that one fetch has brought. */
-    enum error error;       /* For good, but see all_stream_retry. */
-    struct search *search;  /* One reference, or NULL. */
-    struct schema_set
-        search_schemas; /* A search decodes in every view, with its caller's rights. */
-    /* The read under way. */
-    bool reading;
-    bool has_searched;
-    uint8_t *out;
-    size_t wanted;
-    size_t got;
-    bool wants_borders;
-    bool seeks_first_record; /* The border behind the records of `skip` is still to be noted. */
-    struct list borders;
-    struct work work;
-    struct timer timer; /* Ends it when nothing comes. */
-    uint8_t *free_buffer;
-};
-
-struct stream_consumer {
-    struct client_consumer consumer;
-    struct source_supply supply;
-    struct schema_cursor schemas; /* These two are for `.decoded` and for a search. */
-    struct schema_fetch fetch;
-    struct search_room room;
-    uint64_t searched_bytes, unclear_records; /* The owner has not been told of them. */
-    int64_t counted_to; /* A record below this offset is being fetched a second time. */
-};
-
-static struct stream_consumer *own_of(struct client_consumer *consumer)
-{
-    return container_of(consumer, struct stream_consumer, consumer);
-}
-
-size_t all_stream_held_bytes(const struct all_stream *stream)
-{
-    if (stream == NULL)
-        return 0;
-    size_t size = stream->merging ? STREAM_BYTES_MAX : stream->merge.bytes;
-    if (!stream->merging && stream->merge.job != NULL)
-        size += stream->merge.job->size;
-    for (uint32_t i = 0; i < stream->consumers_open; i++)
-        size += sizeof(struct stream_consumer) + client_consumer_held_bytes(stream->consumers[i]);
-    return size;
-}
 
 /* ---- the end ---- */
 
@@ -117,6 +58,8 @@ void all_stream_close(struct all_stream *stream, uint8_t *free_buffer)
     stream->reading = false;
     stream->free_buffer = free_buffer;
     uint32_t count = stream->consumers_open;
+    for (uint32_t i = 0; i < count; i++)
+        source_supply_detach(&own_of(stream->consumers[i])->supply);
     stream->consumers_open++; /* Ours: it stays until all were told. */
     for (uint32_t i = 0; i < count; i++)
         client_consumer_end(stream->consumers[i]);
@@ -145,34 +88,19 @@ static void consumers_feed(struct all_stream *stream)
     }
 }
 
-/* Those that are needed last are fetched again when their turn comes. */
-static void consumers_make_room(struct all_stream *stream)
-{
-    uint32_t index;
-    if (stream->merge.bytes <= STREAM_BYTES_MAX)
-        return;
-    for (uint32_t i = 0; i < stream->merge.count; i++)
-        stream->merge.sources[i].is_kept = client_consumer_is_busy(stream->consumers[i]);
-    while (stream->merge.bytes > STREAM_BYTES_MAX && merge_drop(&stream->merge, &index)) {
-        const struct merge_source *source = &stream->merge.sources[index];
-        /* The first job of a search may stand for earlier records too. */
-        stream->consumers[index]->next = stream->search == NULL ? source->offset : source->next;
-    }
-}
-
 /* Whether more jobs are fetched while there are some. A search would outrun its quota. */
 static bool has_room_ahead(const struct all_stream *stream, const struct merge_source *source)
 {
     return stream->search == NULL && stream->merge.waiting == 0 && source->bytes > 0 &&
-           source->bytes < FETCH_BYTES_MOST / 2 && stream->merge.bytes < STREAM_BYTES_MAX / 4;
+           source->bytes < FETCH_BYTES_MOST / 2 && stream->merge.bytes < CONSUMERS_BYTES_MAX / 4;
 }
 
 static void consumers_fetch(struct all_stream *stream)
 {
     struct merge *merge = &stream->merge;
     uint32_t busy = 0, most = FETCHES_MOST;
-    if (stream->piece_bytes_max > STREAM_BYTES_MAX / FETCHES_MOST)
-        most = 1 + (uint32_t)(STREAM_BYTES_MAX / stream->piece_bytes_max);
+    if (stream->piece_bytes_max > CONSUMERS_BYTES_MAX / FETCHES_MOST)
+        most = 1 + (uint32_t)(CONSUMERS_BYTES_MAX / stream->piece_bytes_max);
     for (uint32_t i = 0; i < merge->count; i++)
         busy += client_consumer_is_busy(stream->consumers[i]);
     for (uint32_t i = 0; i < merge->count && (busy < most || merge->as_they_come); i++) {
@@ -255,6 +183,8 @@ static void consumer_arrived(struct client_consumer *consumer)
     if (client_error_is_damage(consumer->error))
         stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,
                                                  &consumer->damage, stream->owner->text);
+    if (consumer->error == ERROR_MEMORY_LIMIT)
+        stream->owner->reason = turn_refuse(stream->owner->text, sizeof stream->owner->text);
     if (consumer->is_overtaken && stream->owner->fails_below_start) {
         stream->error = ERROR_STALE;
         stream->owner->reason = OVERTAKEN_REASON;
@@ -371,7 +301,7 @@ static void stream_step(struct all_stream *stream)
     struct merge *merge = &stream->merge;
     struct executor *executor = tree_executor(stream->tree);
     consumers_feed(stream);
-    consumers_make_room(stream);
+    stream_make_room(stream);
     consumers_fetch(stream);
     if (!stream->reading)
         return;
@@ -491,6 +421,8 @@ bool all_stream_is_over(const struct all_stream *stream)
 
 bool all_stream_is_ready(struct all_stream *stream)
 {
+    if (stream->has_dropped)
+        step_soon(stream);
     return stream->error != ERROR_NONE || stream->merging || merge_is_ready(&stream->merge);
 }
 
@@ -510,6 +442,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     own->fetch.done = schemas_fetched;
     source_consumer_init(consumer, &own->supply, stream->tree,
                          principal_user(stream->owner->caller));
+    source_supply_attach(&own->supply, &stream->owner->holder, stream->merge.count);
     consumer->owner = stream;
     consumer->topic_id = topic->topic_id;
     consumer->topic = inode_name(topic);
@@ -531,8 +464,8 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
         own->schemas.user = consumer->user;
     }
     consumer->fetch_bytes = FETCH_BYTES_MOST;
-    if (stream->merge.count > STREAM_BYTES_MAX / 4 / FETCH_BYTES_MOST)
-        consumer->fetch_bytes = STREAM_BYTES_MAX / 4 / (int32_t)stream->merge.count;
+    if (stream->merge.count > CONSUMERS_BYTES_MAX / 4 / FETCH_BYTES_MOST)
+        consumer->fetch_bytes = CONSUMERS_BYTES_MAX / 4 / (int32_t)stream->merge.count;
     if (consumer->fetch_bytes < FETCH_BYTES_LEAST)
         consumer->fetch_bytes = FETCH_BYTES_LEAST;
     consumer->arrived = consumer_arrived;

@@ -4,20 +4,20 @@
  *   consumers --records--> merge --lines--> all_stream_read's buffer
  *        '--<-- fetched when the merge needs them, or there is room for more --'
  *
- * What is held stays below STREAM_BYTES_MAX and a few fetches, however many partitions there are
+ * What is held stays below CONSUMERS_BYTES_MAX and a few fetches, however many partitions there are
  * and however large their records. Inside the monitor; lines are copied by a thread of the pool. */
 #ifndef FS_ALL_STREAM_H
 #define FS_ALL_STREAM_H
 
 #include "fs/kinds/all/merge.h"
 #include "fs/kinds/all/range.h"
-
-enum { STREAM_BYTES_MAX = 8 << 20 };
+#include "fs/tree/holders.h"
 
 struct all_stream;
 struct size_budget;
 
 struct all_stream_owner {
+    struct holder holder;           /* It is open while there is a stream, and measures that too. */
     const struct principal *caller; /* The reader. NULL: no rights are checked. */
     /* A read has ended: `got` bytes are in its buffer. Fewer than wanted: the stream is over, or as
      * they come there are no more just now, or `error` says why. Never from inside all_stream_read.
@@ -72,8 +72,14 @@ bool all_stream_passed(const struct all_stream *stream, struct next_offsets *ret
  * of memory. */
 bool all_stream_save_places(const struct all_stream *stream);
 
-/* The memory of its consumers and their records. Accepts NULL. */
-size_t all_stream_held_bytes(const struct all_stream *stream);
+/* The records are spare, and the consumers are fixed. Accepts NULL. */
+struct holding all_stream_measure(const struct all_stream *stream);
+
+/* About what a merge of so many partitions will hold. */
+size_t all_stream_expected_bytes(uint32_t count);
+
+/* Frees the records, and fetches them again when they are needed. False: not now. Accepts NULL. */
+bool all_stream_drop_records(struct all_stream *stream);
 
 /* Whether everything in the range was given. */
 bool all_stream_is_over(const struct all_stream *stream);

@@ -114,6 +114,12 @@ void merge_feed(struct merge *merge, uint32_t index, struct list *jobs, bool is_
     }
 }
 
+void merge_drop_source(struct merge *merge, uint32_t index)
+{
+    jobs_free(merge, &merge->sources[index]);
+    merge->sources[index].is_last = false;
+}
+
 bool merge_drop(struct merge *merge, uint32_t *ret_index)
 {
     const struct merge_source *found = NULL;
@@ -128,8 +134,7 @@ bool merge_drop(struct merge *merge, uint32_t *ret_index)
     }
     if (found == NULL)
         return false;
-    jobs_free(merge, &merge->sources[*ret_index]);
-    merge->sources[*ret_index].is_last = false;
+    merge_drop_source(merge, *ret_index);
     return true;
 }
 
@@ -138,7 +143,7 @@ bool merge_needs(struct merge *merge, uint32_t index)
     const struct merge_source *source = &merge->sources[index];
     if (!source->is_known)
         return !source->is_last;
-    if (!list_empty(&source->jobs) || merge->waiting > 0)
+    if (!list_empty(&source->jobs) || (merge->waiting > 0 && !merge->as_they_come))
         return false;
     heap_make(merge);
     return merge->heap[0] == index;

@@ -55,6 +55,8 @@ void merge_feed(struct merge *merge, uint32_t index, struct list *jobs, bool is_
 /* Forgets the jobs of the partition that is needed last and has some, unless it is needed next.
  * False: there is none. Its offset says from where on they are to be fed again. */
 bool merge_drop(struct merge *merge, uint32_t *ret_index);
+/* The same for a partition that has jobs, whenever it is needed. */
+void merge_drop_source(struct merge *merge, uint32_t index);
 
 /* Whether the partition's jobs are needed before anything more can be given. */
 bool merge_needs(struct merge *merge, uint32_t index);

@@ -14,6 +14,6 @@ bool follower_passed(const struct open_file *file, struct next_offsets *ret_offs
         return true;
     }
     const struct all_reader *reader = all_file_of(file)->all_reader;
-    return reader != NULL && !list_empty(&reader->waiting) &&
+    return reader != NULL && !list_empty(&reader->waiting) && reader->stream != NULL &&
            reader->given_to == reader->window.end && all_stream_passed(reader->stream, ret_offsets);
 }

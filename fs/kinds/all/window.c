@@ -31,6 +31,16 @@ void window_shed(struct all_window *window, uint64_t position)
     }
 }
 
+void window_shrink(struct all_window *window, size_t more)
+{
+    size_t wanted = window->size + more;
+    uint8_t *bytes = window->capacity > wanted ? memory_resize(window->bytes, wanted + 1) : NULL;
+    if (bytes == NULL)
+        return;
+    window->bytes = bytes;
+    window->capacity = wanted;
+}
+
 bool window_reserve(struct all_window *window, size_t more)
 {
     size_t wanted = window->size + more;

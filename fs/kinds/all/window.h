@@ -41,6 +41,9 @@ const struct border *window_before(const struct all_window *window, uint64_t pos
 /* Drops the bytes and borders before the position, but never the last border. */
 void window_shed(struct all_window *window, uint64_t position);
 
+/* Frees the capacity that lies more than `more` bytes behind the end. */
+void window_shrink(struct all_window *window, size_t more);
+
 /* These return false, and change nothing, when memory is refused. */
 /* Makes room for `more` bytes behind the end. */
 bool window_reserve(struct all_window *window, size_t more);

@@ -3,7 +3,6 @@
 #ifndef FS_KINDS_STATE_H
 #define FS_KINDS_STATE_H
 
-#include "fs/kinds/records/read_memory.h"
 #include "fs/kinds/records/recent.h"
 #include "fs/kinds/records/size_budget.h"
 #include "fs/kinds/records/write_behind.h"
@@ -12,7 +11,6 @@
 
 struct kinds_state {
     struct appending appending;
-    struct read_memory read_memory;
     struct recent recent;
     struct write_behinds write_behinds;
     uint32_t former_transactions; /* Those of the previous program that are still being ended. */

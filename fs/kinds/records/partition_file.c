@@ -183,6 +183,7 @@ void partition_file_connect(struct tree *tree, struct open_file *file)
     source_cursor_open(&partition_file_of(file)->cursor, source_of(tree, file->inode),
                        tree_pins_files(tree) && !file->inode->class->follows);
     partition_file_of(file)->cursor.needs_true_end = !file->inode->class->follows;
+    read_memory_open(tree, file);
 }
 
 enum error partition_file_open(struct tree *tree, struct open_file *file)

@@ -6,6 +6,7 @@
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/records/inode_records.h"
 #include "fs/kinds/records/kept_place.h"
+#include "fs/kinds/records/read_memory.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
 
@@ -23,11 +24,13 @@ struct partition_file {
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     struct source_cursor cursor;
     struct holder holder;
-    bool has_program;       /* It is open for a program, and not for a count. */
-    bool is_counted;        /* A count of its inode has ended since it was opened. */
-    bool must_miss_nothing; /* See reader_must_miss_nothing. */
-    bool has_met_end;       /* Noted only where followers wait through watches. */
-    int64_t read_to_offset; /* With has_met_end: no record before it is left to read. */
+    atomic_size_t measured_bytes; /* What the reader held when the holder was last counted. */
+    atomic_size_t unpacked_bytes; /* See unpacking.wanted. */
+    bool has_program;             /* It is open for a program, and not for a count. */
+    bool is_counted;              /* A count of its inode has ended since it was opened. */
+    bool must_miss_nothing;       /* See reader_must_miss_nothing. */
+    bool has_met_end;             /* Noted only where followers wait through watches. */
+    int64_t read_to_offset;       /* With has_met_end: no record before it is left to read. */
 
     /* Around the reader; the monitor may be entered while it is held. */
     atomic_uint cold_reads; /* They may hold `reading` while they wait for the disk. */

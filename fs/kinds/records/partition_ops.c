@@ -103,7 +103,6 @@ static void file_init(struct open_file *file)
     appender_init(file);
     (void)pthread_mutex_init(&state->reading, NULL); /* Cannot fail with default attributes. */
     codec_context_init(&state->decoders);
-    list_init(&state->holder.link);
     state->first_offset = -1;
     state->limit_offset = INT64_MAX;
 }
@@ -267,7 +266,7 @@ static void file_close(struct tree *tree, struct open_file *file)
 {
     write_behind_close(appender_of(file)->behind);
     pinned_file_close(tree, file);
-    read_memory_close(tree, file);
+    holder_close(&partition_file_of(file)->holder);
     source_cursor_close(&partition_file_of(file)->cursor);
     polled_free(partition_file_of(file)->polled);
     partition_file_of(file)->polled = NULL;
@@ -286,7 +285,7 @@ static void file_done(struct tree *tree, struct open_file *file)
 
 static size_t file_held_bytes(struct open_file *file)
 {
-    return appender_held_bytes(file) + read_memory_held_bytes(file);
+    return appender_held_bytes(file) + holder_bytes(&partition_file_of(file)->holder);
 }
 
 static enum error file_first_offsets(struct open_file *file, struct next_offsets *ret_offsets)

@@ -136,6 +136,7 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file)
                  .marks = records_of(file->inode)->marks,
                  .schemas = {.set = &records_of(file->inode)->schemas,
                              .partition = file->inode->index},
+                 .unpacking = {.wanted = partition_file_of(file)->unpacked_bytes},
                  .locate = feed_locate},
         .tree = tree,
         .file = file,
@@ -302,8 +303,9 @@ static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out
         return ERROR_NONE;
     state->cache.last = position;
     size_t kept = text_cache_copy(&state->cache, position, out, size);
-    if (kept == size && feed->text.is_cold) /* Only the bytes behind these are not cached. */
-        feed->text.paused = feed->text.is_cold = false;
+    /* Only the bytes behind these have to wait. */
+    if (kept == size && (feed->text.is_cold || feed->text.lacks_memory))
+        feed->text.paused = feed->text.is_cold = feed->text.lacks_memory = false;
     feed->text.failure = ERROR_NONE;
     if (kept < size)
         error = text_reader_read(&state->reader, &feed->text, position + kept, out + kept,
@@ -339,13 +341,28 @@ static void follower_step_back(const struct feed *feed)
     }
 }
 
+bool feed_awaits_heap(struct feed *feed, enum error error)
+{
+    enum { REFUSALS_MAX = 20, GUESS_BYTES = 4 << 20, GUESS_BYTES_MAX = 16 << 20 };
+    struct unpacking *unpacking = &feed->text.unpacking;
+    if (error != ERROR_OUT_OF_MEMORY ||
+        account_admits(ACCOUNT_UNPACKING, CODEC_DECOMPRESSED_BYTES_MAX))
+        return false;
+    if (++feed->refusal_count > REFUSALS_MAX) /* That turn is refused, with the reason. */
+        unpacking->wanted = CODEC_DECOMPRESSED_BYTES_MAX;
+    else if (unpacking->wanted < GUESS_BYTES_MAX)
+        unpacking->wanted += GUESS_BYTES;
+    feed->text.paused = feed->text.lacks_memory = true;
+    return true;
+}
+
 enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                      size_t *ret_size)
 {
     struct partition_file *state = partition_file_of(feed->file);
     *ret_size = 0;
     feed->starved = false;
-    feed->text.paused = feed->text.is_cold = false;
+    feed->text.paused = feed->text.is_cold = feed->text.lacks_memory = false;
     if (feed->text.may_wait) {
         state->cold_reads++;
         (void)pthread_mutex_lock(&state->reading);
@@ -359,8 +376,12 @@ enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t 
         follower_step_back(feed);
     if (error == ERROR_NONE)
         error = cached_read(feed, position, out, size, ret_size);
+    if (feed_awaits_heap(feed, error))
+        error = ERROR_NONE;
     if (feed->is_read && *ret_size > 0)
         read_note(feed->tree, feed->file, feed->read_from, position + *ret_size);
+    if (state->unpacked_bytes != feed->text.unpacking.wanted)
+        state->unpacked_bytes = feed->text.unpacking.wanted;
     if (feed->text.may_wait)
         state->cold_reads--;
     (void)pthread_mutex_unlock(&state->reading);
@@ -447,8 +468,9 @@ static void reply_text(struct tree *tree, struct fuse_req *request, struct open_
     (void)reply_data(tree, request, block, got);
     block_pool_give(&tree->blocks, block);
     /* Not for a follower: poll(2) takes the reader's position for the program's. */
-    if (got == size && !open_file_follows(file))
+    if (got == size && !open_file_follows(file) && partition_file_of(file)->holder.is_seated)
         read_ahead(tree, file, position + got, size);
+    read_memory_end(tree, file, got < size);
     open_file_release_outside(tree, file);
 }
 
@@ -500,11 +522,6 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
         reply_text(tree, request, file, position, size, block, size);
         return;
     }
-    block = block_pool_take(&tree->blocks);
-    if (block == NULL) {
-        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     size_t got;
     struct feed feed;
     feed_init(&feed, tree, file);
@@ -512,6 +529,10 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     feed.read_from = position;
     feed.text.needs_position = read_needs_position(tree, file, io);
     feed.needs_all = io->needs_all && !open_file_follows(file);
+    if (!read_memory_begin(tree, file) || (block = block_pool_take(&tree->blocks)) == NULL) {
+        read_op_start(&feed, request, io, NULL, 0);
+        return;
+    }
     enum error error = feed_read(&feed, position, block, size, &got);
     /* The batch may have come from the leader. A second attempt then fetches it again, so that the
      * failure names the sender and not this node's disk. */
@@ -533,6 +554,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
         return;
     }
     block_pool_give(&tree->blocks, block);
+    read_memory_end(tree, file, false);
     if (error == ERROR_CORRUPT_MESSAGE) {
         read_report_damage(file, position);
         reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE, DAMAGE_REASON);

@@ -40,6 +40,7 @@ struct feed {
     bool has_batches;
     struct source_batches
         batches;              /* For `wanted`. Their numbers stay when the reader takes them. */
+    uint32_t refusal_count;   /* How often the heap has refused this read. */
     bool has_awaited_marks;   /* See marks_file_load. */
     const char *stale_reason; /* If it is set, the read fails with STALE. */
 };
@@ -58,6 +59,10 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
 /* As text_reader_read, through the file's cache. If it starves, it gives the bytes before that. */
 enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                      size_t *ret_size);
+
+/* Finding a place unpacks batches too, so the heap may refuse a read that has its turn. True: the
+ * error is such a refusal, and the read has paused until there is room to unpack. */
+bool feed_awaits_heap(struct feed *feed, enum error error);
 
 /* Makes the size of a file of values cover its reader. Under the file's lock. */
 void read_size_note(const struct tree *tree, const struct open_file *file);

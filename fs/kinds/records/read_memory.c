@@ -1,127 +1,108 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts the memory of open files, and lets them rest. */
+/* Measures an open partition file, and lets it rest. */
 #include "fs/kinds/records/read_memory.h"
 
 #include "fs/kinds/records/partition_file.h"
 
-#include <malloc.h>
+enum { DECODERS_BYTES = 256 << 10 /* An estimate of a decompressor's own memory. */ };
 
-enum {
-    DECODERS_BYTES = 256 << 10, /* An estimate of a decompressor's own memory. */
-    TRIM_BYTES = 4 << 20,
-    SWEEP_MS = 5000,
-};
-
-static void holding_leave(struct read_memory *memory, struct holder *reader)
+/* Under the file's lock. The trail and the cache count with the open file and with the pool. */
+static struct holding reader_measure(const struct partition_file *state)
 {
-    memory->held_bytes -= reader->held_bytes;
-    reader->held_bytes = 0;
-    list_remove(&reader->link);
+    const struct text_reader *reader = &state->reader;
+    struct holding held = {.spare_bytes = reader->window.capacity};
+    if (reader->window.frame != NULL)
+        held.spare_bytes += reader->window.frame->capacity;
+    if (state->decoders.scratch != NULL)
+        held.spare_bytes += state->decoders.scratch->capacity + DECODERS_BYTES;
+    *(reader->located ? &held.spare_bytes : &held.fixed_bytes) += reader->line.capacity;
+    for (int i = 0; i < 2; i++) /* The hand-over store has these bytes. */
+        held.fixed_bytes += state->places.slots[i].saved.position - state->places.slots[i].begin;
+    return held;
 }
 
-/* Frees what the file can fetch again. A file that is being read keeps it. */
-static void reader_rest(struct read_memory *memory, struct holder *reader, bool asks_less)
+static struct holding file_measure(struct holder *holder)
 {
-    struct partition_file *state = container_of(reader, struct partition_file, holder);
+    struct partition_file *state = container_of(holder, struct partition_file, holder);
     if (pthread_mutex_trylock(&state->reading) != 0)
-        return;
-    bool rests = text_reader_rest(&state->reader, &memory->tree->blocks);
+        return holder->counted; /* The other read counts when it has walked. */
+    struct holding held = reader_measure(state);
+    state->measured_bytes = held.spare_bytes + held.fixed_bytes;
+    (void)pthread_mutex_unlock(&state->reading);
+    held.spare_bytes += source_cursor_bytes(&state->cursor);
+    return held;
+}
+
+/* A file that is being read keeps its memory. */
+static bool file_rest(struct holder *holder)
+{
+    struct partition_file *state = container_of(holder, struct partition_file, holder);
+    struct block_pool *pool = &state->cursor.source->tree->blocks;
+    if (pthread_mutex_trylock(&state->reading) != 0)
+        return false;
+    bool rests = text_reader_rest(&state->reader, pool);
     if (rests) {
         codec_context_done(&state->decoders);
         codec_context_init(&state->decoders);
         if (state->cache.size == 0)
-            text_cache_done(&state->cache, &memory->tree->blocks);
+            text_cache_done(&state->cache, pool);
     }
     (void)pthread_mutex_unlock(&state->reading);
-    if (!rests)
-        return;
-    source_cursor_rest(&state->cursor, asks_less);
-    holding_leave(memory, reader);
+    if (rests) /* If others need the room, it had more than it could read. */
+        source_cursor_rest(&state->cursor, holder->holders->makes_room);
+    return rests;
 }
 
-static void sweep_due(struct timer *timer)
+void read_memory_open(struct tree *tree, struct open_file *file)
 {
-    struct read_memory *memory = container_of(timer, struct read_memory, sweep);
-    size_t held_bytes = memory->held_bytes;
-    list_each_safe(struct holder, reader, &memory->holding, link) {
-        struct partition_file *state = container_of(reader, struct partition_file, holder);
-        if (pthread_mutex_trylock(&state->reading) != 0)
-            continue;
-        bool is_idle = reader->swept_position == state->reader.next_position;
-        reader->swept_position = state->reader.next_position;
-        (void)pthread_mutex_unlock(&state->reading);
-        if (is_idle)
-            reader_rest(memory, reader, false);
-    }
-    if (held_bytes - memory->held_bytes >= TRIM_BYTES)
-        (void)malloc_trim(0);
-    if (!list_empty(&memory->holding))
-        executor_timer_start(tree_executor(memory->tree), timer, SWEEP_MS);
+    static const struct holder_ops ops = {file_measure, file_rest};
+    struct holder *holder = &partition_file_of(file)->holder;
+    holder_open(holder, &tree->holders, &ops);
+    holder->rests_when_idle = !tree_can(tree)->has_fast_link;
 }
 
-static size_t bytes_held(struct holder *reader)
+/* The unpacked batch stays with the file. As much again is needed while it is unpacked. */
+bool read_memory_turn_take(struct open_file *file, struct turn *turn, size_t unpacked_bytes)
 {
-    struct partition_file *state = container_of(reader, struct partition_file, holder);
+    return turn_take(turn, &partition_file_of(file)->holder, READ_BYTES_WANTED + unpacked_bytes,
+                     unpacked_bytes);
+}
+
+bool read_memory_begin(struct tree *tree, struct open_file *file)
+{
+    struct partition_file *state = partition_file_of(file);
+    if (state->holder.is_seated)
+        return true;
+    if (state->unpacked_bytes > 0) /* Even finding its place unpacks the batch. */
+        return false;
+    monitor_enter(tree->monitor);
+    bool is_seated = holder_seat_try(&state->holder, READ_BYTES_WANTED);
+    state->measured_bytes = SIZE_MAX;
+    monitor_leave(tree->monitor);
+    return is_seated;
+}
+
+/* The saved places change with each read, so small changes are not counted. */
+static bool has_changed(struct partition_file *state)
+{
     if (pthread_mutex_trylock(&state->reading) != 0)
-        return reader->held_bytes; /* The other read counts when it has walked. */
-    size_t size = state->reader.line.capacity + state->reader.window.capacity +
-                  source_cursor_bytes(&state->cursor);
-    if (state->reader.window.frame != NULL)
-        size += state->reader.window.frame->capacity;
-    if (state->decoders.scratch != NULL)
-        size += state->decoders.scratch->capacity + DECODERS_BYTES;
+        return false;
+    struct holding held = reader_measure(state);
     (void)pthread_mutex_unlock(&state->reading);
-    return size;
+    size_t now = held.spare_bytes + held.fixed_bytes, before = state->measured_bytes;
+    return (now > before ? now - before : before - now) > TEXT_TRAIL_BYTES;
 }
 
-size_t read_memory_held_bytes(struct open_file *file)
+void read_memory_end(struct tree *tree, struct open_file *file, bool is_at_end)
 {
-    return bytes_held(&partition_file_of(file)->holder);
-}
-
-static void room_make(struct read_memory *memory, const struct holder *newest)
-{
-    list_each_safe(struct holder, reader, &memory->holding, link) {
-        if (memory->held_bytes <= SOURCE_HELD_BYTES_MAX || reader == newest)
-            return;
-        reader_rest(memory, reader, true); /* It had more than it could read. */
-    }
-}
-
-static void sweep_plan(struct read_memory *memory)
-{
-    if (list_empty(&memory->holding))
-        executor_timer_stop(tree_executor(memory->tree), &memory->sweep);
-    else if (!timer_running(&memory->sweep))
-        executor_timer_start(tree_executor(memory->tree), &memory->sweep, SWEEP_MS);
-}
-
-void read_memory_count(struct tree *tree, struct open_file *file, bool is_at_end)
-{
-    struct read_memory *memory = &tree->kinds->read_memory;
-    struct holder *reader = &partition_file_of(file)->holder;
-    if (tree_can(tree)->has_fast_link)
+    struct partition_file *state = partition_file_of(file);
+    state->holder.used_ms = executor_monotonic_ms(tree_executor(tree));
+    if (!is_at_end && !has_changed(state))
         return;
-    size_t size = bytes_held(reader);
-    holding_leave(memory, reader);
-    reader->held_bytes = size;
-    reader->swept_position = UINT64_MAX;
-    memory->held_bytes += size;
-    list_push(&memory->holding, &reader->link);
+    monitor_enter(tree->monitor);
     if (is_at_end)
-        reader_rest(memory, reader, false);
-    room_make(memory, reader);
-    sweep_plan(memory);
-}
-
-void read_memory_close(struct tree *tree, struct open_file *file)
-{
-    holding_leave(&tree->kinds->read_memory, &partition_file_of(file)->holder);
-    sweep_plan(&tree->kinds->read_memory);
-}
-
-void read_memory_init(struct read_memory *memory, struct tree *tree)
-{
-    *memory = (struct read_memory){.tree = tree, .sweep.fire = sweep_due};
-    list_init(&memory->holding);
+        holder_rest(&state->holder);
+    else
+        holder_count(&state->holder);
+    monitor_leave(tree->monitor);
 }

@@ -1,40 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Over a slow link an open file holds large fetches, and a thousand files may be open. So a file
- * rests, and frees what it can fetch again: at its end, when it is idle, and when others need the
- * memory. Inside the monitor. */
+/* An open partition file as a holder of memory (fs/tree/holders.h). It rests at its end too, and
+ * over a slow link when it is idle, because its fetches are large there. */
 #ifndef FS_READ_MEMORY_H
 #define FS_READ_MEMORY_H
 
-#include "base/executor.h"
-
+#include <stdbool.h>
 #include <stddef.h>
 
 struct open_file;
 struct tree;
+struct turn;
 
-/* The account of the whole mount. */
-struct read_memory {
-    struct tree *tree;
-    struct list holding; /* struct holder.link, by their last fetch. */
-    size_t held_bytes;
-    struct timer sweep;
-};
+/* These two run inside the monitor. */
+void read_memory_open(struct tree *tree, struct open_file *file);
 
-/* The share of one open partition file. Its link needs list_init. */
-struct holder {
-    struct list link;
-    size_t held_bytes;
-    uint64_t swept_position; /* Where it was at the last sweep. UINT64_MAX: it has fetched since. */
-};
+/* turn_take for a walk of the file. `unpacked_bytes` is the grant that it wants, or 0. */
+bool read_memory_turn_take(struct open_file *file, struct turn *turn, size_t unpacked_bytes);
 
-void read_memory_init(struct read_memory *memory, struct tree *tree);
-
-/* After a walk: counts the memory that the file holds, and frees that of others if need be. */
-void read_memory_count(struct tree *tree, struct open_file *file, bool is_at_end);
-
-/* For file_ops.held_bytes. */
-size_t read_memory_held_bytes(struct open_file *file);
-
-void read_memory_close(struct tree *tree, struct open_file *file);
+/* These two surround a read in the thread of its request. They enter the monitor only if something
+ * changes. False: the read needs a turn. */
+bool read_memory_begin(struct tree *tree, struct open_file *file);
+void read_memory_end(struct tree *tree, struct open_file *file, bool is_at_end);
 
 #endif

@@ -5,6 +5,7 @@
  *     ^   |--> starved: source_read_start --------------------.
  *     |   |--> the end of a followed file: source_wait_start -|
  *     |   |--> not cached: the next walk is WORK_COLD --------|
+ *     |   |--> a large batch: the next walk waits for memory -|
  *     |   '--> schemas are missing ---------------------------|
  *     '-------------------------------------------------------' */
 #include "fs/kinds/records/read_op.h"
@@ -12,47 +13,21 @@
 #include "base/memory.h"
 #include "base/numbers.h"
 #include "fs/kinds/records/file_count.h"
-#include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/marks_file.h"
+#include "fs/kinds/records/read_op_state.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/rewrite.h"
-#include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/activity.h"
 
 #include <errno.h>
 
 enum { REFRESH_MS = 1000 };
 
-struct read_op {
-    struct op op;
-    struct open_file *file; /* Held (open_file_hold) while the pool thread walks. */
-    uint64_t position;
-    uint8_t *block;
-    size_t used;
-    size_t size;
-    bool waits;               /* At the end of a file that is followed. */
-    struct rewrite *rewrite;  /* Owned: compared with what was read. May be NULL. */
-    struct file_count *count; /* It waits to know where the file ends. May be NULL. */
-
-    struct feed feed;
-    struct work work;
-    enum error error; /* The result of the last walk. */
-    struct source_read source;
-    bool has_asked;      /* The reader should get past source.at. */
-    uint32_t seek_count; /* How often it has asked for a seek. */
-    struct source_wait wait;
-    int32_t wait_epoch; /* A later leader may not reach wait.end_offset yet. */
-    bool was_woken;
-    struct source_find refresh;
-    struct schema_fetch fetch;
-};
-
-static struct read_op *read_of(struct op *op)
+static uint8_t *answer_bytes(const struct read_op *read)
 {
-    return container_of(op, struct read_op, op);
+    return read->parked != NULL ? read->parked : read->block;
 }
 
-static void read_walk(struct read_op *read);
 static void read_wait(struct read_op *read);
 static void read_ask(struct read_op *read);
 
@@ -63,6 +38,7 @@ static void read_fail(struct read_op *read, enum error error, const char *reason
 {
     if (read->count != NULL)
         read->op.verb = "stat"; /* So that .errors has the reason. */
+    turn_end(&read->turn);
     op_complete(&read->op, read->used > 0 && !read->feed.needs_all ? ERROR_NONE : error, reason);
 }
 
@@ -92,7 +68,8 @@ static void read_end(struct read_op *read, enum error error)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)
         error = rewrite_compare(read->file, rewrite, rewrite->bytes,
-                                slice_from(read->block, read->used));
+                                slice_from(answer_bytes(read), read->used));
+    turn_end(&read->turn);
     op_complete(&read->op, error, error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
 }
 
@@ -160,7 +137,7 @@ static void source_answered(struct source_read *source)
         batch_window_close(&source->batches.window);
         read->feed.fill.state = FILL_FAILED;
         read->has_asked = false;
-        read_walk(read);
+        read_op_walk(read);
         return;
     }
     if (source->error != ERROR_NONE) {
@@ -179,7 +156,7 @@ static void source_answered(struct source_read *source)
     }
     if (!source->has_skipped || !read->op.tree->options.fails_below_start || read->count != NULL ||
         read->position + read->used == 0) {
-        read_walk(read);
+        read_op_walk(read);
         return;
     }
     source_read_end(source);
@@ -188,14 +165,33 @@ static void source_answered(struct source_read *source)
               "forbids going on at the partition's start; open the file again");
 }
 
-/* For a long wait. Any block of the pool may be resident, and the walk takes another. */
+/* For a wait. Any block of the pool may be resident, and the walk takes another. */
 static void block_give(struct read_op *read)
 {
-    const struct tree *tree = read->op.tree;
-    if (read->used > 0 || (tree_can(tree)->has_fast_link && tree->guard.visitors == NULL))
+    if (read->used > 0 && read->parked == NULL)
         return;
     block_pool_give(&read->op.tree->blocks, read->block);
     read->block = NULL;
+}
+
+/* Many reads may wait for memory, each with a few bytes. */
+static void block_park(struct read_op *read)
+{
+    if (read->used > 0 && read->parked == NULL)
+        read->parked = (uint8_t *)memory_copy_text(read->block, read->used);
+    block_give(read);
+}
+
+/* False: out of memory. */
+static bool block_take(struct read_op *read)
+{
+    if (read->block == NULL && (read->block = block_pool_take(&read->op.tree->blocks)) == NULL)
+        return false;
+    if (read->parked != NULL)
+        memcpy(read->block, read->parked, read->used);
+    memory_free(read->parked);
+    read->parked = NULL;
+    return true;
 }
 
 /* Keys and headers can make batches far larger than their text, so each further guess is doubled.
@@ -205,6 +201,12 @@ static size_t seek_bytes_next(struct read_op *read)
     enum { DOUBLINGS_MAX = 6, BYTES_MAX = 1 << 24 };
     size_t bytes = read->feed.seek_bytes < BYTES_MAX ? (size_t)read->feed.seek_bytes : BYTES_MAX;
     return bytes << (read->seek_count < DOUBLINGS_MAX ? read->seek_count++ : DOUBLINGS_MAX);
+}
+
+static void fetch_turn_came(struct turn *turn, enum error error)
+{
+    ASSERT(error == ERROR_NONE); /* Only a turn to unpack is refused. */
+    source_read_start(&container_of(turn, struct read_op, turn)->source);
 }
 
 static void read_ask(struct read_op *read)
@@ -225,7 +227,11 @@ static void read_ask(struct read_op *read)
     read->source.caller = read->op.caller;
     read->source.end = follows ? END_OF_NOW : read->count != NULL ? END_AS_FOUND : END_RECENT;
     read->source.done = source_answered;
-    source_read_start(&read->source);
+    read->turn.go = fetch_turn_came;
+    if (read_memory_turn_take(read->file, &read->turn, 0))
+        source_read_start(&read->source);
+    else
+        block_park(read);
 }
 
 /* ---- followers ---- */
@@ -257,7 +263,7 @@ static void follower_woken(struct source_wait *wait)
     struct read_op *read = container_of(wait, struct read_op, wait);
     read->op.started_ns = executor_monotonic_ns(tree_executor(read->op.tree));
     if (source_reads_direct(source_of(read->op.tree, read->op.inode)))
-        read_walk(read);
+        read_op_walk(read);
     else
         leader_poll(read);
 }
@@ -269,9 +275,10 @@ static void read_wait(struct read_op *read)
     if (!read->waits) {
         read_end(read, ERROR_NONE);
     } else if (source_has_grown(source, &read->feed.batches)) {
-        read_walk(read); /* It has grown since the walk. */
+        read_op_walk(read); /* It has grown since the walk. */
     } else {
         block_give(read);
+        turn_end(&read->turn);
         read->wait.woken = follower_woken;
         read->wait_epoch = read->source.epoch;
         source_wait_start(
@@ -304,10 +311,13 @@ static void walk_run(struct work *work)
     read->feed.starved = false;
     if (counts)
         marks_file_load(&read->feed);
-    if (read->block == NULL && (read->block = block_pool_take(&read->op.tree->blocks)) == NULL)
-        read->error = ERROR_OUT_OF_MEMORY;
-    if (read->feed.starved || read->block == NULL)
+    if (read->feed.starved)
         return;
+    if (!block_take(read)) {
+        if (!feed_awaits_heap(&read->feed, ERROR_OUT_OF_MEMORY))
+            read->error = ERROR_OUT_OF_MEMORY;
+        return;
+    }
     read->error = feed_read(&read->feed, read->position + read->used, read->block + read->used,
                             read->size - read->used, &got);
     if (read->error == ERROR_NONE)
@@ -324,7 +334,7 @@ static void schemas_fetched(struct schema_fetch *fetch, enum error error, const 
     struct read_op *read = container_of(fetch, struct read_op, fetch);
     read->has_asked = false; /* It is no sign of damage if the same place is wanted again. */
     if (error == ERROR_NONE)
-        read_walk(read);
+        read_op_walk(read);
     else
         read_fail(read, error, reason);
 }
@@ -346,6 +356,15 @@ static bool is_overgrown(const struct read_op *read)
             partition_file_of(read->file)->reader.output_position > read->count->size_max);
 }
 
+/* The file gives up its seat, so that readers of large batches take turns. */
+static void unpacking_wait(struct read_op *read)
+{
+    read->has_asked = false; /* It is no sign of damage if the same place is wanted again. */
+    turn_end(&read->turn);
+    holder_rest(&partition_file_of(read->file)->holder);
+    read_op_walk(read);
+}
+
 static void read_go_on(struct read_op *read)
 {
     const struct feed *feed = &read->feed;
@@ -355,7 +374,9 @@ static void read_go_on(struct read_op *read)
         end_note(read);
     else if (is_at_end && read->used == 0 && open_file_follows(read->file))
         partition_file_of(read->file)->read_to_offset = feed->text.end_offset; /* See passed.h. */
-    read_memory_count(read->op.tree, read->file, is_at_end);
+    holder_count(&partition_file_of(read->file)->holder);
+    if (is_at_end)
+        holder_rest(&partition_file_of(read->file)->holder);
     if (client_error_is_damage(read->error))
         source_read_blame(&read->source, feed->text.failed_offset);
     if (feed->stale_reason == NULL && source_read_repeats(&read->source, read->error)) {
@@ -368,8 +389,10 @@ static void read_go_on(struct read_op *read)
         read_end(read, ERROR_TOO_LARGE);
     else if (more && feed->text.schemas.wanted_count > 0)
         schemas_fetch(read);
+    else if (more && feed->text.lacks_memory)
+        unpacking_wait(read);
     else if (more && feed->text.paused)
-        read_walk(read);
+        read_op_walk(read);
     else if (is_at_end && read->used == 0 && open_file_follows(read->file))
         read_wait(read);
     else if (!more || is_at_end)
@@ -385,10 +408,11 @@ static void walk_done(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
     open_file_release(read->op.tree, read->file);
+    turn_unpacked(&read->turn);
     read->source.is_optional = false; /* The walk reports only failures of the read itself. */
     bool needs_disk = read->feed.text.is_cold && !read->op.complete;
     if (needs_disk)
-        read_walk(read);
+        read_op_walk(read);
     else
         source_read_end(&read->source);
     if (!needs_disk && !read->op.complete)
@@ -396,7 +420,7 @@ static void walk_done(struct work *work)
     op_unref(&read->op);
 }
 
-static void read_walk(struct read_op *read)
+static void walk_start(struct read_op *read)
 {
     open_file_hold(read->file);
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
@@ -409,15 +433,40 @@ static void read_walk(struct read_op *read)
                      &read->work);
 }
 
+static void walk_turn_came(struct turn *turn, enum error error)
+{
+    char reason[REASON_BYTES];
+    struct read_op *read = container_of(turn, struct read_op, turn);
+    if (error == ERROR_NONE) {
+        walk_start(read);
+        return;
+    }
+    partition_file_of(read->file)->unpacked_bytes = 0; /* It may seek to a smaller batch. */
+    source_read_end(&read->source);
+    read_fail(read, error, turn_refuse(reason, sizeof reason));
+}
+
+void read_op_walk(struct read_op *read)
+{
+    struct unpacking *unpacking = &read->feed.text.unpacking;
+    unpacking->granted = unpacking->wanted;
+    read->turn.go = walk_turn_came;
+    if (read_memory_turn_take(read->file, &read->turn, unpacking->granted))
+        walk_start(read);
+    else
+        block_park(read);
+}
+
 /* ---- the op ---- */
 
-static void read_cancel(struct op *op)
+void read_op_cancel(struct op *op)
 {
     struct read_op *read = read_of(op);
     source_wait_stop(&read->wait);
     source_find_stop(&read->refresh);
     source_read_end(&read->source);
     schema_fetch_stop(&read->fetch);
+    turn_end(&read->turn);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -430,7 +479,7 @@ static bool read_reply(struct op *op)
         return reply_written(op->tree, op->fuse, read->rewrite->size);
     if (read->used == 0 && !read->waits && open_file_follows(read->file))
         return reply_errno(op->tree, op->fuse, EAGAIN);
-    return activity_reply_records(op, read->block, read->used);
+    return activity_reply_records(op, answer_bytes(read), read->used);
 }
 
 static void read_release(struct op *op)
@@ -438,15 +487,16 @@ static void read_release(struct op *op)
     struct read_op *read = read_of(op);
     block_pool_give(&op->tree->blocks, read->block);
     batch_window_close(&read->feed.batches.window);
+    memory_free(read->parked);
     memory_free(read->rewrite);
     memory_free(read);
 }
 
-static void read_init(struct read_op *read, struct tree *tree, struct fuse_req *fuse,
-                      struct open_file *file, const char *verb)
+void read_op_init(struct read_op *read, struct tree *tree, struct fuse_req *fuse,
+                  struct open_file *file, const char *verb)
 {
     op_begin(&read->op, tree, fuse, file->inode, verb);
-    read->op.cancel = read_cancel;
+    read->op.cancel = read_op_cancel;
     read->op.release = read_release;
     read->file = file;
     read->source.cursor = &partition_file_of(file)->cursor;
@@ -463,7 +513,7 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
-    read_init(read, tree, fuse, feed->file, read->rewrite == NULL ? "read" : "write");
+    read_op_init(read, tree, fuse, feed->file, read->rewrite == NULL ? "read" : "write");
     read->op.caller = feed->file->caller;
     read->op.reply = read_reply;
     read->op.replies_outside = true;
@@ -478,14 +528,15 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->feed.text.needs_position = feed->text.needs_position;
     read->feed.needs_all = feed->needs_all || read->rewrite != NULL;
     read->feed.text.is_cold = feed->text.is_cold;
-    if (open_file_follows(feed->file))
-        block_give(read); /* The walk may queue behind those of many other followers. */
+    block_give(read); /* The walk may queue behind those of many other readers. */
     monitor_enter(tree->monitor);
     op_enter(&read->op);
     if (feed->starved)
         read_ask(read);
+    else if (feed->text.lacks_memory)
+        unpacking_wait(read);
     else
-        read_walk(read);
+        read_op_walk(read);
     monitor_leave(tree->monitor);
     op_settle(&read->op);
 }
@@ -518,66 +569,4 @@ void read_op_compare(const struct feed *feed, struct fuse_req *fuse, const struc
         read->size = rewrite_read_size(rewrite);
     }
     read_start(read, feed, fuse, block, used);
-}
-
-/* ---- a count is a read behind the end, through an open file of its own ---- */
-
-static bool count_reply(struct op *op)
-{
-    struct read_op *read = read_of(op);
-    struct file_count *count = read->count;
-    uint64_t size = op->error == ERROR_NONE ? file_end_counted(op->tree, read->file) : 0;
-    open_file_free(op->tree, read->file);
-    if (count == NULL)
-        return true;
-    count->read = NULL;
-    count->error = op->error;
-    count->size = size;
-    count->done(count);
-    return true;
-}
-
-void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
-{
-    struct open_file *file = NULL;
-    struct read_op *read = memory_allocate(sizeof *read);
-    uint8_t *block = block_pool_take(&tree->blocks); /* Nothing is put there. */
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (read != NULL && block != NULL)
-        error = open_file_new(tree, inode, 0, &file);
-    if (error == ERROR_NONE) {
-        partition_file_connect(tree, file);
-        error = partition_file_open(tree, file);
-    }
-    if (error != ERROR_NONE) {
-        open_file_free(tree, file);
-        block_pool_give(&tree->blocks, block);
-        memory_free(read);
-        *count = (struct file_count){.error = error, .done = count->done};
-        count->done(count);
-        return;
-    }
-    file->keeps_positions = true;
-
-    read_init(read, tree, NULL, file, NULL);
-    read->op.reply = count_reply;
-    read->position = TEXT_POSITION_MAX; /* All that is there is counted, and dropped. */
-    read->block = block;
-    read->size = 1;
-    read->count = count;
-    count->read = read;
-
-    op_enter(&read->op);
-    read_walk(read);
-    op_settle(&read->op);
-}
-
-void file_count_stop(struct file_count *count)
-{
-    struct read_op *read = count->read;
-    if (read == NULL)
-        return;
-    count->read = NULL;
-    read->count = NULL;
-    read_cancel(&read->op);
 }

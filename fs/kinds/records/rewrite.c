@@ -72,6 +72,7 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
     if (error == ERROR_NONE)
         error = rewrite_compare(file, &rewrite, bytes.data, slice_from(block, got));
     block_pool_give(&tree->blocks, block);
+    read_memory_end(tree, file, false);
     if (error == ERROR_NONE)
         (void)reply_written(tree, fuse, rewrite.size);
     else

@@ -240,7 +240,8 @@ static enum error batch_start(struct text_reader *reader, struct text_source *so
         reader->next_offset = reader->batch_end;
         return ERROR_NONE; /* No line; the next round takes the next batch. */
     }
-    error = record_walk_init(&reader->walk, &header, source->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
+    error = unpacking_walk_init(&source->unpacking, &reader->walk, &header, source->codecs);
+    source->lacks_memory = error == ERROR_OVERLOADED;
     reader->walking = error == ERROR_NONE;
     if (reader->walking)
         packing_note(reader, header.size);
@@ -248,7 +249,7 @@ static enum error batch_start(struct text_reader *reader, struct text_source *so
         record_walk_done(&reader->walk);
     if (error == ERROR_NONE && format_is_stored(source->format))
         return stored_begin(reader, source, &header);
-    return error;
+    return source->lacks_memory ? ERROR_PENDING : error;
 }
 
 /* Copies from the value at hand, then its '\n', dropping what is to be skipped. */
@@ -575,7 +576,7 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     /* A program that rewinds wants the file as it is now. */
     size_t again = position == 0 ? 0 : text_trail_copy(&reader->trail, position, out, size);
     size_t fresh = 0;
-    source->paused = source->is_cold = source->has_lost_position = false;
+    source->paused = source->is_cold = source->lacks_memory = source->has_lost_position = false;
     source->schemas.wanted_count = 0;
     if (again < size) {
         enum error error =

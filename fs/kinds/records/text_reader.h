@@ -26,7 +26,7 @@
 #include "fs/kinds/records/text_trail.h"
 #include "fs/sources/source.h"
 #include "log/log.h"
-#include "record/walk.h"
+#include "record/unpacking.h"
 
 struct text_reader {
     bool sequential;           /* next_position and text_position mean something: */
@@ -83,12 +83,14 @@ struct text_source {
     struct marks *marks;                /* For the format; may be NULL. */
     struct schema_cursor schemas;       /* For `.decoded`. */
     bool may_wait;                      /* For the disk. */
+    struct unpacking unpacking;
 
     /* Result: there is much to drop before `position`, or `schemas` wants some. The same read goes
      * on afterwards. */
     bool paused;
     bool has_lost_position; /* Result, with STALE: the records at the position were removed. */
     bool is_cold;           /* Result: it has paused because it needs `may_wait`. */
+    bool lacks_memory;      /* Result: it has paused because it needs `unpacking.wanted`. */
     int64_t failed_offset;  /* Result, with an error: the first offset not read. -1: not known. */
     enum error failure;     /* Result: set also if the read succeeds with the bytes before it. */
     /* Gives the batches at a point. The reader takes them over. */

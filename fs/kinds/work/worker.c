@@ -52,8 +52,10 @@ static void records_arrived(struct client_consumer *consumer)
         worker_serve(worker);
         return;
     }
-    if (consumer->error != ERROR_NONE && worker->error == ERROR_NONE)
+    if (consumer->error != ERROR_NONE && worker->error == ERROR_NONE) {
         worker->damage = consumer->damage;
+        worker->lacks_unpacking = consumer->error == ERROR_MEMORY_LIMIT;
+    }
     if (consumer->error != ERROR_NONE)
         worker_fail(worker, consumer->error);
     worker_serve(worker);
@@ -84,12 +86,28 @@ void worker_consumer_init(struct worker *worker, struct client_consumer *consume
 static void partition_ended(struct client_consumer *consumer)
 {
     struct worker *worker = consumer->owner;
-    memory_free(container_of(consumer, struct assigned, consumer));
+    struct assigned *partition = container_of(consumer, struct assigned, consumer);
+    holder_close(&partition->holder);
+    memory_free(partition);
     worker_release(worker);
+}
+
+static struct holding partition_measure(struct holder *holder)
+{
+    struct assigned *partition = container_of(holder, struct assigned, holder);
+    return (struct holding){client_consumer_held_bytes(&partition->consumer), sizeof *partition};
+}
+
+static bool partition_rest(struct holder *holder)
+{
+    struct client_consumer *consumer = &container_of(holder, struct assigned, holder)->consumer;
+    client_consumer_drop_records(consumer);
+    return !consumer->is_decoding;
 }
 
 struct assigned *worker_partition_add(struct worker *worker, int32_t index)
 {
+    static const struct holder_ops ops = {partition_measure, partition_rest};
     struct assigned *partition = memory_allocate(sizeof *partition);
     if (partition == NULL)
         return NULL;
@@ -97,6 +115,9 @@ struct assigned *worker_partition_add(struct worker *worker, int32_t index)
     worker_consumer_init(worker, &partition->consumer, &partition->supply, index);
     partition->consumer.checks_place = true;
     partition->consumer.ended = partition_ended;
+    holder_open(&partition->holder, &worker->tree->holders, &ops);
+    holder_count(&partition->holder);
+    source_supply_attach(&partition->supply, &partition->holder, 1);
     list_push(&worker->partitions, &partition->link);
     return partition;
 }

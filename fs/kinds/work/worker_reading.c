@@ -121,6 +121,7 @@ static bool current_take(struct worker *worker)
     if (from == NULL)
         return false;
     struct client_record *record = client_consumer_take(&from->consumer);
+    holder_count(&from->holder);
     client_consumer_fetch(&from->consumer);
     list_remove(&from->link);
     list_push(&worker->partitions, &from->link);
@@ -268,6 +269,8 @@ static const char *failure_reason(const struct worker *worker, char out[REASON_B
     bool is_refused = worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL;
     if (client_error_is_damage(worker->error))
         return reason_of_damage(worker->tree, &worker->topic_id, &worker->damage, out);
+    if (worker->lacks_unpacking)
+        return turn_refuse(out, REASON_BYTES);
     if (is_refused && worker->mode == WORKER_TX)
         return "a queue cannot be used in a transaction, nor can another group that is not one of "
                "consumers";

@@ -20,6 +20,7 @@ struct assigned {
     struct list link;
     struct client_consumer consumer;
     struct source_supply supply;
+    struct holder holder;
     bool has_position; /* The group's offset is known: until then nothing is fetched. */
     int64_t given_to;  /* Taken for the reader. */
     int64_t confirmed; /* Done. */
@@ -89,6 +90,7 @@ struct worker {
     struct open_file *polled;    /* NULL: poll(2) was never called. */
     enum error error;            /* Final, unless it is a refusal: see worker_retry. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
+    bool lacks_unpacking;        /* `error` is that of a batch that is too large. */
     bool has_lost;               /* See worker_has_all. */
     bool is_resumed;             /* Until the first assignment: `partitions` are those of before. */
     bool lacks_assignment;       /* The member has failed, so `partitions` may be another's. */
