@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/check/segment_check.h"
+#include "record/codec_turn.h"
 #include "record/walk.h"
 
 /* ---- by time ---- */
@@ -21,6 +22,7 @@ static enum error find_in_batch(struct segment *segment, uint64_t position,
     if (error != ERROR_NONE)
         return error;
     struct codec_context context;
+    codec_turn_begin();
     codec_context_init(&context);
     struct record_walk walk;
     struct record record;
@@ -36,6 +38,7 @@ static enum error find_in_batch(struct segment *segment, uint64_t position,
     }
     record_walk_done(&walk);
     codec_context_done(&context);
+    codec_turn_end();
     memory_free(bytes);
     return error;
 }
@@ -201,6 +204,7 @@ static enum error sparse_batch_count(struct segment *segment, uint64_t position,
     if (error != ERROR_NONE)
         return error;
     struct codec_context context;
+    codec_turn_begin();
     codec_context_init(&context);
     struct record_walk walk;
     struct record record;
@@ -217,6 +221,7 @@ static enum error sparse_batch_count(struct segment *segment, uint64_t position,
         error = walk.error;
     record_walk_done(&walk);
     codec_context_done(&context);
+    codec_turn_end();
     memory_free(bytes);
     return error;
 }

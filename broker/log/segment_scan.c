@@ -3,6 +3,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/segment.h"
+#include "record/codec_turn.h"
 #include "record/walk.h"
 
 void segment_scan_init(struct segment_scan *scan, struct segment *segment, uint64_t position,
@@ -261,6 +262,7 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
     if (error != ERROR_NONE)
         return error;
     struct codec_context context;
+    codec_turn_begin();
     codec_context_init(&context);
     struct record_walk walk;
     struct record record;
@@ -274,6 +276,7 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
     }
     record_walk_done(&walk);
     codec_context_done(&context);
+    codec_turn_end();
     memory_free(bytes);
     if (error == ERROR_NONE)
         *ret_text = text;

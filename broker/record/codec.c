@@ -2,12 +2,14 @@
 /* Choosing a codec, and the capped output of all four. */
 #include "record/codec.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "record/codec_output.h"
+#include "record/codec_turn.h"
 
 #include <string.h>
 
-enum { OUTPUT_BYTES_FIRST = 16 << 10, OUTPUT_FACTOR_GUESS = 4 };
+enum { OUTPUT_BYTES_FIRST = 16 << 10, OUTPUT_FACTOR_GUESS = 4, ALWAYS_KEPT_BYTES = 512 << 10 };
 
 void codec_context_init(struct codec_context *context)
 {
@@ -25,7 +27,9 @@ void codec_context_done(struct codec_context *context)
 
 void codec_context_trim(struct codec_context *context)
 {
-    if (context->scratch != NULL && context->scratch->capacity > CODEC_KEEP_BYTES) {
+    size_t capacity = context->scratch == NULL ? 0 : context->scratch->capacity;
+    if (capacity > CODEC_KEEP_BYTES ||
+        (capacity > ALWAYS_KEPT_BYTES && !account_admits(ACCOUNT_CACHES, capacity))) {
         buffer_unref(context->scratch);
         context->scratch = NULL;
     }
@@ -34,6 +38,7 @@ void codec_context_trim(struct codec_context *context)
 /* Replaces the buffer by one of `capacity`, contents kept. */
 static enum error output_grow(struct codec_output *output, size_t capacity)
 {
+    codec_turn_grow(capacity);
     struct buffer *grown = buffer_new(capacity);
     if (grown == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -93,6 +98,7 @@ static struct buffer *scratch_take(struct codec_context *context, size_t in_size
         guess = OUTPUT_BYTES_FIRST;
     if (guess > size_max)
         guess = size_max + 1;
+    codec_turn_grow(guess);
     return buffer_new(guess);
 }
 

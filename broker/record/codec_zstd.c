@@ -2,6 +2,9 @@
 /* Zstandard (RFC 8878), streaming: a claimed content size is never believed. */
 #include "record/codec_output.h"
 
+#include "base/account.h"
+#include "record/codec_turn.h"
+
 #include <stdatomic.h>
 #include <zstd.h>
 #include <zstd_errors.h>
@@ -34,24 +37,45 @@ static enum error zstd_error(size_t result)
                                                                      : ERROR_MALFORMED;
 }
 
+/* The first slot is not counted, so that a single flow of batches never asks the account. */
+static ZSTD_DCtx *slot_take(int slot)
+{
+    ZSTD_DCtx *decoder = atomic_exchange(&idle_decoders[slot], NULL);
+    if (decoder != NULL && slot > 0)
+        account_give(ACCOUNT_CACHES, STATE_KEEP_BYTES);
+    return decoder;
+}
+
+void zstd_decoders_trim(void)
+{
+    for (int i = IDLE_DECODERS_MAX - 1; i > 0 && !account_admits(ACCOUNT_CACHES, 0); i--)
+        (void)ZSTD_freeDCtx(slot_take(i));
+}
+
 /* NULL: out of memory. */
 static ZSTD_DCtx *decoder_take(void)
 {
     for (int i = 0; i < IDLE_DECODERS_MAX; i++) {
-        ZSTD_DCtx *decoder = atomic_exchange(&idle_decoders[i], NULL);
+        ZSTD_DCtx *decoder = slot_take(i);
         if (decoder != NULL)
             return decoder;
     }
     return ZSTD_createDCtx();
 }
 
-/* False: all slots are full. */
+/* False: all slots are full, or memory is short. */
 static bool decoder_keep(ZSTD_DCtx *decoder)
 {
     for (int i = 0; i < IDLE_DECODERS_MAX; i++) {
         ZSTD_DCtx *none = NULL;
+        if (atomic_load(&idle_decoders[i]) != NULL)
+            continue;
+        if (i > 0 && !account_take(ACCOUNT_CACHES, STATE_KEEP_BYTES))
+            return false;
         if (atomic_compare_exchange_strong(&idle_decoders[i], &none, decoder))
             return true;
+        if (i > 0)
+            account_give(ACCOUNT_CACHES, STATE_KEEP_BYTES);
     }
     return false;
 }

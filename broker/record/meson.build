@@ -5,6 +5,7 @@ record_sources = files(
     'codec_gzip.c',
     'codec_lz4.c',
     'codec_snappy.c',
+    'codec_turn.c',
     'codec_zstd.c',
     'filter.c',
     'old_messages.c',

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "record/build.h"
+#include "record/codec_turn.h"
 #include "record/walk.h"
 
 #include <stdio.h>
@@ -194,6 +195,7 @@ void letter_batch_build(struct letter_batch *letters)
     uint8_t *room =
         memory_allocate_raw(HEADER_BYTES_FIXED + letters->topic.size + letters->group_id.size);
     options.size_bytes_max = (size_t)letters->max_message_bytes;
+    codec_turn_begin();
     codec_context_init(&source.codecs);
     batch_builder_init(&builder, &options);
     letters->error =
@@ -203,5 +205,6 @@ void letter_batch_build(struct letter_batch *letters)
     batch_builder_done(&builder);
     batch_leave(&source);
     codec_context_done(&source.codecs);
+    codec_turn_end();
     memory_free(room);
 }

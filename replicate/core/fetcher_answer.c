@@ -14,6 +14,7 @@
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
 #include "partition/stale_producers.h"
+#include "record/codec_turn.h"
 #include "replicate/core/fetcher_state.h"
 
 /* ---- truncations ---- */
@@ -87,7 +88,9 @@ static void moved_to_bucket(struct fetched *fetched,
 static void batches_check(struct codec_context *codec, struct slice records,
                           struct partition_batches *ret_batches, enum error *ret_error)
 {
+    codec_turn_begin();
     *ret_error = partition_batches_check(records.data, records.size, codec, ret_batches);
+    codec_turn_end();
 }
 
 static size_t records_bytes(const struct replica_fetch_response *response, uint32_t *ret_count)

@@ -7,6 +7,7 @@
 #include "handle/records/produce_answer.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/access.h"
+#include "record/codec_turn.h"
 #include "record/record_limit.h"
 #include "record/validate.h"
 #include "wire/api_store_batch.h"
@@ -42,10 +43,12 @@ static void store_run(struct work *work)
 {
     struct batch_store *store = container_of(work, struct batch_store, work);
     struct codec_context context;
+    codec_turn_begin();
     codec_context_init(&context);
     store->error = batch_validate_log(store->bytes.data, store->bytes.size,
                                       CODEC_DECOMPRESSED_BYTES_MAX, &context, &store->facts);
     codec_context_done(&context);
+    codec_turn_end();
 }
 
 static void store_appended(struct partition_append *append)

@@ -262,10 +262,10 @@ static enum error rewrite(struct produce_part *part, struct codec_context *conte
     int level = part->compression_codec >= 0 ? part->compression_level : codec_level_default(codec);
     enum error error = batch_recompress(header, codec, level, part->limits.decompressed_bytes_max,
                                         context, &part->rewritten);
+    if (error == ERROR_NONE)
+        error = produce_rewritten_keep(&part->rewritten, part->limits.size_bytes_max);
     if (error != ERROR_NONE)
         return error;
-    if (part->rewritten->size > part->limits.size_bytes_max)
-        return ERROR_MESSAGE_TOO_LARGE;
     error = batch_header_read(part->rewritten->data, part->rewritten->size, &part->facts.header);
     ASSERT(error == ERROR_NONE);
     return ERROR_NONE;
@@ -332,8 +332,7 @@ static void part_answer(struct produce_part *part)
     }
     partition_unref(part->partition);
     part->partition = NULL;
-    buffer_unref(part->rewritten);
-    part->rewritten = NULL;
+    produce_rewritten_drop(&part->rewritten);
 }
 
 static void produce_release(struct produce *produce)

@@ -2,8 +2,11 @@
 /* Only decompressing tells the size of a batch's records, so that stops at the bound. */
 #include "handle/records/produce_effort.h"
 
+#include "base/account.h"
 #include "base/byteorder.h"
+#include "base/memory.h"
 #include "handle/handlers.h"
+#include "record/codec_turn.h"
 
 enum {
     GZIP_WEIGHT = 2,
@@ -18,6 +21,8 @@ void produce_prepare(struct request *request, struct codec_context *context)
 
 bool produce_effort_begin(struct produce_effort *effort, struct slice batch, int topic_codec)
 {
+    if (effort->left == NULL)
+        codec_turn_begin();
     if (effort->left == NULL || batch.size < BATCH_HEADER_BYTES)
         return true;
     struct batch_limits *limits = effort->limits;
@@ -39,6 +44,8 @@ bool produce_effort_begin(struct produce_effort *effort, struct slice batch, int
 bool produce_effort_end(struct produce_effort *effort, const struct codec_context *context,
                         enum error *error)
 {
+    if (effort->left == NULL)
+        codec_turn_end();
     if (!effort->is_compressed)
         return true;
     effort->limits->decompressed_bytes_max = effort->decompressed_bytes_max;
@@ -49,4 +56,37 @@ bool produce_effort_end(struct produce_effort *effort, const struct codec_contex
         return true;
     *error = ERROR_NONE;
     return false;
+}
+
+enum error produce_rewritten_keep(struct buffer **batch, size_t size_bytes_max)
+{
+    size_t size = (*batch)->size;
+    enum error error = ERROR_NONE;
+    if (size > size_bytes_max) {
+        error = ERROR_MESSAGE_TOO_LARGE;
+    } else if (!account_admits(ACCOUNT_REQUESTS, size)) {
+        (void)account_refuse(ACCOUNT_REQUESTS, NULL);
+        error = ERROR_OVERLOADED;
+    }
+    if (error != ERROR_NONE) {
+        buffer_unref(*batch);
+        *batch = NULL;
+        return error;
+    }
+    /* A compressor's buffer is as large as the plain records. */
+    struct buffer *fitted = memory_resize(*batch, sizeof **batch + size);
+    if (fitted != NULL) {
+        fitted->capacity = size;
+        *batch = fitted;
+    }
+    account_add(ACCOUNT_REQUESTS, size);
+    return ERROR_NONE;
+}
+
+void produce_rewritten_drop(struct buffer **batch)
+{
+    if (*batch != NULL)
+        account_give(ACCOUNT_REQUESTS, (*batch)->size);
+    buffer_unref(*batch);
+    *batch = NULL;
 }

@@ -9,7 +9,8 @@
 #include "record/validate.h"
 
 /* Checks every batch against the limits that handle_admit found, and keeps the findings in the
- * request's arena. Lowers *effort_left; NULL: no bound. False: that is not enough, and a later call
+ * request's arena. Lowers *effort_left; NULL: no bound, and the thread may wait for its turn
+ * (record/codec_turn.h). False: that is not enough, and a later call
  * goes on with the remaining batches. */
 bool produce_prepare_within(struct request *request, struct codec_context *context,
                             size_t *effort_left);
@@ -30,5 +31,10 @@ bool produce_effort_begin(struct produce_effort *effort, struct slice batch, int
 /* False: the lower limit may have caused *error, which is cleared. */
 bool produce_effort_end(struct produce_effort *effort, const struct codec_context *context,
                         enum error *error);
+
+/* A batch that was made anew counts as ACCOUNT_REQUESTS, because it can be far larger than its
+ * request. It may move. After MESSAGE_TOO_LARGE or OVERLOADED it is freed, and NULL. */
+enum error produce_rewritten_keep(struct buffer **batch, size_t size_bytes_max);
+void produce_rewritten_drop(struct buffer **batch);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "base/search.h"
+#include "record/codec_turn.h"
 #include "record/walk.h"
 
 #include <stdio.h>
@@ -342,6 +343,7 @@ enum error check_scan_batch(struct check_scan *scan, const struct write_check *c
                   CHECK_STEPS_PER_SENT_BYTE * (int64_t)header->size;
     if (header->record_count == 0) /* Compaction has emptied it. */
         return ERROR_NONE;
+    codec_turn_begin();
     codec_context_init(&context);
     enum error error = record_walk_init(&walk, header, &context, decompressed_bytes_max);
     for (int32_t index = 0; error == ERROR_NONE && !findings->has_too_many && scan->steps >= 0 &&
@@ -351,6 +353,7 @@ enum error check_scan_batch(struct check_scan *scan, const struct write_check *c
     error = error != ERROR_NONE ? error : walk.error;
     record_walk_done(&walk);
     codec_context_done(&context);
+    codec_turn_end();
     if (error == ERROR_NONE && findings->refusal.refused_count > 0)
         return refusal_finish(findings);
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)

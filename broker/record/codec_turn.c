@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The thread that has the turn never waits for memory, so all others get theirs in the end. */
+#include "record/codec_turn.h"
+
+#include "base/account.h"
+#include "base/assertion.h"
+
+#include <pthread.h>
+
+enum {
+    SMALL_BYTES = 256 << 10, /* The number of threads bounds these, and they never wait. */
+    COPIES = 2,              /* The records, and the decoder's window or the batch made anew. */
+    HEADROOM = 4, /* The threads without the turn leave most of the memory to the one with it. */
+};
+
+static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+
+static _Thread_local struct {
+    bool is_begun, has_turn;
+    size_t counted_bytes;
+} own;
+
+void codec_turn_begin(void)
+{
+    ASSERT(!own.is_begun);
+    own.is_begun = true;
+}
+
+void codec_turn_grow(size_t capacity)
+{
+    size_t bytes = COPIES * capacity;
+    if (!own.is_begun || capacity <= SMALL_BYTES || bytes <= own.counted_bytes)
+        return;
+    if (!own.has_turn && !account_admits(ACCOUNT_UNPACKING, HEADROOM * bytes)) {
+        (void)pthread_mutex_lock(&turn);
+        own.has_turn = true;
+    }
+    account_set(ACCOUNT_UNPACKING, &own.counted_bytes, bytes);
+}
+
+void codec_turn_end(void)
+{
+    account_set(ACCOUNT_UNPACKING, &own.counted_bytes, 0);
+    if (own.has_turn)
+        (void)pthread_mutex_unlock(&turn);
+    own.is_begun = own.has_turn = false;
+}
