@@ -37,8 +37,8 @@ struct share_leader {
     struct share_session *sessions;
     struct share_partition *share_partitions;
     uint32_t session_count;
-    uint32_t entry_count; /* Over all sessions. */
     uint32_t alive_count; /* Share partitions, with those that have failed and are still held. */
+    size_t session_bytes; /* Counted as ACCOUNT_SESSIONS. */
     uint64_t last_owner;
     struct list due; /* Share partitions whose state is to be read or written. */
     struct task flush;

@@ -2,12 +2,40 @@
 /* The table of sessions, and the partitions of each. */
 #include "share/session.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "share/persist.h"
 
 enum { NAME_HEAD_BYTES = SHARE_MEMBER_ID_BYTES_MAX + 1, NAME_BYTES_USUAL = 320 };
+/* With the allocator's part, and that of the hash tables. */
+enum {
+    ENTRY_BYTES = sizeof(struct share_entry) + 32,
+    SESSION_BYTES = sizeof(struct share_session) + NAME_HEAD_BYTES + 640
+};
 
 _Static_assert(sizeof(struct share_place) == UUID_BYTES + 4, "a place is hashed as bytes");
+
+/* ---- memory ---- */
+
+/* Fetch sessions are of the same kind. They make room, because their clients can do without. */
+static bool has_room(const struct share_leader *leader, size_t bytes)
+{
+    if (account_admits(ACCOUNT_SESSIONS, bytes) ||
+        leader->session_bytes + bytes <= account_share(ACCOUNT_SESSIONS))
+        return true;
+    (void)account_refuse(ACCOUNT_SESSIONS, NULL);
+    return false;
+}
+
+static void bytes_add(struct share_leader *leader, size_t bytes)
+{
+    account_set(ACCOUNT_SESSIONS, &leader->session_bytes, leader->session_bytes + bytes);
+}
+
+static void bytes_give(struct share_leader *leader, size_t bytes)
+{
+    account_set(ACCOUNT_SESSIONS, &leader->session_bytes, leader->session_bytes - bytes);
+}
 
 /* ---- entries ---- */
 
@@ -24,7 +52,7 @@ static void entry_free(struct share_session *session, struct share_entry *entry)
     share_partition_unref(share);
     HASH_DELETE(hh, session->entries, entry);
     list_remove(&entry->link);
-    session->leader->entry_count--;
+    bytes_give(session->leader, ENTRY_BYTES);
     memory_free(entry);
 }
 
@@ -75,7 +103,8 @@ enum error share_session_add(struct share_session *session, const struct share_p
         entry_end_rest(entry);
         return ERROR_NONE;
     }
-    if (session->leader->entry_count >= SHARE_ENTRIES_MAX)
+    if (HASH_COUNT(session->entries) >= SHARE_ENTRIES_MAX ||
+        !has_room(session->leader, ENTRY_BYTES))
         return ERROR_SHARE_SESSION_LIMIT_REACHED;
     entry = memory_allocate(sizeof *entry);
     if (entry == NULL)
@@ -88,7 +117,7 @@ enum error share_session_add(struct share_session *session, const struct share_p
         return ERROR_OUT_OF_MEMORY;
     }
     list_push(&session->order, &entry->link);
-    session->leader->entry_count++;
+    bytes_add(session->leader, ENTRY_BYTES);
     return ERROR_NONE;
 }
 
@@ -242,6 +271,7 @@ static struct share_session *session_new(struct share_leader *leader,
     session->idle_timer.fire = idle_too_long;
     list_init(&session->order);
     leader->session_count++;
+    bytes_add(leader, SESSION_BYTES + session->group_id.size);
     return session;
 }
 
@@ -253,7 +283,8 @@ enum error share_session_open(struct share_leader *leader, const struct share_op
     enum error error = session_find(leader, opening->group_id, opening->member_id, &session);
     if (error != ERROR_NONE)
         return error;
-    if (session == NULL && leader->session_count >= opening->sessions_max)
+    if (session == NULL && (leader->session_count >= opening->sessions_max ||
+                            !has_room(leader, SESSION_BYTES + opening->group_id.size)))
         return ERROR_SHARE_SESSION_LIMIT_REACHED;
     if (session == NULL)
         session = session_new(leader, opening);
@@ -308,6 +339,7 @@ void share_session_end(struct share_session *session)
     executor_timer_stop(leader->executor, &session->idle_timer);
     HASH_DELETE(hh, leader->sessions, session);
     leader->session_count--;
+    bytes_give(leader, SESSION_BYTES + session->group_id.size);
     memory_free(session);
 }
 

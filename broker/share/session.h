@@ -10,7 +10,7 @@ enum {
     SHARE_EPOCH_OPEN = 0,
     SHARE_EPOCH_CLOSE = -1,
     SHARE_MEMBER_ID_BYTES_MAX = 36,
-    SHARE_ENTRIES_MAX = 1000000, /* Partitions over all sessions of a node. */
+    SHARE_ENTRIES_MAX = 100000, /* Partitions of one session. */
     /* A session of a mount ends when it has been idle this much longer than a lock lasts. */
     SHARE_SESSION_IDLE_MS = 60000,
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Incremental fetch sessions (KIP-227): what is remembered between requests, and for how long. */
+#include "base/account.h"
 #include "handle/fetch_fixture.h"
 #include "handle/records/fetch_session.h"
 #include "sim/settled.h"
@@ -295,6 +296,59 @@ TEST(the_longest_idle_session_is_evicted)
     session_answers(f, second, 1, ERROR_FETCH_SESSION_ID_NOT_FOUND);
     session_answers(f, first, 2, ERROR_NONE);
     session_answers(f, third, 1, ERROR_NONE);
+}
+
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
+/* Opens a session over a thousand partitions, of which only the first exists. */
+static int32_t wide_open(struct broker_fixture *f)
+{
+    enum { WIDE = 1000 };
+    struct fetching fetching;
+    session_begin(f, &fetching, 0, 0);
+    fetching_add(&fetching, "orders", 0, 0);
+    struct fetch_request_fetch_topic *topic = &fetching.body->topics[0];
+    struct fetch_request_fetch_partition asked[WIDE];
+    for (int32_t i = 0; i < WIDE; i++) {
+        asked[i] = topic->partitions[0];
+        asked[i].partition = i;
+    }
+    topic->partitions = asked;
+    topic->partitions_count = WIDE;
+    fetching_run(&fetching);
+    assert_int_equal(fetching_answer_count(&fetching), WIDE);
+    int32_t id = fetching.answer->session_id;
+    fetching_done(&fetching);
+    return id;
+}
+
+TEST(sessions_stay_within_their_share_of_memory)
+{
+    struct broker_fixture *f = *state;
+    fill(f, 1);
+    simulated_executor_work_takes(f->executor, 0);
+    account_open(32 << 20, nothing_measured);
+    int32_t first = wide_open(f);
+    for (int count = 1; wide_open(f) != 0; count++)
+        assert_true(count < 100);
+    assert_in_range(account_held(ACCOUNT_SESSIONS), 4 << 20, 8 << 20);
+
+    simulated_executor_run_for(f->executor, 5000);
+    int32_t newest = wide_open(f);
+    assert_true(newest > 0);
+    session_answers(f, first, 1, ERROR_FETCH_SESSION_ID_NOT_FOUND);
+
+    account_add(ACCOUNT_GROUPS, 17 << 20);
+    simulated_executor_run_for(f->executor, 1000);
+    assert_in_range(account_held(ACCOUNT_SESSIONS), 1, 2 << 20);
+    session_answers(f, newest, 1, ERROR_NONE);
+    account_give(ACCOUNT_GROUPS, 17 << 20);
+    account_open(0, NULL);
+    cache_of(f, 1);
+    assert_int_equal(account_held(ACCOUNT_SESSIONS), 0);
 }
 
 /* max.incremental.fetch.session.cache.slots=0: none at all. */

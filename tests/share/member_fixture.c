@@ -133,7 +133,7 @@ static void leader_end(struct share_rig *rig)
     share_link_stop(&rig->f->broker);
     simulated_executor_run_until_idle(rig->f->executor);
     assert_true(share_link_idle(&rig->f->broker));
-    assert_int_equal(rig->f->broker.share_leader->entry_count, 0);
+    assert_int_equal(rig->f->broker.share_leader->session_bytes, 0);
     share_link_free(&rig->f->broker);
 }
 

@@ -2,6 +2,7 @@
 /* Two hash tables, of clients and of their uses. Each has a list in the order of expiry. */
 #include "handle/clients/roster.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/executor.h"
 #include "base/hash.h"
@@ -73,6 +74,20 @@ struct roster {
     struct use *use_buckets[1 << BUCKET_BITS];
 };
 
+/* The allocator's own bytes are counted too. */
+static size_t use_bytes(size_t name_size)
+{
+    return sizeof(struct use) + name_size + 16;
+}
+
+static size_t entry_bytes(const struct slice names[NAMES])
+{
+    size_t bytes = sizeof(struct entry) + 16;
+    for (int i = 0; i < NAMES; i++)
+        bytes += names[i].size;
+    return bytes;
+}
+
 /* FNV-1a. Clients choose the names, so the first hash is a random seed. */
 static uint64_t name_hash(uint64_t hash, struct slice name)
 {
@@ -131,6 +146,7 @@ static void use_free(struct roster *roster, struct use *use)
     use->entry->last_use = NULL;
     use->entry->use_count--;
     roster->use_count--;
+    account_give(ACCOUNT_CACHES, use_bytes(use->subject.name.size));
     memory_free(use);
 }
 
@@ -145,6 +161,7 @@ static void entry_free(struct roster *roster, struct entry *entry)
     list_remove(&entry->by_age);
     roster->slots[entry->id % ROSTER_CLIENTS_MAX] = NULL;
     roster->entry_count--;
+    account_give(ACCOUNT_CACHES, entry_bytes(entry->names));
     memory_free(entry);
 }
 
@@ -154,23 +171,26 @@ static void loss_note(struct roster *roster, int64_t active_ms)
         roster->short_until_ms = active_ms + ROSTER_KEEP_MS;
 }
 
-/* These two forget what has expired, and then the oldest until `room` more would fit. */
-static void entries_trim(struct roster *roster, int64_t now_ms, uint32_t room)
+/* These two forget what has expired, and then the oldest until one more of `room` bytes
+ * would fit. */
+static void entries_trim(struct roster *roster, int64_t now_ms, size_t room)
 {
     list_each_safe(struct entry, entry, &roster->gone, by_age) {
         if (now_ms - entry->seen_ms < ROSTER_KEEP_MS &&
-            roster->entry_count + room <= ROSTER_CLIENTS_MAX)
+            roster->entry_count + (room > 0) <= ROSTER_CLIENTS_MAX &&
+            account_admits(ACCOUNT_CACHES, room))
             break;
         loss_note(roster, entry->seen_ms);
         entry_free(roster, entry);
     }
 }
 
-static void uses_trim(struct roster *roster, int64_t now_ms, uint32_t room)
+static void uses_trim(struct roster *roster, int64_t now_ms, size_t room)
 {
     list_each_safe(struct use, use, &roster->uses, by_age) {
         if (now_ms - use->rate.last_ms < ROSTER_KEEP_MS &&
-            roster->use_count + room <= ROSTER_USES_MAX)
+            roster->use_count + (room > 0) <= ROSTER_USES_MAX &&
+            account_admits(ACCOUNT_CACHES, room))
             break;
         loss_note(roster, use->rate.last_ms);
         use_free(roster, use);
@@ -216,6 +236,16 @@ static void roster_unlock(struct roster *roster)
     leaf_lock_give(&roster->lock);
 }
 
+void roster_trim(struct roster *roster)
+{
+    if (roster == NULL)
+        return;
+    int64_t now_ms = roster_lock(roster);
+    entries_trim(roster, now_ms, 0);
+    uses_trim(roster, now_ms, 0);
+    roster_unlock(roster);
+}
+
 /* Sets the entry's seen_ms to now. NULL: there is no such entry, and the roster is not locked. */
 static inline struct entry *entry_lock(struct roster *roster, uint64_t id)
 {
@@ -257,11 +287,14 @@ static struct entry *entry_get(struct roster *roster, const struct roster_client
     for (struct entry *entry = *bucket; entry != NULL; entry = entry->next)
         if (entry_is(entry, client->via, names))
             return entry;
-    entries_trim(roster, now_ms, 1);
-    struct entry *entry =
-        roster->entry_count < ROSTER_CLIENTS_MAX ? memory_allocate(sizeof *entry + size) : NULL;
+    entries_trim(roster, now_ms, entry_bytes(names));
+    if (roster->entry_count == ROSTER_CLIENTS_MAX)
+        return NULL;
+    /* The number of connections and of open files bounds the clients that are not gone. */
+    struct entry *entry = memory_allocate(sizeof *entry + size);
     if (entry == NULL)
         return NULL;
+    account_add(ACCOUNT_CACHES, entry_bytes(names));
     do
         entry->id = ++roster->last_id;
     while (roster->slots[entry->id % ROSTER_CLIENTS_MAX] != NULL);
@@ -428,10 +461,11 @@ static struct use *use_get(struct roster *roster, struct entry *entry, enum rost
     for (struct use *use = *bucket; use != NULL; use = use->next)
         if (use->entry == entry && use_is(use, action, subject))
             return use;
-    uses_trim(roster, entry->seen_ms, 1);
+    uses_trim(roster, entry->seen_ms, use_bytes(subject.name.size));
     struct use *use = memory_allocate(sizeof *use + subject.name.size);
     if (use == NULL)
         return NULL;
+    account_add(ACCOUNT_CACHES, use_bytes(subject.name.size));
     use->entry = entry;
     use->action = action;
     use->subject = (struct roster_subject){subject.kind, name_copy(subject.name, use->name)};

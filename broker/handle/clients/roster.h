@@ -55,6 +55,8 @@ static inline struct roster_subject roster_topic_id(const struct uuid *id)
 /* NULL: out of memory. */
 struct roster *roster_new(struct executor *executor);
 void roster_free(struct roster *roster);
+/* Forgets what has expired, and what exceeds the share of ACCOUNT_CACHES. */
+void roster_trim(struct roster *roster);
 
 /* Counts a connection or an open file. Give the id to roster_leave once. */
 uint64_t roster_join(struct roster *roster, const struct roster_client *client);

@@ -2,10 +2,19 @@
 /* The cache of fetch sessions: ids are random, epochs count up from 1 and wrap to 1. */
 #include "handle/records/fetch_session.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/table.h"
 
-enum { SESSION_IDLE_MS = 120000, SESSION_ENTRIES_MAX = 100000 };
+enum {
+    SESSION_IDLE_MS = 120000,
+    SHORT_IDLE_MS = 5000, /* The same when memory is short. A consumer asks twice a second. */
+    SESSION_ENTRIES_MAX = 100000,
+    SESSION_BYTES = 1024,   /* With its empty hash table. */
+    ENTRY_EXTRA_BYTES = 32, /* The allocator's, and its bucket. */
+    WATCHED_BYTES_MIN = 1 << 20,
+    WATCH_MS = 500,
+};
 
 struct entry_key {
     int32_t partition;
@@ -39,7 +48,11 @@ struct fetch_sessions {
     struct list recent;
     uint32_t count;
     uint32_t slots_max;
+    size_t bytes;
+    struct timer watch; /* Runs while they hold much, because their share can fall. */
 };
+
+static void watch_due(struct timer *timer);
 
 enum error fetch_sessions_new(struct executor *executor, uint32_t slots_max,
                               struct fetch_sessions **ret_sessions)
@@ -49,13 +62,25 @@ enum error fetch_sessions_new(struct executor *executor, uint32_t slots_max,
         return ERROR_OUT_OF_MEMORY;
     sessions->executor = executor;
     sessions->slots_max = slots_max;
+    sessions->watch.fire = watch_due;
     list_init(&sessions->recent);
     *ret_sessions = sessions;
     return ERROR_NONE;
 }
 
+static size_t entry_bytes(size_t key_size)
+{
+    return sizeof(struct entry) + key_size + ENTRY_EXTRA_BYTES;
+}
+
+static void bytes_give(struct fetch_sessions *sessions, size_t bytes)
+{
+    account_set(ACCOUNT_SESSIONS, &sessions->bytes, sessions->bytes - bytes);
+}
+
 static void entry_remove(struct fetch_session *session, struct entry *entry)
 {
+    bytes_give(session->sessions, entry_bytes(entry->hh.keylen));
     HASH_DELETE(hh, session->by_key, entry);
     fetch_part_remove(&entry->part);
     memory_free(entry);
@@ -68,6 +93,7 @@ void fetch_session_unref(struct fetch_session *session)
     ASSERT(!session->cached);
     while (session->by_key != NULL)
         entry_remove(session, session->by_key);
+    bytes_give(session->sessions, SESSION_BYTES);
     memory_free(session);
 }
 
@@ -88,6 +114,8 @@ void fetch_sessions_free(struct fetch_sessions *sessions)
         return;
     list_each_safe(struct fetch_session, session, &sessions->recent, recent)
         session_uncache(session);
+    if (timer_running(&sessions->watch))
+        executor_timer_stop(sessions->executor, &sessions->watch);
     memory_free(sessions);
 }
 
@@ -98,32 +126,60 @@ static struct fetch_session *session_find(struct fetch_sessions *sessions, int32
     return session;
 }
 
-static bool make_room(struct fetch_sessions *sessions)
+/* Evicts the session that was used longest ago. False: none has been idle for `idle_ms`. */
+static bool oldest_evict(struct fetch_sessions *sessions, int64_t idle_ms)
 {
-    if (sessions->count < sessions->slots_max)
-        return true;
     if (list_empty(&sessions->recent))
         return false;
     struct fetch_session *oldest =
         container_of(sessions->recent.next, struct fetch_session, recent);
-    if (executor_monotonic_ms(sessions->executor) - oldest->used_ms < SESSION_IDLE_MS)
+    if (executor_monotonic_ms(sessions->executor) - oldest->used_ms < idle_ms)
         return false;
+    if (oldest->set.request != NULL) /* It would keep the memory while it waits. */
+        request_cancel(oldest->set.request);
     session_uncache(oldest);
+    return true;
+}
+
+static void watch_start(struct fetch_sessions *sessions)
+{
+    if (sessions->bytes >= WATCHED_BYTES_MIN && !timer_running(&sessions->watch))
+        executor_timer_start(sessions->executor, &sessions->watch, WATCH_MS);
+}
+
+static void watch_due(struct timer *timer)
+{
+    struct fetch_sessions *sessions = container_of(timer, struct fetch_sessions, watch);
+    while (!account_admits(ACCOUNT_SESSIONS, 0))
+        if (!oldest_evict(sessions, 0))
+            break;
+    watch_start(sessions);
+}
+
+/* `keep` may be NULL. It was used last, so it is the oldest only if it is alone. */
+static bool bytes_take(struct fetch_sessions *sessions, const struct fetch_session *keep,
+                       size_t bytes)
+{
+    while (!account_admits(ACCOUNT_SESSIONS, bytes))
+        if ((keep != NULL && sessions->count == 1) || !oldest_evict(sessions, SHORT_IDLE_MS))
+            return false;
+    account_set(ACCOUNT_SESSIONS, &sessions->bytes, sessions->bytes + bytes);
+    watch_start(sessions);
     return true;
 }
 
 static struct fetch_session *session_new(struct fetch_sessions *sessions, bool by_id)
 {
-    if (!make_room(sessions))
+    if ((sessions->count >= sessions->slots_max && !oldest_evict(sessions, SESSION_IDLE_MS)) ||
+        !bytes_take(sessions, NULL, SESSION_BYTES))
         return NULL;
-    struct fetch_session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return NULL;
+    struct fetch_session *session = memory_new(sizeof *session);
     do {
         session->id = (int32_t)(executor_random(sessions->executor) & INT32_MAX);
     } while (session->id == 0 || session_find(sessions, session->id) != NULL);
     HASH_ADD(hh, sessions->by_id, id, sizeof session->id, session);
     if (session->hh.tbl == NULL) {
+        bytes_give(sessions, SESSION_BYTES);
         memory_free(session);
         return NULL;
     }
@@ -177,12 +233,15 @@ static enum error entry_put(struct fetch_session *session, const struct uuid *to
     if (entry == NULL) {
         if (HASH_COUNT(session->by_key) >= SESSION_ENTRIES_MAX)
             return ERROR_INVALID_REQUEST;
+        if (!bytes_take(session->sessions, session, entry_bytes(key_size)))
+            return ERROR_OVERLOADED;
         entry = memory_allocate(sizeof *entry + key_size);
-        if (entry == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        memcpy(entry->key, &key, key_size);
-        HASH_ADD_KEYPTR(hh, session->by_key, entry->key, key_size, entry);
-        if (entry->hh.tbl == NULL) {
+        if (entry != NULL) {
+            memcpy(entry->key, &key, key_size);
+            HASH_ADD_KEYPTR(hh, session->by_key, entry->key, key_size, entry);
+        }
+        if (entry == NULL || entry->hh.tbl == NULL) {
+            bytes_give(session->sessions, entry_bytes(key_size));
             memory_free(entry);
             return ERROR_OUT_OF_MEMORY;
         }
@@ -280,6 +339,8 @@ enum error fetch_session_enter(struct fetch_sessions *sessions, const struct fet
     enum error error = apply_changes(session, body);
     if (error != ERROR_NONE) {
         session_uncache(session);
+        if (error == ERROR_OVERLOADED) /* The client fetches in full, at once or the next time. */
+            return *ret_new ? ERROR_NONE : ERROR_FETCH_SESSION_ID_NOT_FOUND;
         return error;
     }
     session->references++;

@@ -4,6 +4,8 @@
  *
  * Bounded: at most max.incremental.fetch.session.cache.slots sessions; a full cache evicts the one
  * idle longest if it has been idle for two minutes, else the client goes without a session (id 0).
+ * They count as ACCOUNT_SESSIONS. At its share five idle seconds suffice, and when the share falls
+ * the oldest sessions go even if they are in use.
  */
 #ifndef BROKER_HANDLE_FETCH_SESSION_H
 #define BROKER_HANDLE_FETCH_SESSION_H
