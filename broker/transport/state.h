@@ -168,6 +168,7 @@ struct stream {
     struct buffer *partial;  /* What came of an answer that is not complete, from its size on. */
     size_t expected_bytes;   /* Of late answers with their size, by and by forgotten. */
     struct buffer *spares[PEER_SPARE_BUFFERS]; /* The youngest first. */
+    size_t counted_bytes;                      /* Of these buffers, in the account. */
     int low_water_bytes;                       /* SO_RCVLOWAT */
     uint64_t sent_bytes;
     uint64_t delivered_bytes; /* As last seen: the other end's system has acknowledged them. */

@@ -6,6 +6,7 @@
  *
  * A size is checked before anything is allocated for it, and the buffer of a large answer grows
  * only as its bytes come. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
@@ -28,6 +29,7 @@ enum {
     FIRST_BYTES = 64 * 1024,       /* What a claimed size gets before its bytes come. */
     ROOM_SHARE = 64,               /* A buffer is made so much larger than the last answer was. */
     SPARE_BYTES_MAX = 16 << 20,    /* Larger buffers are not kept. */
+    ASKED_BYTES_MIN = 1 << 20,     /* Smaller buffers are kept without asking the account. */
     RECEIVE_SHARE_BYTES = 4 << 20, /* Of one stream in one turn of the loop. */
     LOW_WATER_BYTES_MAX = 256 * 1024,
     TRICKLE_MS = 250,
@@ -213,6 +215,34 @@ static void buffer_given(struct stream *stream, struct buffer *buffer)
         buffer = older;
     }
     buffer_unref(buffer);
+}
+
+static size_t buffers_bytes(const struct stream *stream)
+{
+    size_t bytes = stream->partial == NULL ? 0 : stream->partial->capacity;
+    for (size_t i = 0; i < PEER_SPARE_BUFFERS; i++)
+        bytes += stream->spares[i] == NULL ? 0 : stream->spares[i]->capacity;
+    return bytes;
+}
+
+/* Frees the spares that have come back, if the answers have become small or memory is short. Those
+ * that are still out stay, so that they are counted. A client's caller counts its own answers. */
+static void buffers_count(struct stream *stream)
+{
+    size_t bytes = buffers_bytes(stream);
+    bool frees =
+        bytes > 0 && (stream->expected_bytes < DIRECT_BYTES_MIN ||
+                      (bytes >= ASKED_BYTES_MIN && !account_admits(ACCOUNT_REPLICATION, bytes)));
+    for (size_t i = 0; frees && i < PEER_SPARE_BUFFERS; i++) {
+        struct buffer *buffer = stream->spares[i];
+        if (buffer == NULL || atomic_load_explicit(&buffer->references, memory_order_acquire) != 1)
+            continue;
+        bytes -= buffer->capacity;
+        buffer_unref(buffer);
+        stream->spares[i] = NULL;
+    }
+    if (!peers_are_clients(stream->peers))
+        account_follow(ACCOUNT_REPLICATION, &stream->counted_bytes, bytes);
 }
 
 /* ---- receiving ---- */
@@ -462,6 +492,7 @@ void stream_receive(struct stream *stream)
     }
     if (result == RECEIVED_END)
         return;
+    buffers_count(stream);
     flow_tell(stream, share);
     low_water_set(stream);
 }
@@ -541,6 +572,7 @@ void stream_release(struct stream *stream)
         buffer_unref(stream->spares[i]);
         stream->spares[i] = NULL;
     }
+    account_set(ACCOUNT_REPLICATION, &stream->counted_bytes, 0);
     stream->tls = NULL;
     uv_close((uv_handle_t *)&stream->poll, stream_closed);
     stream->descriptor = -1;

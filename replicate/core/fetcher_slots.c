@@ -5,9 +5,16 @@
  * wait up to a round trip for one of them. Urgent news therefore get extra, smaller requests. */
 #include "replicate/core/fetcher_state.h"
 
+#include "base/account.h"
+#include "base/numbers.h"
+
 enum {
     FULL_REQUESTS = 2, /* Under way without urgent news. */
-    FULL_ANSWERS = 3   /* All flights of a lane share the memory of so many. */
+    FULL_ANSWERS = 3,  /* All flights of a lane share the memory of so many. */
+    /* A leader's part of the memory is so many answers: spare buffers, the sockets and the facts of
+     * small batches come on top of the flights. */
+    MEMORY_ANSWERS = 8,
+    ANSWER_BYTES_MIN = 64 << 10,
 };
 
 /* Each answer with records causes a request and then a vote, and both may bring more records. So
@@ -63,6 +70,17 @@ static size_t full_answer_bytes(const struct fetcher *fetcher)
     return (size_t)(share > config->fetch_max_bytes ? share : config->fetch_max_bytes);
 }
 
+/* The most that one lane may ask for. All leaders share what the account has for replication. */
+static size_t affordable_bytes(const struct fetcher *fetcher)
+{
+    size_t leaders = 1;
+    list_each(const struct fetcher, other, &fetcher->fetchers->list, link)
+        leaders += other != fetcher;
+    size_t lanes = leaders * (size_t)larger(fetcher->spread.width, 1);
+    size_t bytes = account_share(ACCOUNT_REPLICATION) / (lanes * MEMORY_ANSWERS);
+    return bytes > ANSWER_BYTES_MIN ? bytes : ANSWER_BYTES_MIN;
+}
+
 /* Without news a lane only keeps one request waiting at the leader. An answer that is being
  * appended will bring news. */
 static bool needs_request(const struct fetch_lane *lane, uint32_t used)
@@ -87,7 +105,9 @@ struct flight *fetch_lane_next_flight(struct fetch_lane *lane)
     uint32_t used = usage.sent + usage.landed;
     if (usage.unused == NULL || !needs_request(lane, used))
         return NULL;
-    size_t full = full_answer_bytes(lane->fetcher), bytes = full;
+    size_t full = (size_t)smaller((int64_t)full_answer_bytes(lane->fetcher),
+                                  (int64_t)affordable_bytes(lane->fetcher));
+    size_t bytes = full;
     if (usage.sent >= FULL_REQUESTS || used >= FULL_ANSWERS) {
         bytes = extra_answer_bytes(lane, full);
         if (used >= flights_allowed[lane->urgency] || bytes > full ||
