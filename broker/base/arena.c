@@ -2,6 +2,7 @@
 /* A chain of blocks, bump-allocated. */
 #include "base/arena.h"
 
+#include "base/arena_bytes.h"
 #include "base/arena_join.h"
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -46,6 +47,14 @@ void arena_join(struct arena *to, struct arena *from)
     *end = from->blocks;
     from->blocks = NULL;
     from->used_bytes = 0;
+}
+
+size_t arena_bytes(const struct arena *arena)
+{
+    size_t bytes = 0;
+    for (const struct arena_block *block = arena->blocks; block != NULL; block = block->next)
+        bytes += block->size;
+    return bytes;
 }
 
 void arena_reset(struct arena *arena)

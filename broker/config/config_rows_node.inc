@@ -17,7 +17,8 @@ NODE_NUMBER(INT, "socket.receive.buffer.bytes", "102400", -1, INT32_MAX, FIXED, 
             "does so if the key is not set: the default applies only on a node whose memory limit "
             "is below 512 MiB."),
 NODE_NUMBER(INT, "socket.request.max.bytes", "104857600", 1, INT32_MAX, FIXED, OWN,
-            "The largest request accepted, in bytes."),
+            "The largest request accepted, in bytes. A node with a small memory limit lowers the "
+            "default."),
 NODE_NUMBER(INT, "socket.listen.backlog.size", "1024", 1, INT32_MAX, FIXED, OWN,
             "The most connections that may wait to be accepted. While that many wait, a further "
             "client's TCP tries again after a second. Kafka's default is 50."),
@@ -61,7 +62,8 @@ NODE_TEXT(STRING, "metrics.recording.level", "INFO", "INFO,DEBUG,TRACE", FIXED, 
 NODE_NUMBER(INT, "fetch.max.bytes", "57671680", 1024, INT32_MAX, FIXED, OWN,
             "The most bytes one Fetch answer may carry."),
 NODE_NUMBER(INT, "max.incremental.fetch.session.cache.slots", "1000", 0, INT32_MAX, FIXED, OWN,
-            "The most incremental fetch sessions that the node keeps."),
+            "The most incremental fetch sessions that the node keeps. It keeps fewer while its "
+            "memory is short, and the other consumers then name all partitions in each fetch."),
 NODE_NUMBER(INT, "max.request.partition.size.limit", "2000", 1, INT32_MAX, FIXED, OWN,
             "Partitions one DescribeTopicPartitions answer holds at most."),
 NODE_NUMBER(INT, "num.partitions", "1", 1, INT32_MAX, FIXED, SAME,
@@ -139,9 +141,9 @@ NODE_NUMBER(LONG, "topicfs.producers.bytes.max", "2147483648", 0, INT64_MAX, FIX
             "of those partitions have to wait."),
 NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX, FIXED, OWN,
             "Bytes of memory for the requests and answers of all clients. A value below twice "
-            "socket.request.max.bytes is raised to that. When half is used, each connection may "
-            "have only one request under way. When all is used, the connections that use the most "
-            "are closed."),
+            "socket.request.max.bytes is raised to that. The node allows less while its memory is "
+            "short. When half is used, each connection may have only one request under way. When "
+            "all is used, the connections that use the most are closed."),
 NODE_NUMBER(LONG, "topicfs.write.queue.bytes.max", "268435456", 1048576, INT64_MAX, FIXED, OWN,
             "The most bytes of batches that may wait to be written to the disk, in all partitions "
             "of the node together. Beyond this limit producers get REQUEST_TIMED_OUT and retry, "

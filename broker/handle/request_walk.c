@@ -2,8 +2,28 @@
 /* The turns of a request. */
 #include "handle/request_walk.h"
 
+#include "base/account.h"
+#include "base/arena_bytes.h"
 #include "base/assertion.h"
 #include "handle/security/quotas.h"
+
+enum { SMALL_BYTES = 256 << 10, MEMORY_WAIT_MS = 10 };
+
+/* The one walk that goes on while memory is short. Side by side, all would grow until all fail. It
+ * belongs to the process, as the account does, and stays NULL until that is open. */
+static const struct request_walk *ahead;
+
+static bool may_grow(struct request_walk *walk)
+{
+    size_t grown = arena_bytes(&walk->request->arena) - walk->first_bytes;
+    account_follow(ACCOUNT_REQUESTS, &walk->counted_bytes, grown);
+    if (grown < SMALL_BYTES ||
+        account_admits(ACCOUNT_REQUESTS, account_share(ACCOUNT_REQUESTS) / 2))
+        return true;
+    if (ahead == NULL)
+        ahead = walk;
+    return ahead == walk;
+}
 
 static void walk_release(const struct request_walk *walk)
 {
@@ -28,6 +48,9 @@ static void finish_done(struct work *work)
 
 static void walk_end(struct request_walk *walk)
 {
+    account_set(ACCOUNT_REQUESTS, &walk->counted_bytes, 0);
+    if (ahead == walk)
+        ahead = NULL;
     if (walk->end != NULL)
         walk->end(walk);
     if (walk->has_failed || walk->finish == NULL) {
@@ -83,7 +106,12 @@ static void walk_resume(struct request *request)
 
 static void turn_due(struct timer *timer)
 {
-    walk_resume(container_of(timer, struct request_walk, timer)->request);
+    struct request_walk *walk = container_of(timer, struct request_walk, timer);
+    struct broker *broker = walk->request->broker;
+    if (broker->stopping || may_grow(walk))
+        walk_resume(walk->request);
+    else
+        executor_timer_start(broker->executor, timer, MEMORY_WAIT_MS);
 }
 
 void request_walk_start(struct request_walk plan)
@@ -97,6 +125,7 @@ void request_walk_start(struct request_walk plan)
         return;
     }
     *walk = plan;
+    walk->first_bytes = arena_bytes(&walk->request->arena);
     walk->timer.fire = turn_due;
     walk->request->handler_state = walk;
     turn_run(walk);

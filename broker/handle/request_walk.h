@@ -6,7 +6,8 @@
  *   request_walk_start --> step ... step | step ... step --> end --> finish --> the answer
  *
  * The walk holds the request (request_hold), and a step may add holds of its own. A cancelled
- * request is still worked through. A node that stops closes the connection instead. */
+ * request is still worked through. A node that stops closes the connection instead.
+ * While requests hold half of their share of memory, large walks go on one at a time. */
 #ifndef BROKER_HANDLE_REQUEST_WALK_H
 #define BROKER_HANDLE_REQUEST_WALK_H
 
@@ -33,7 +34,8 @@ struct request_walk {
     bool has_failed; /* A plan sets it if the answer could not be allocated. */
     bool is_long;    /* This is not the first turn. */
 
-    uint32_t next; /* The first item of this turn. */
+    uint32_t next;                     /* The first item of this turn. */
+    size_t first_bytes, counted_bytes; /* The arena at the start, and its growth in the account. */
     struct timer timer;
     struct work work;
 };

@@ -2,11 +2,13 @@
 /* From listening sockets to connections. */
 #include "net/accept.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/shortage.h"
 #include "handle/security/quotas.h"
+#include "net/budget.h"
 #include "net/connection.h"
 #include "net/local_user.h"
 #include "net/neighbour.h"
@@ -145,7 +147,7 @@ void accept_client_gone(const struct net_listener *listener, const uint8_t key[1
 static void report_refused(const struct accepted *accepted, const uint8_t key[16], enum error error)
 {
     char text[ADDRESS_TEXT_BYTES];
-    char subject[ADDRESS_TEXT_BYTES + 8];
+    char subject[ADDRESS_TEXT_BYTES + 8], reason[ACCOUNT_TEXT_BYTES];
     address_text(&accepted->peer, text);
     (void)snprintf(subject, sizeof subject, "peer=%s", text);
     if (error == ERROR_POLICY_VIOLATION)
@@ -161,6 +163,10 @@ static void report_refused(const struct accepted *accepted, const uint8_t key[16
         report(REPORT_WARNING, "connection_refused", subject,
                "reason=\"connections come too fast\" do=\"let clients keep them open, or raise "
                "connection_creation_rate of the address or max.connection.creation.rate\"");
+    else if (error == ERROR_OVERLOADED)
+        report(REPORT_WARNING, "connection_refused", subject,
+               "reason=\"%s\" do=\"close some, or raise the memory limit\"",
+               account_refuse(ACCOUNT_CONNECTIONS, reason));
     else
         report(REPORT_WARNING, "connection_refused", subject, "reason=\"%s\"", error_text(error));
 }
@@ -199,6 +205,8 @@ static enum error limits_check(struct net *net, const struct accepted *accepted)
     struct listener_use *use = accepted->listener->use;
     if (own->has_clients_max && atomic_load(&use->client_count) >= own->clients_max)
         return ERROR_QUOTA_EXCEEDED;
+    if (!budget_admits_connection(accepted->listener))
+        return ERROR_OVERLOADED;
     bool admits = address_rate_admits(net, accepted) &&
                   (own->rate_max == 0 || rate_admits(&use->rate_paid_ns, own->rate_max)) &&
                   rate_admits(&net->rate_paid_ns, net->limits.connection_rate_max);

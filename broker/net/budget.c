@@ -2,7 +2,12 @@
 /* Counting the memory of connections, and getting it back. */
 #include "net/budget.h"
 
+#include "base/account.h"
+#include "base/arena_bytes.h"
+#include "base/numbers.h"
 #include "base/report.h"
+#include "handle/security/login.h"
+#include "record/codec_turn.h"
 #include "secure/tls_session.h"
 
 #include <malloc.h>
@@ -12,33 +17,134 @@ enum {
         8, /* Closing frees this part of the budget, so that it is not needed again at once. */
     TRIM_CONNECTIONS_MIN = 64,
     TRIM_DELAY_MS = 1000,
+    REVIEW_MS = 20,
+    BUDGET_BYTES_MIN = 2 << 20, /* Small clients go on, whatever the account says. */
+    ARENA_ROOM_MIN = 256 << 10,
+    COUNT_BYTES_MIN = 32 << 10, /* A smaller request is counted at the end of the loop's turn. */
+    SOCKET_BYTES = 14 << 10,    /* The kernel's structures, and a few packets in its buffers. */
+    TLS_BYTES = 48 << 10,       /* OpenSSL's state, during the handshake or with two records. */
 };
+
+/* ---- connections ---- */
+
+static size_t connection_bytes(const struct net_listener *listener)
+{
+    return sizeof(struct connection) + SOCKET_BYTES + (listener->tls == NULL ? 0 : TLS_BYTES) +
+           (listener_protocol_has_sasl(listener->protocol) ? sizeof(struct login) : 0);
+}
+
+bool budget_admits_connection(const struct net_listener *listener)
+{
+    return account_admits(ACCOUNT_CONNECTIONS, connection_bytes(listener));
+}
+
+void budget_connection_open(struct connection *connection)
+{
+    account_set(ACCOUNT_CONNECTIONS, &connection->own_bytes,
+                connection_bytes(connection->listener));
+}
+
+void budget_connection_end(struct connection *connection)
+{
+    account_set(ACCOUNT_REPLICATION, &connection->node_bytes, 0);
+    account_set(ACCOUNT_CONNECTIONS, &connection->own_bytes,
+                sizeof *connection + connection->open_bytes + connection->work_bytes);
+}
+
+void budget_connection_free(struct connection *connection)
+{
+    account_set(ACCOUNT_CONNECTIONS, &connection->own_bytes, 0);
+}
+
+/* ---- requests and answers ---- */
+
+/* The largest request may pass the share, as long as it leaves some memory free. */
+static void review(struct io_loop *loop)
+{
+    struct net *net = loop->net;
+    int64_t share = smaller((int64_t)account_share(ACCOUNT_REQUESTS), INT64_MAX / 2);
+    int64_t request = net->limits.request_bytes_max;
+    int64_t most = larger(share, smaller(request + request / SLACK_PART, share + share / 2));
+    loop->memory_bytes_max = (size_t)larger(most, BUDGET_BYTES_MIN);
+    loop->reviewed_ms = loop_now_ms(loop);
+}
+
+static size_t budget_of(struct io_loop *loop)
+{
+    size_t configured = loop->net->limits.clients_bytes_max;
+    if (loop_now_ms(loop) - loop->reviewed_ms >= REVIEW_MS || loop->memory_bytes_max == 0)
+        review(loop);
+    return configured < loop->memory_bytes_max ? configured : loop->memory_bytes_max;
+}
 
 static size_t held_by(const struct connection *connection)
 {
-    if (!connection->is_client)
-        return 0;
     return (connection->partial == NULL ? 0 : connection->partial->capacity) +
            (connection->tls == NULL ? 0 : tls_session_unsent_bytes(connection->tls)) +
            connection->open_bytes + connection->answer_bytes + connection->file_bytes +
-           connection->exchange_count * sizeof(struct exchange);
+           connection->work_bytes +
+           connection->exchange_count * (sizeof(struct exchange) + ARENA_BLOCK_BYTES);
 }
 
 void budget_count(struct connection *connection)
 {
     size_t before = connection->held_bytes;
-    size_t held = held_by(connection);
+    size_t held = connection->is_client ? held_by(connection) : 0;
+    if (!connection->is_client && connection->state != CONNECTION_CLOSED)
+        account_follow(ACCOUNT_REPLICATION, &connection->node_bytes, held_by(connection));
     if (held == before)
         return;
     struct net *net = connection->loop->net;
     size_t change = held - before; /* Wraps when it shrinks, and the sums wrap back. */
     connection->held_bytes = held;
     connection->loop->held_bytes += change;
+    account_follow(ACCOUNT_REQUESTS, &connection->loop->counted_bytes,
+                   connection->loop->held_bytes);
     size_t total = atomic_fetch_add(&net->held_bytes, change) + change;
-    if (held < before || total <= net->limits.clients_bytes_max)
+    if (held < before || total <= budget_of(connection->loop))
         return;
     for (uint32_t i = 0; i < net->loop_count; i++)
         loop_post_wake(&net->loops[i]);
+}
+
+void budget_count_request(struct exchange *exchange)
+{
+    struct connection *connection = exchange->connection;
+    size_t before = exchange->work_bytes;
+    exchange->work_bytes = exchange->slack_bytes + arena_bytes(&exchange->request.arena);
+    connection->work_bytes += exchange->work_bytes - before;
+    if (exchange->work_bytes >= before + COUNT_BYTES_MIN)
+        budget_count(connection);
+}
+
+void budget_limit_arena(struct exchange *exchange)
+{
+    struct io_loop *loop = exchange->loop;
+    struct arena *arena = &exchange->request.arena;
+    if (connection_peer(exchange->connection) != PEER_CLIENT)
+        return;
+    (void)budget_of(loop);
+    size_t most = loop->memory_bytes_max;
+    size_t limit = arena->used_bytes + (loop->held_bytes > most ? ARENA_ROOM_MIN : most / 2);
+    arena->limit_bytes = limit < REQUEST_ARENA_BYTES_MAX ? limit : REQUEST_ARENA_BYTES_MAX;
+}
+
+static void closing_report(const struct connection *connection, size_t bytes, bool is_configured)
+{
+    char reason[ACCOUNT_TEXT_BYTES] = "clients hold too much memory";
+    if (!is_configured)
+        (void)account_refuse(ACCOUNT_REQUESTS, reason);
+    report(REPORT_WARNING, "connection_closed", "",
+           "peer=%s bytes=%zu reason=\"%s\" lost=nothing do=\"raise %s\"",
+           connection->client_host + 1, bytes, reason,
+           is_configured ? "topicfs.clients.bytes.max" : "the memory limit");
+}
+
+void budget_request_failed(const struct exchange *exchange)
+{
+    const struct arena *arena = &exchange->request.arena;
+    if (arena->limit_bytes < REQUEST_ARENA_BYTES_MAX)
+        closing_report(exchange->connection, arena->used_bytes, false);
 }
 
 atomic_size_t *net_clients_bytes(struct net *net, size_t *ret_bytes_max)
@@ -50,8 +156,7 @@ atomic_size_t *net_clients_bytes(struct net *net, size_t *ret_bytes_max)
 bool budget_rations(const struct connection *connection)
 {
     const struct net *net = connection->loop->net;
-    return connection->is_client &&
-           atomic_load(&net->held_bytes) > net->limits.clients_bytes_max / 2;
+    return connection->is_client && atomic_load(&net->held_bytes) > budget_of(connection->loop) / 2;
 }
 
 static bool holds_too_much(const struct io_loop *loop, size_t most)
@@ -66,22 +171,40 @@ static void close_large(struct io_loop *loop, size_t least, size_t goal)
     list_each_safe(struct connection, connection, &loop->connections, link) {
         if (connection->held_bytes < least || !holds_too_much(loop, goal))
             continue;
-        report(REPORT_WARNING, "connection_closed", "",
-               "peer=%s bytes=%zu reason=\"clients hold too much memory\" lost=nothing "
-               "do=\"raise topicfs.clients.bytes.max\"",
-               connection->client_host + 1, connection->held_bytes);
+        closing_report(connection, connection->held_bytes,
+                       loop->net->limits.clients_bytes_max <= loop->memory_bytes_max);
         connection_close(connection);
     }
 }
 
 void budget_enforce(struct io_loop *loop)
 {
-    size_t most = loop->net->limits.clients_bytes_max;
+    if (!holds_too_much(loop, budget_of(loop)))
+        return;
+    review(loop); /* Freed pages may have made the share look smaller. */
+    size_t most = budget_of(loop);
     if (!holds_too_much(loop, most))
         return;
     size_t goal = most - most / SLACK_PART;
     for (size_t least = most / 2; least > 0 && holds_too_much(loop, goal); least /= 2)
         close_large(loop, least, goal);
+}
+
+/* ---- giving back ---- */
+
+bool budget_keeps_spare(struct io_loop *loop, size_t spare_bytes)
+{
+    (void)budget_of(loop);
+    return spare_bytes <= loop->memory_bytes_max / SLACK_PART / loop->net->loop_count;
+}
+
+void budget_sweep(struct io_loop *loop)
+{
+    budget_enforce(loop);
+    codec_context_trim(&loop->codecs);
+    zstd_decoders_trim();
+    if (loop->net->broker != NULL)
+        roster_trim(loop->net->broker->roster);
 }
 
 /* By itself the allocator returns only the end of its heap, and any small block pins that. */

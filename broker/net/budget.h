@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The memory that all clients' connections hold together: begun requests, requests under way,
- * answers not sent, and the open files of `topicfs files`. Ranges of files take none. Other nodes'
- * connections are not counted.
+ * answers not sent, and the open files of `topicfs files`. Ranges of files take none. They count as
+ * ACCOUNT_REQUESTS, and the budget is the smaller of that kind's share and
+ * topicfs.clients.bytes.max. Other nodes' requests count as ACCOUNT_REPLICATION, and have no
+ * budget.
  *
  *   below half of the budget   only the limits of each connection hold
  *   above half                 a connection has one request under way at a time
@@ -13,6 +15,29 @@
 #define BROKER_NET_BUDGET_H
 
 #include "net/connection.h"
+
+/* A connection itself counts as ACCOUNT_CONNECTIONS. So do the requests of a closed one until they
+ * have all ended, because closing cannot free them. */
+bool budget_admits_connection(const struct net_listener *listener);
+void budget_connection_open(struct connection *connection);
+void budget_connection_end(struct connection *connection);
+void budget_connection_free(struct connection *connection);
+
+/* Counts the request's arena as it is now. No other thread may be using it. */
+void budget_count_request(struct exchange *exchange);
+
+/* Lets the arena of a client's request grow by half of the account's share. */
+void budget_limit_arena(struct exchange *exchange);
+
+/* The request or its answer found no room. Names the memory limit, if that had lowered its bound.
+ */
+void budget_request_failed(const struct exchange *exchange);
+
+/* Whether the loop may keep so many bytes of spare buffers. */
+bool budget_keeps_spare(struct io_loop *loop, size_t spare_bytes);
+
+/* From a timer, because the shares fall while nothing happens here. */
+void budget_sweep(struct io_loop *loop);
 
 /* Counts what the connection holds now. Beyond the budget it wakes all loops for budget_enforce. */
 void budget_count(struct connection *connection);

@@ -94,6 +94,7 @@ static void connection_free(struct connection *connection)
     ASSERT(list_empty(&connection->exchanges));
     struct io_loop *loop = connection->loop;
     roster_leave(connection->seat.roster, connection->seat.id);
+    budget_connection_free(connection);
     memory_free(connection->door);
     memory_free(connection->principal);
     bool is_watched = connection->login != NULL && connection->login->is_watched;
@@ -165,6 +166,7 @@ static void connection_end(struct connection *connection)
     uv_close((uv_handle_t *)&connection->poll, connection_poll_closed);
     connection->descriptor = -1;
     exchanges_drop(connection);
+    budget_connection_end(connection);
     connection_cancel(connection, true);
     exchanges_disconnect(connection);
 }
@@ -233,6 +235,7 @@ void connection_drop(struct connection *connection, struct exchange *exchange)
     ASSERT(connection->exchange_count > 0);
     connection->exchange_count--;
     connection->answer_bytes -= exchange->answer_bytes;
+    connection->work_bytes -= exchange->work_bytes;
     list_remove(&exchange->link);
     exchange_free(exchange);
 }
@@ -255,6 +258,8 @@ void connection_answered(struct connection *connection, struct exchange *exchang
     ASSERT(connection->open_requests > 0);
     connection->open_requests--;
     connection->open_bytes -= exchange->frame_bytes;
+    connection->work_bytes -= exchange->work_bytes;
+    exchange->work_bytes = 0;
     connection->answer_bytes += exchange->answer_bytes;
     if (connection->state == CONNECTION_CLOSED) {
         connection_drop(connection, exchange);
@@ -553,6 +558,7 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
     connection->verdict = accepted->has_user ? ADMISSION_PENDING : ADMISSION_GRANTED;
     bool on_trial = accepted->on_trial;
     memory_free(accepted);
+    budget_connection_open(connection);
     loop_connection_added(loop, connection);
     connection_poll(connection);
     if (on_trial && connection->state == CONNECTION_OPEN)

@@ -41,8 +41,9 @@ struct connection {
     uint8_t peer_key[16];
     bool is_client; /* In net.client_count: has not proved to be a node's. */
     bool counted_by_ip;
-    /* The connection exceeds a limit on the rate of new connections, or on its listener's number of
-     * connections. It is closed unless the peer proves to be a node of this cluster. */
+    /* The connection exceeds a limit on the rate of new connections, on its listener's number of
+     * connections, or on memory. It is closed unless the peer proves to be a node of this cluster.
+     */
     bool over_rate;
     char client_host[ADDRESS_TEXT_BYTES + 1]; /* "/127.0.0.1", as Kafka prints it. */
     char local_host[ADDRESS_TEXT_BYTES]; /* Advertised instead of the listener's, unless empty. */
@@ -86,11 +87,13 @@ struct connection {
     uint32_t exchange_count; /* All of them: a small answer costs more memory than its bytes. */
     size_t answer_bytes;     /* The memory of the ANSWERED ones. */
     size_t file_bytes;       /* The memory of its open file, as of the last answer to Files. */
-    size_t held_bytes;       /* As last counted: net/budget.h */
-    bool is_rationed;        /* The budget was tight at its last read or flush. */
-    bool send_blocked;       /* The socket takes no more at the moment. */
-    int64_t active_ms;       /* Last byte either way. */
-    int64_t sent_ms;         /* Last byte taken by the peer, or start of the wait for that. */
+    size_t work_bytes;       /* The sum of its exchanges' work_bytes. */
+    size_t own_bytes, node_bytes; /* In the account: itself, and a node's requests. */
+    size_t held_bytes;            /* As last counted: net/budget.h */
+    bool is_rationed;             /* The budget was tight at its last read or flush. */
+    bool send_blocked;            /* The socket takes no more at the moment. */
+    int64_t active_ms;            /* Last byte either way. */
+    int64_t sent_ms;              /* Last byte taken by the peer, or start of the wait for that. */
 
     /* Whether answers reach the peer: see arrival.h. */
     struct list watched; /* In the loop's watched ones, or alone. */

@@ -7,6 +7,7 @@
 #include "handle/cluster/files_request.h"
 #include "handle/security/login.h"
 #include "handle/security/user_origin.h"
+#include "net/budget.h"
 #include "net/connection.h"
 #include "net/local_user.h"
 #include "net/loop.h"
@@ -164,6 +165,7 @@ static enum error exchange_fill(struct exchange *exchange, struct buffer *buffer
     request_init(request, net->broker, head->api, head->version);
     arena.limit_bytes = request->arena.limit_bytes;
     request->arena = arena;
+    budget_limit_arena(exchange);
     request->frame = buffer_ref(buffer);
     request->done = exchange_request_done;
     requester_fill(exchange, head, &request->requester);
@@ -184,6 +186,8 @@ static enum error exchange_fill(struct exchange *exchange, struct buffer *buffer
     enum error error = exchange->is_bare
                            ? bare_body_fill(request, frame)
                            : frame_body_decode(reader, head, &request->arena, &request->body);
+    if (error == ERROR_OUT_OF_MEMORY || error == ERROR_TOO_LARGE)
+        budget_request_failed(exchange);
     if (error != ERROR_NONE)
         request_drop(exchange);
     else if (head->api->key == API_API_VERSIONS)
@@ -265,12 +269,14 @@ void exchange_dispatch(struct exchange *exchange)
     exchange->connection->holds++;
     if (exchange->request.api->key == API_SHARE_FETCH || exchange->request.api->key == API_FILES)
         exchange->connection->has_sessions = true;
+    budget_limit_arena(exchange);
     if (local_user_is_refused(exchange))
         local_user_refuse(exchange);
     else
         exchange->loop->net->handler.start(&exchange->request);
     if (exchange->is_cancelled)
         request_cancel(&exchange->request);
+    budget_count_request(exchange);
     if (exchange->request.throttle_ms > 0) /* Before more is read that would have to wait. */
         connection_mute(exchange->connection, exchange->request.throttle_ms);
 }
@@ -299,6 +305,7 @@ static void exchange_encode(struct exchange *exchange)
         }
     }
     for (struct chunk *chunk = exchange->outgoing.first; chunk != NULL; chunk = chunk->next) {
+        exchange->answer_bytes += sizeof *chunk;
         if (chunk->data != NULL)
             exchange->answer_bytes += chunk->size;
         else
@@ -335,6 +342,7 @@ bool exchange_encode_on_pool(struct exchange *exchange)
     if (encoding == NULL)
         return false;
     *encoding = (struct encoding){{.work.run = encoding_run, .back = encoding_back}, exchange};
+    budget_count_request(exchange);
     loop_errand_start(exchange->loop, WORK_REQUEST, &encoding->errand);
     return true;
 }
@@ -347,6 +355,8 @@ enum error exchange_respond(struct exchange *exchange)
         const struct files_call *call = exchange->request.handler_state;
         exchange->connection->file_bytes = call->held_bytes;
     }
+    if (exchange->request.close_connection && exchange->request.response == NULL)
+        budget_request_failed(exchange);
     exchange->state = EXCHANGE_ANSWERED;
     request_drop(exchange);
     return exchange->encode_error;

@@ -37,6 +37,8 @@ struct exchange {
     int32_t throttle_ms; /* ANSWERED: for so long no more is read. */
     int32_t correlation_id;
     size_t frame_bytes;       /* Counted against the connection's limit until answered. */
+    size_t slack_bytes;       /* Of the frame's buffer, beside the frame. */
+    size_t work_bytes;        /* Until answered: those and the arena, as last counted. */
     size_t answer_bytes;      /* ANSWERED: the part of the answer that is in memory. */
     struct outgoing outgoing; /* ANSWERED: what is left to send. */
     struct buffer *groups; /* One reference, because a new login may replace the user's groups. */

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "handle/security/login.h"
+#include "net/budget.h"
 #include "net/connection.h"
 #include "net/order.h"
 #include "net/stream.h"
@@ -120,6 +121,8 @@ static enum frames_result frame_take(struct connection *connection, struct buffe
     }
     connection->open_requests++;
     connection->open_bytes += frame.size;
+    exchange->slack_bytes = buffer->capacity - frame.size;
+    budget_count_request(exchange);
     order_add(exchange);
     return FRAMES_MORE;
 }

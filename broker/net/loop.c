@@ -2,6 +2,7 @@
 /* The loop's thread, its mailbox, and the order in which work is settled. */
 #include "net/loop.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/crash.h"
 #include "base/disk_wait.h"
@@ -37,6 +38,7 @@ struct buffer *loop_buffer_take(struct io_loop *loop, size_t capacity)
         if (buffer == NULL || buffer->capacity < capacity || buffer->capacity / 4 > capacity)
             continue;
         loop->spare_buffers[i] = NULL;
+        loop->spare_bytes -= buffer->capacity;
         buffer->size = 0;
         return buffer;
     }
@@ -50,10 +52,14 @@ void loop_buffer_drop(struct io_loop *loop, struct buffer *buffer)
     /* With one reference it is ours alone, and nobody can take another. */
     bool last = atomic_load_explicit(&buffer->references, memory_order_acquire) == 1;
     if (last && buffer->capacity >= LOOP_SPARE_BUFFER_BYTES_MIN &&
-        buffer->capacity <= LOOP_SPARE_BUFFER_BYTES_MAX) {
+        buffer->capacity <= LOOP_SPARE_BUFFER_BYTES_MAX &&
+        budget_keeps_spare(loop, loop->spare_bytes + buffer->capacity)) {
         for (int i = 0; i < LOOP_SPARE_BUFFERS; i++) {
             if (loop->spare_buffers[i] == NULL) {
                 loop->spare_buffers[i] = buffer;
+                loop->spare_bytes += buffer->capacity;
+                if (loop->spare_bytes > loop->spare_counted_bytes) /* Their peak changes seldom. */
+                    account_set(ACCOUNT_CACHES, &loop->spare_counted_bytes, loop->spare_bytes);
                 return;
             }
         }
@@ -67,6 +73,8 @@ static void spare_buffers_free(struct io_loop *loop)
         buffer_unref(loop->spare_buffers[i]);
         loop->spare_buffers[i] = NULL;
     }
+    loop->spare_bytes = 0;
+    account_set(ACCOUNT_CACHES, &loop->spare_counted_bytes, 0);
 }
 
 struct exchange *loop_exchange_take(struct io_loop *loop)
@@ -269,10 +277,10 @@ static void sweep_fired(uv_timer_t *timer)
     int64_t now_ms = loop_now_ms(loop);
     list_each_safe(struct connection, connection, &loop->connections, link)
         connection_check_deadlines(connection, now_ms);
+    budget_sweep(loop);
     loop_settle(loop);
     if (loop->idle_sweeps++ > 0)
         spare_buffers_free(loop);
-    codec_context_trim(&loop->codecs);
 }
 
 static uint64_t sweep_interval_ms(const struct net_limits *limits)

@@ -130,6 +130,9 @@ struct io_loop {
     uint32_t connection_count; /* Also those whose requests have not all come back. */
     uint32_t connection_peak;  /* Since memory was last given back. */
     size_t held_bytes;         /* By its connections: net/budget.h */
+    size_t counted_bytes;      /* Of them, in the account. */
+    size_t memory_bytes_max;   /* What the account allowed all loops, */
+    int64_t reviewed_ms;       /* at this time. */
     bool has_early_clients;    /* A connection may wait for net_release_clients. */
     bool settling;
     bool closing;
@@ -138,6 +141,7 @@ struct io_loop {
     struct codec_context codecs;
     uint8_t *scratch; /* What a read of small frames goes to. */
     struct buffer *spare_buffers[LOOP_SPARE_BUFFERS];
+    size_t spare_bytes, spare_counted_bytes; /* Their sum, and that in the account. */
     struct list spare_exchanges;
     uint32_t spare_exchange_count;
     uint32_t idle_sweeps; /* Sweeps since the last large frame. */

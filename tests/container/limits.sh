@@ -9,7 +9,7 @@ BOOTSTRAP=127.0.0.1:9092
 producers=40 readers=5 records=4
 
 check_error 'a limit too small for a setting is refused with the figures and the key' \
-    'limit is 128 MiB and the settings need 221 MiB: raise the limit, or lower or remove socket.request.max.bytes=104857600' \
+    'limit is 128 MiB and the settings need 219 MiB: raise the limit, or lower or remove socket.request.max.bytes=104857600' \
     podman run --rm --network none --memory 128m "$IMAGE" topicfs --container --override socket.request.max.bytes=104857600
 start_container old --network none --memory 128m "$IMAGE" topicfs -f --no-mount --override log.dirs=/var/lib/kafka/data \
     --override socket.request.max.bytes=104857600

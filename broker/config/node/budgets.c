@@ -20,23 +20,20 @@ enum {
     SHARES = 16,
 };
 
-enum { CLIENTS, PRODUCERS = 5, BUDGET_COUNT };
+enum { REQUEST, PRODUCERS = 3, BUDGET_COUNT };
 
-/* The shares left over are for the page cache, sockets, groups and the allocator's gaps. */
+/* The account shares out the memory while the node runs. These keys decide what a node accepts or
+ * remembers, and that must not depend on the moment. */
 static const struct {
     const char *key;
     int shares;
     int least_mib;
 } table[BUDGET_COUNT] = {
-    [CLIENTS] = {"topicfs.clients.bytes.max", 5, 4},
-    {"topicfs.write.queue.bytes.max", 2, 1},
+    [REQUEST] = {"socket.request.max.bytes", 5, 4}, /* For two, so that one fits beside others. */
     {"topicfs.batch.decompressed.bytes.max", 2, 2},
     {"log.cleaner.dedupe.buffer.size", 2, 1},
-    {"replica.fetch.response.max.bytes", 1, 1},
     [PRODUCERS] = {"topicfs.producers.bytes.max", 2, 0},
 };
-
-static const char request_key[] = "socket.request.max.bytes";
 
 /* The memory that a setting of the operator asks for. */
 struct claim {
@@ -60,14 +57,12 @@ static void claim_raise(struct claim *claim, const struct config_set *config, co
 static struct claim claim_of(const struct config_set *config, int budget)
 {
     struct claim claim = {NULL, 0};
-    claim_raise(&claim, config, table[budget].key, config_node_number(config, table[budget].key));
-    if (budget != CLIENTS)
+    int64_t bytes = config_node_number(config, table[budget].key);
+    claim_raise(&claim, config, table[budget].key, budget == REQUEST ? 2 * bytes : bytes);
+    if (budget != REQUEST)
         return claim;
-    /* The largest request has to fit beside others. */
-    int64_t request = config_node_number(config, request_key);
     int64_t message = config_node_number(config, "message.max.bytes") + REQUEST_EXTRA_BYTES;
-    claim_raise(&claim, config, request_key, 2 * request);
-    claim_raise(&claim, config, "message.max.bytes", 2 * smaller(message, request));
+    claim_raise(&claim, config, "message.max.bytes", 2 * smaller(message, bytes));
     return claim;
 }
 
@@ -136,9 +131,7 @@ static enum error memory_share(struct budgets *budgets, struct config_set *confi
     for (int i = 0; error == ERROR_NONE && i < BUDGET_COUNT; i++) {
         int64_t share = larger(rest, 0) / SHARES * table[i].shares;
         int64_t bytes = larger(claims[i].bytes + share, (int64_t)table[i].least_mib * MIB);
-        error = default_lower(budgets, config, table[i].key, bytes);
-        if (error == ERROR_NONE && i == CLIENTS)
-            error = default_lower(budgets, config, request_key, bytes / 2);
+        error = default_lower(budgets, config, table[i].key, i == REQUEST ? bytes / 2 : bytes);
     }
     return error;
 }
@@ -181,14 +174,13 @@ void budgets_report(const struct budgets *budgets, const struct config_set *conf
 {
     if (budgets->are_lowered)
         report(REPORT_INFO, "memory_limited", "",
-               "limit_mib=%" PRId64 " cores=%" PRId64 " io_threads=%d clients_mib=%" PRId64
-               " request_mib=%" PRId64,
+               "limit_mib=%" PRId64 " cores=%" PRId64 " io_threads=%d request_mib=%" PRId64,
                budgets->resources.memory_bytes / MIB, budgets->resources.cores, budgets->io_threads,
-               config_node_number(config, table[CLIENTS].key) / MIB,
-               config_node_number(config, request_key) / MIB);
+               config_node_number(config, table[REQUEST].key) / MIB);
     if (budgets->shortfall[0] != '\0')
         report(REPORT_WARNING, "memory_limit_small", "",
-               "reason=\"%s\" lost=nothing do=\"correct it: under load the system may kill this "
-               "node\"",
+               "reason=\"%s\" lost=nothing do=\"correct it: under load this node refuses work that "
+               "its "
+               "settings allow\"",
                budgets->shortfall);
 }

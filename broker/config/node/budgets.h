@@ -3,7 +3,8 @@
  *
  * Under a memory limit the program itself is counted first, then the budgets that the operator has
  * set. Each other budget gets a share of the rest, and never more than its default. The results go
- * into the configuration, so every module reads its key as usual and DescribeConfigs shows it. */
+ * into the configuration, so every module reads its key as usual and DescribeConfigs shows it.
+ * Totals of work in flight have no share here, because base/account.h bounds them. */
 #ifndef BROKER_CONFIG_NODE_BUDGETS_H
 #define BROKER_CONFIG_NODE_BUDGETS_H
 

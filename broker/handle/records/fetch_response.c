@@ -314,7 +314,8 @@ bool fetch_answers_read(struct fetch *fetch)
     struct list *link = set->due.next;
     for (uint32_t i = 0; i < set->due_count; i++, link = link->next) {
         /* Lists of aborted transactions have filled it. The next Fetch gets the other records. */
-        if (!room.is_untouched && fetch->request->arena.used_bytes > REQUEST_ARENA_BYTES_MAX / 2)
+        const struct arena *arena = &fetch->request->arena;
+        if (!room.is_untouched && arena->used_bytes > arena->limit_bytes / 2)
             room.bytes = 0;
         if (!part_answer(fetch, fetch_part_due_at(link), &room, &fetch->answers[i])) {
             fetch_answers_drop(fetch, i);

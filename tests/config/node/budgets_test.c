@@ -38,12 +38,10 @@ static int threads(const char *wanted, int64_t cores, int64_t memory_bytes)
 
 static int64_t total(const struct config_set *config)
 {
-    return config_node_number(config, "topicfs.clients.bytes.max") +
-           config_node_number(config, "topicfs.write.queue.bytes.max") +
+    return 2 * config_node_number(config, "socket.request.max.bytes") +
            config_node_number(config, "topicfs.batch.decompressed.bytes.max") +
            config_node_number(config, "topicfs.producers.bytes.max") +
-           config_node_number(config, "log.cleaner.dedupe.buffer.size") +
-           config_node_number(config, "replica.fetch.response.max.bytes");
+           config_node_number(config, "log.cleaner.dedupe.buffer.size");
 }
 
 TEST(io_threads_are_half_the_cores_unless_set)
@@ -91,9 +89,9 @@ TEST(defaults_fit_every_limit_and_stay_under_a_large_one)
         struct budgets budgets = fit(2, limit, config);
         assert_string_equal(budgets.shortfall, "");
         assert_true(total(config) + 16 * MIB < limit);
-        assert_in_range(config_node_number(config, "socket.request.max.bytes"), 2 * MIB,
-                        config_node_number(config, "topicfs.clients.bytes.max") / 2);
-        assert_int_equal(budgets.are_lowered, limit < 4096 * MIB);
+        assert_in_range(config_node_number(config, "socket.request.max.bytes"), 2 * MIB, limit / 6);
+        assert_null(config_set_get(config, "topicfs.clients.bytes.max"));
+        assert_int_equal(budgets.are_lowered, limit < 2048 * MIB);
         assert_int_equal(config_set_get(config, "socket.receive.buffer.bytes") != NULL,
                          limit < 512 * MIB);
         config_set_free(config);
@@ -115,19 +113,23 @@ TEST(a_shortfall_names_the_figures_and_keeps_the_setting)
     struct budgets budgets = fit(2, 128 * MIB, config);
     assert_true(budgets.blames_setting);
     assert_string_equal(budgets.shortfall,
-                        "the memory limit is 128 MiB and the settings need 221 MiB: raise the "
+                        "the memory limit is 128 MiB and the settings need 219 MiB: raise the "
                         "limit, or lower or remove socket.request.max.bytes=104857600, which takes "
                         "200 MiB");
     assert_int_equal(config_node_number(config, "socket.request.max.bytes"), 100 * MIB);
     config_set_free(config);
 
+    config = config_with("topicfs.producers.bytes.max", "9223372036854775807");
+    assert_non_null(strstr(fit(2, 128 * MIB, config).shortfall, "topicfs.producers.bytes.max="));
+    config_set_free(config);
+
     config = config_with("topicfs.clients.bytes.max", "9223372036854775807");
-    assert_non_null(strstr(fit(2, 128 * MIB, config).shortfall, "topicfs.clients.bytes.max="));
+    assert_string_equal(fit(2, 128 * MIB, config).shortfall, "");
     config_set_free(config);
 
     config = config_with("message.max.bytes", "1000");
     budgets = fit(2, 12 * MIB, config);
     assert_false(budgets.blames_setting);
-    assert_non_null(strstr(budgets.shortfall, "is 12 MiB and the settings need 25 MiB"));
+    assert_non_null(strstr(budgets.shortfall, "is 12 MiB and the settings need 23 MiB"));
     config_set_free(config);
 }
