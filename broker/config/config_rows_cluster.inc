@@ -112,7 +112,8 @@ NODE_NUMBER(INT, "replica.fetch.backoff.ms", "1000", 0, INT32_MAX, FIXED, OWN,
             "begins at 20 ms, and doubles with each further failure up to this limit."),
 NODE_NUMBER(INT, "replica.fetch.min.bytes", "1", 0, INT32_MAX, FIXED, OWN, NO_EFFECT),
 NODE_NUMBER(INT, "replica.fetch.response.max.bytes", "10485760", 0, INT32_MAX, FIXED, OWN,
-            "Bytes a follower asks for in one request. It asks for less while its memory is short."),
+            "Bytes a follower asks for in one request. It asks for less while its memory is "
+            "short."),
 NODE_NUMBER(LONG, "follower.replication.throttled.rate", LONG_MAX_TEXT, 0, INT64_MAX, LIVE, OWN,
             "Bytes a second that this node's throttled followers may fetch together "
             "while they are not in sync."),

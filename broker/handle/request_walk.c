@@ -15,9 +15,11 @@ static const struct request_walk *ahead;
 
 static bool may_grow(struct request_walk *walk)
 {
-    size_t grown = arena_bytes(&walk->request->arena) - walk->first_bytes;
-    account_follow(ACCOUNT_REQUESTS, &walk->counted_bytes, grown);
-    if (grown < SMALL_BYTES ||
+    size_t bytes = arena_bytes(&walk->request->arena);
+    if (walk->first_bytes == 0) /* The port has counted the first turn. */
+        walk->first_bytes = bytes;
+    account_follow(ACCOUNT_REQUESTS, &walk->counted_bytes, bytes - walk->first_bytes);
+    if (bytes < SMALL_BYTES ||
         account_admits(ACCOUNT_REQUESTS, account_share(ACCOUNT_REQUESTS) / 2))
         return true;
     if (ahead == NULL)
@@ -108,7 +110,9 @@ static void turn_due(struct timer *timer)
 {
     struct request_walk *walk = container_of(timer, struct request_walk, timer);
     struct broker *broker = walk->request->broker;
-    if (broker->stopping || may_grow(walk))
+    bool waits = !broker->stopping && !may_grow(walk);
+    walk->has_failed |= waits && walk->request->is_cancelled;
+    if (!waits || walk->has_failed)
         walk_resume(walk->request);
     else
         executor_timer_start(broker->executor, timer, MEMORY_WAIT_MS);
@@ -125,7 +129,6 @@ void request_walk_start(struct request_walk plan)
         return;
     }
     *walk = plan;
-    walk->first_bytes = arena_bytes(&walk->request->arena);
     walk->timer.fire = turn_due;
     walk->request->handler_state = walk;
     turn_run(walk);

@@ -7,7 +7,8 @@
  *
  * The walk holds the request (request_hold), and a step may add holds of its own. A cancelled
  * request is still worked through. A node that stops closes the connection instead.
- * While requests hold half of their share of memory, large walks go on one at a time. */
+ * While requests hold half of their share of memory, large walks go on one at a time, and
+ * those that are cancelled fail. */
 #ifndef BROKER_HANDLE_REQUEST_WALK_H
 #define BROKER_HANDLE_REQUEST_WALK_H
 
@@ -35,7 +36,7 @@ struct request_walk {
     bool is_long;    /* This is not the first turn. */
 
     uint32_t next;                     /* The first item of this turn. */
-    size_t first_bytes, counted_bytes; /* The arena at the start, and its growth in the account. */
+    size_t first_bytes, counted_bytes; /* The arena after one turn, and its growth since. */
     struct timer timer;
     struct work work;
 };

@@ -85,12 +85,14 @@ const struct reference_entry reference_reports[] = {
      "that is not a Kafka request, did not read its answers, or was logged in as a user who has "
      "been removed. Or it connected to a TLS listener without TLS, or with a certificate that was "
      "refused. If the line says that clients hold too much memory, raise "
-     "topicfs.clients.bytes.max."},
+     "topicfs.clients.bytes.max. If it names the memory limit, the connection was one of those "
+     "with "
+     "the largest requests and answers."},
     {"connections_full, connection_refused",
      "The node refused a client, and the line says why. If a limit was reached, the line names one "
      "or two of these to check: max.connections, max.connections.per.ip, "
-     "max.connection.creation.rate, the address's quota connection_creation_rate, and the limit of "
-     "open files."},
+     "max.connection.creation.rate, the address's quota connection_creation_rate, the limit of "
+     "open files, and the memory limit."},
     {"data_copied", "Two nodes were started on copies of the same data directory. To add a node, "
                     "start it with an empty log.dirs instead. But if .health says node cloned, the "
                     "refused node is the original: keep its data."},
@@ -200,7 +202,7 @@ const struct reference_entry reference_reports[] = {
      "An operator has given up damaged records with accept-loss. Readers now skip their offsets."},
     {"memory_limit_small",
      "The cgroup's memory limit is less than the memory that the node's settings allow it to use, "
-     "so the system may kill the node under load. The line has the figures and the key to change. "
+     "so the node may refuse work that they allow. The line has the figures and the key to change. "
      "See LIMITS in topicfs(1)."},
     {"metadata_apply_failed",
      "The node could not apply a change of the metadata, and has stopped. Start the node again."},

@@ -4,8 +4,7 @@
 
 #include "base/account.h"
 #include "base/assertion.h"
-
-#include <pthread.h>
+#include "base/leaf_lock.h"
 
 enum {
     SMALL_BYTES = 256 << 10, /* The number of threads bounds these, and they never wait. */
@@ -13,7 +12,7 @@ enum {
     HEADROOM = 4, /* The threads without the turn leave most of the memory to the one with it. */
 };
 
-static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+static struct leaf_lock turn = {PTHREAD_MUTEX_INITIALIZER};
 
 static _Thread_local struct {
     bool is_begun, has_turn;
@@ -32,7 +31,7 @@ void codec_turn_grow(size_t capacity)
     if (!own.is_begun || capacity <= SMALL_BYTES || bytes <= own.counted_bytes)
         return;
     if (!own.has_turn && !account_admits(ACCOUNT_UNPACKING, HEADROOM * bytes)) {
-        (void)pthread_mutex_lock(&turn);
+        leaf_lock_take(&turn);
         own.has_turn = true;
     }
     account_set(ACCOUNT_UNPACKING, &own.counted_bytes, bytes);
@@ -42,6 +41,6 @@ void codec_turn_end(void)
 {
     account_set(ACCOUNT_UNPACKING, &own.counted_bytes, 0);
     if (own.has_turn)
-        (void)pthread_mutex_unlock(&turn);
+        leaf_lock_give(&turn);
     own.is_begun = own.has_turn = false;
 }

@@ -3,7 +3,8 @@
  *
  * Between codec_turn_begin and codec_turn_end, the buffers that this thread decompresses into count
  * as ACCOUNT_UNPACKING. One thread at a time may pass that kind's share, and the others block until
- * it ends. So nothing between the two calls may enter the monitor or await. They do not nest. */
+ * it ends. So nothing between the two calls may enter the monitor, await or read a file. They do
+ * not nest. */
 #ifndef BROKER_RECORD_CODEC_TURN_H
 #define BROKER_RECORD_CODEC_TURN_H
 

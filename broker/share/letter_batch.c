@@ -83,9 +83,11 @@ static enum error batch_open(struct source *source)
     source->header.bytes = source->bytes = bytes;
     source->record.offset = -1;
     source->walk = (struct record_walk){.error = ERROR_CORRUPT_MESSAGE};
+    codec_turn_begin();
     if (batch_crc_valid(bytes, size))
         error = record_walk_init(&source->walk, &source->header, &source->codecs,
                                  CODEC_DECOMPRESSED_BYTES_MAX);
+    codec_turn_end();
     return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
 }
 
@@ -195,7 +197,6 @@ void letter_batch_build(struct letter_batch *letters)
     uint8_t *room =
         memory_allocate_raw(HEADER_BYTES_FIXED + letters->topic.size + letters->group_id.size);
     options.size_bytes_max = (size_t)letters->max_message_bytes;
-    codec_turn_begin();
     codec_context_init(&source.codecs);
     batch_builder_init(&builder, &options);
     letters->error =
@@ -205,6 +206,5 @@ void letter_batch_build(struct letter_batch *letters)
     batch_builder_done(&builder);
     batch_leave(&source);
     codec_context_done(&source.codecs);
-    codec_turn_end();
     memory_free(room);
 }

@@ -108,6 +108,7 @@ MUTABLE_GLOBALS = {
     "broker/config/config.c": "the index of the keys is filled before main, and only read afterwards",
     "broker/http/client/shunned.c": "an address that does not answer fails every thread and every libcurl handle alike",
     "broker/log/producer_budget.c": "memory is the whole process's, and logs are rebuilt on any thread",
+    "broker/record/codec_turn.c": "memory is the whole process's, and any thread may decompress",
     "broker/record/codec_zstd.c": "idle decoders serve every thread, and most contexts live for one batch",
     "fs/kinds/derived/cache.c": "the trees of the mount and of the door share one directory",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",

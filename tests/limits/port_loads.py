@@ -17,11 +17,13 @@ import struct
 import sys
 import time
 from collections.abc import Callable
+from typing import TypeVar
 
 import kafka
 from kafka import array, int8, int16, int32, int64, string
 
 Counts = collections.Counter[str]
+Result = TypeVar("Result")
 MIB = 1 << 20
 GZIP = 1
 POLL_SECONDS = 0.05
@@ -31,6 +33,15 @@ RETRIED = {3, 5, 6, 7, 19, 56}
 
 def connect() -> kafka.Connection:
     return kafka.Connection(int(os.environ["PORT"]), 120)
+
+
+def wait_until(attempt: Callable[[], Result]) -> Result:
+    deadline = time.monotonic() + 120
+    while not (result := attempt()):
+        if time.monotonic() > deadline:
+            sys.exit("the load has waited for two minutes")
+        time.sleep(POLL_SECONDS)
+    return result
 
 
 def held_mib(kind: str) -> int:
@@ -72,9 +83,7 @@ def hoard(count: int, data: bytes) -> Counts:
         connections = [stack.enter_context(connect()) for _ in range(count)]
         for connection in connections:
             connection.send(data)
-        deadline = time.monotonic() + 60
-        while not (closed := sum(is_closed(one.socket) for one in connections)) and time.monotonic() < deadline:
-            time.sleep(POLL_SECONDS)
+        closed = wait_until(lambda: sum(is_closed(one.socket) for one in connections))
         return figures("requests") + Counts(closed=closed)
 
 
@@ -168,9 +177,11 @@ def packed(size: int) -> bytes:
 
 
 def store(connection: kafka.Connection, topic: str, batch: bytes, partition: int = 0) -> str:
-    while (error := kafka.produce(connection, topic, batch, partition=partition)[0]) in RETRIED:
-        time.sleep(POLL_SECONDS)
-    return "stored" if error == 0 else f"error_{error}"
+    def attempt() -> str:
+        error = kafka.produce(connection, topic, batch, partition=partition)[0]
+        return "" if error in RETRIED else "stored" if error == 0 else f"error_{error}"
+
+    return wait_until(attempt)
 
 
 def compressed(mib: int) -> Counts:
