@@ -2,8 +2,10 @@
 /* The main thread opens the connections, serves timers and signals, and closes them again. */
 #include "commands/client_process.h"
 
+#include "base/account.h"
 #include "commands/client_file.h"
 #include "commands/local_node.h"
+#include "config/node/memory_gauge.h"
 #include "handle/broker.h"
 #include "registry/remote/remote.h"
 
@@ -157,6 +159,8 @@ enum error client_process_run(struct client_process *process, struct failure *fa
                                          .id = process->id,
                                          .login_timeout_ms = ANSWER_WAIT_MS};
     allocator_tune();
+    memory_gauge_open("/proc/self");
+    account_guard_heap();
     process->ignores_hangup = signal(SIGHUP, SIG_IGN) == SIG_IGN; /* nohup(1). */
     enum error error = control_open(&process->control, process->work_threads, &on, failure);
     if (error != ERROR_NONE)

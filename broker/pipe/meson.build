@@ -46,6 +46,7 @@ pipe_library = build_target('pipe', files(
     'worker/gate.c',
     'worker/late.c',
     'worker/mark.c',
+    'worker/memory.c',
     'worker/messages.c',
     'worker/optional.c',
     'worker/pace.c',

@@ -3,11 +3,14 @@
  * it is sent. */
 #include "commands/load/load.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
+#include "base/numbers.h"
 #include "client/await.h"
 #include "handle/broker.h"
 
 enum { CHUNK_BYTES_MIN = 64 << 10, CHUNK_BYTES_FIRST = 512 << 10, CHUNK_BYTES_MAX = 8 << 20 };
+enum { CHUNK_COPIES = 4 }; /* In a buffer that doubles, compressed, and in a request. */
 enum { ABORT_MS = 3000, WORK_THREADS = 2 };
 enum { TURN_BYTES = 900000 }; /* Rows without a key then go to the next partition. */
 
@@ -29,6 +32,12 @@ struct load_chunk {
 
 /* ---- reading ---- */
 
+static bool memory_refuse(struct load_input *input)
+{
+    return input_refuse(input, 0, "its rows do not fit into the memory limit of %lld MiB",
+                        (long long)(account_look().limit_bytes >> 20));
+}
+
 static bool rows_add(struct load_chunk *chunk)
 {
     struct load *load = chunk->load;
@@ -49,7 +58,7 @@ static bool rows_add(struct load_chunk *chunk)
         outbox->source =
             (int32_t)((chunk->turn + bytes / TURN_BYTES) % load->topic.partition_count);
         if (outbox_add(outbox, record) != ERROR_NONE)
-            return input_refuse(&source->input, 0, "out of memory");
+            return memory_refuse(&source->input);
         bytes += batch_builder_record_size_max(record.key, record.value);
         parcels += outbox->last != last;
     }
@@ -65,7 +74,7 @@ static void chunk_fill(void *context)
     if (!rows_add(chunk))
         (void)input_refuse(input, 0, "the file has changed while it was read");
     else if (input_check_unchanged(input) && outbox_finish(&chunk->outbox) != ERROR_NONE)
-        (void)input_refuse(input, 0, "out of memory");
+        (void)memory_refuse(input);
     chunk->end = chunk->load->source.digest;
     chunk->position = input_position(input);
 }
@@ -77,7 +86,6 @@ static void chunk_read_run(struct procedure *self)
 
 static void chunk_read(struct load *load, struct load_chunk *chunk, size_t bytes, uint32_t turn)
 {
-    outbox_done(&chunk->outbox);
     *chunk = (struct load_chunk){.load = load,
                                  .wanted_bytes = bytes,
                                  .timestamp = executor_wall_clock_ms(load->procedure.executor),
@@ -176,13 +184,20 @@ static bool chunk_store_await(struct procedure *self, struct load *load,
     return error == ERROR_NONE;
 }
 
+/* The largest chunk of which memory holds one that is sent and one that is read. */
+static size_t chunk_room(void)
+{
+    int64_t room = (int64_t)account_share(ACCOUNT_REQUESTS) / CHUNK_COPIES;
+    return (size_t)smaller(room, CHUNK_BYTES_MAX);
+}
+
 /* A chunk costs a round trip for each partition, so it should be large. But on a slow link it must
  * not outlast its transaction. Its last record comes on top of its size. */
 static size_t chunk_bytes_after(const struct load *load, size_t bytes, int64_t took_ms)
 {
-    size_t most = load->largest_bytes + CHUNK_BYTES_FIRST < CHUNK_BYTES_MAX
-                      ? CHUNK_BYTES_MAX - load->largest_bytes
-                      : CHUNK_BYTES_FIRST;
+    size_t room = chunk_room();
+    size_t most = load->largest_bytes + CHUNK_BYTES_FIRST < room ? room - load->largest_bytes
+                                                                 : CHUNK_BYTES_FIRST;
     int64_t limit_ms = load->transaction.timeout_ms;
     if (took_ms < limit_ms / 6)
         return 2 * bytes < most ? 2 * bytes : most;
@@ -204,12 +219,17 @@ static void chunks_store_await(struct procedure *self, struct load *load)
             break;
         }
         ASSERT(chunks[i].outbox.record_count == chunks[i].end.rows - load->stored_rows);
-        if (chunks[i].end.rows < load->file.whole.rows)
+        bool has_more = chunks[i].end.rows < load->file.whole.rows;
+        bool reads_ahead = load->largest_bytes <= chunk_room();
+        if (has_more && reads_ahead)
             chunk_read(load, &chunks[!i], bytes, chunks[i].turn);
         int64_t began_ms = executor_monotonic_ms(self->executor);
         if (!chunk_store_await(self, load, &chunks[i], run))
             break;
         bytes = chunk_bytes_after(load, bytes, executor_monotonic_ms(self->executor) - began_ms);
+        outbox_done(&chunks[i].outbox);
+        if (has_more && !reads_ahead)
+            chunk_read(load, &chunks[!i], bytes, chunks[i].turn);
         progress_show(&load->progress, "storing", chunks[i].position, input->opened.st_size);
     }
     (void)children_await(self);

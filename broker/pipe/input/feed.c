@@ -8,13 +8,13 @@
 #include "pipe/lines/schemas.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/batch.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
 
 #include <sys/param.h>
 
 enum {
-    QUEUES_BYTES = 8 << 20,
     FETCH_BYTES_MIN = 16 << 10,
     ENTRY_BYTES = 128, /* With its note. */
     FETCH_BYTES_MAX = 1 << 20,
@@ -71,7 +71,7 @@ static enum error source_fetch_await(struct procedure *self, struct feed *feed, 
 {
     struct merge_source *source = &feed->merge->sources[index];
     struct pipe_reader *reader = &feed->partition->sources[index].reader;
-    size_t share = MAX(QUEUES_BYTES / feed->merge->source_count, FETCH_BYTES_MIN);
+    size_t share = MAX(pipe_batch_room(feed->worker) / feed->merge->source_count, FETCH_BYTES_MIN);
     size_t bytes = MIN(share, FETCH_BYTES_MAX);
     struct pipe_intake intake = {reader,
                                  &source->queue,
@@ -101,7 +101,10 @@ static enum error refill_await(struct procedure *self, struct feed *feed)
             feed->hungry[count++] = i;
     }
     feed->has_fetched = false;
-    enum error error = each_await(self, count, FETCHES_AT_ONCE, hungry_fetch_await, feed);
+    size_t room = pipe_batch_room(feed->worker);
+    /* However little a Fetch asks for, it gets a producer's whole batch. */
+    uint32_t width = (uint32_t)MIN(1 + EXPANSION * room / FETCH_BYTES_MAX, FETCHES_AT_ONCE);
+    enum error error = each_await(self, count, width, hungry_fetch_await, feed);
     if (feed->has_fetched)
         feed->fetched_ms = executor_monotonic_ms(self->executor);
     feed->has_news |= feed->has_fetched;
@@ -161,7 +164,7 @@ static enum error fill(void *context)
     struct feed *feed = context;
     int64_t before = (int64_t)feed->merge->held_bytes, watermark = feed->merge->watermark;
     enum error error = merge_fill(feed->merge, &feed->order);
-    atomic_fetch_add(&feed->worker->state_bytes, (int64_t)feed->merge->held_bytes - before);
+    pipe_memory_count(feed->worker, (int64_t)feed->merge->held_bytes - before);
     feed->has_news |= feed->order.batch->count > 0 || feed->merge->watermark != watermark;
     return error;
 }
@@ -453,13 +456,13 @@ void pipe_feed_await(struct procedure *self, struct pipe_partition *partition)
     while (error == ERROR_NONE && !worker->has_caught_up)
         error = step_await(self, &feed);
     if (error == ERROR_OUT_OF_MEMORY)
-        (void)pipe_fail(worker, "out of memory");
+        (void)pipe_memory_fail(worker);
     memory_free(feed.hungry);
 }
 
 void pipe_feed_done(struct pipe_partition *partition)
 {
-    atomic_fetch_sub(&partition->worker->state_bytes, (int64_t)partition->merge.held_bytes);
+    pipe_memory_count(partition->worker, -(int64_t)partition->merge.held_bytes);
     merge_close(&partition->merge);
     memory_free(partition->merge.sources);
     partition->merge = (struct merge){0};

@@ -3,7 +3,9 @@
 #include "pipe/input/reader.h"
 
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "client/await.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "wire/api_list_offsets.h"
 
@@ -221,7 +223,8 @@ enum error pipe_read_await(struct procedure *self, struct pipe_reader *reader, i
             reading->gate == NULL ? ERROR_NONE : gate_enter_await(self, reading->gate);
         if (error != ERROR_NONE)
             return error;
-        error = pipe_fetch_await(self, reader, PACE_BYTES_MIN, reading->take, reading->context);
+        int32_t bytes = (int32_t)smaller((int64_t)pipe_batch_room(reader->worker), PACE_BYTES_MIN);
+        error = pipe_fetch_await(self, reader, bytes, reading->take, reading->context);
         if (reading->gate != NULL)
             gate_leave(reading->gate);
         if (error == ERROR_NONE && reading->check_await != NULL)

@@ -62,11 +62,20 @@ void lookup_tables_free(struct lookup_tables *tables)
     memory_free(tables);
 }
 
+static size_t offset_bytes(const struct lookup_index *index)
+{
+    return (index->rows.count + index->tombstones.count) * sizeof(int64_t);
+}
+
 size_t lookup_table_bytes(const struct lookup_table *table)
 {
     const struct lookup_index *values = &table->values;
-    size_t offset_bytes = (values->rows.count + values->tombstones.count) * sizeof(int64_t);
-    return values->rows.bytes + values->tombstones.bytes - offset_bytes;
+    return values->rows.bytes + values->tombstones.bytes - offset_bytes(values);
+}
+
+size_t lookup_extra_bytes(const struct lookup_table *table)
+{
+    return table->forms.rows.bytes + table->forms.tombstones.bytes + offset_bytes(&table->values);
 }
 
 void lookup_tombstones_drop(struct lookup_table *table)

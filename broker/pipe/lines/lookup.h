@@ -49,6 +49,7 @@ enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table
 /* For --state-memory. The forms and the rows' offsets do not count, so that the limits of running
  * pipes stay sufficient. */
 size_t lookup_table_bytes(const struct lookup_table *table);
+size_t lookup_extra_bytes(const struct lookup_table *table); /* The forms and the offsets. */
 /* For the thread that stores. */
 void lookup_tombstones_drop(struct lookup_table *table);
 /* Drops the rows whose records lie below the start of their partition. For the same thread. */

@@ -3,9 +3,11 @@
  * round that has begun after its Fetch. Batches that wait together share that round. */
 #include "pipe/lines/tables.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 #include "pipe/lines/schemas.h"
 #include "pipe/state/state.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 
 #include <sys/param.h>
@@ -33,6 +35,7 @@ struct followed_table {
     int64_t starts_due_ms;
     bool has_deleted_rows; /* A start has moved since the rows were last compared with it. */
     size_t counted_bytes;  /* The table's part of the worker's state_bytes. */
+    size_t extra_bytes;    /* The account has these too. */
     struct lookup_counts counts;
     bool has_warned, has_noted_keys;
 };
@@ -47,9 +50,9 @@ struct pipe_tables {
 static void memory_count(struct followed_table *followed)
 {
     size_t bytes = lookup_table_bytes(followed->table);
-    atomic_fetch_add(&followed->worker->state_bytes,
-                     (int64_t)bytes - (int64_t)followed->counted_bytes);
+    pipe_memory_count(followed->worker, (int64_t)bytes - (int64_t)followed->counted_bytes);
     followed->counted_bytes = bytes;
+    account_follow(ACCOUNT_TABLES, &followed->extra_bytes, lookup_extra_bytes(followed->table));
 }
 
 static enum error record_take(void *context, const struct record_place *place,
@@ -86,10 +89,7 @@ static enum error fetch_check_await(struct procedure *self, void *context)
     struct followed_table *followed = context;
     struct pipe_worker *worker = followed->worker;
     if (pipe_memory_is_full(worker))
-        return pipe_fail_as(worker, PIPE_CAUSE_MEMORY,
-                            "the table %s does not fit into %lld bytes of memory, and each worker "
-                            "needs all of it: raise --state-memory",
-                            followed->topic->name, (long long)worker->options->state_memory_bytes);
+        return pipe_table_refuse(worker, followed->topic->name);
     return pipe_table_schemas_await(self, worker, &followed->table->cursor, followed->topic);
 }
 
@@ -100,12 +100,12 @@ static enum error partitions_add(struct followed_table *followed)
         return ERROR_NONE;
     int64_t *starts = memory_resize(followed->starts, count * sizeof *starts);
     if (starts == NULL)
-        return pipe_fail(followed->worker, "out of memory");
+        return pipe_memory_fail(followed->worker);
     followed->starts = starts;
     struct table_partition *partitions =
         memory_resize(followed->partitions, count * sizeof *partitions);
     if (partitions == NULL)
-        return pipe_fail(followed->worker, "out of memory");
+        return pipe_memory_fail(followed->worker);
     for (uint32_t i = followed->partition_count; i < count; i++) {
         starts[i] = 0;
         partitions[i] = (struct table_partition){.reader = {.worker = followed->worker,
@@ -249,7 +249,7 @@ enum error pipe_tables_load_await(struct procedure *self, struct pipe_worker *wo
         worker->following = memory_allocate(sizeof *worker->following);
         worker->lookup = lookup_tables_new(worker->options, executor_random(self->executor));
         if (worker->following == NULL || worker->lookup == NULL)
-            return pipe_fail(worker, "out of memory");
+            return pipe_memory_fail(worker);
         for (uint32_t i = 0; i < worker->options->table_count; i++)
             worker->following->each[i] = (struct followed_table){
                 .worker = worker, .topic = &worker->tables[i], .table = &worker->lookup->each[i]};

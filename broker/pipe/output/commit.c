@@ -7,6 +7,7 @@
 #include "client/await.h"
 #include "pipe/output/expiry.h"
 #include "pipe/state/state.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 
 #include <errno.h>
@@ -169,8 +170,7 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
     enum pipe_detail detail = worker->detail;
     struct merge_place *places = memory_allocate_array(partition->source_count, sizeof *places);
     struct offset_room *rooms = memory_allocate_raw(partition->source_count * sizeof *rooms);
-    enum error error =
-        places == NULL || rooms == NULL ? pipe_fail(worker, "out of memory") : ERROR_NONE;
+    enum error error = places == NULL || rooms == NULL ? pipe_memory_fail(worker) : ERROR_NONE;
     if (places != NULL && rooms != NULL) {
         bool takes_all = piece == NULL || checkpoint->has_shape != partition->committed.has_shape;
         places_find(partition, piece, places);

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "pipe/output/commit.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
 
@@ -200,7 +201,7 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                          options->tallies ? options->reset_command : "", skip);
     if (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
         outbox_finish(&piece->dead) != ERROR_NONE)
-        return pipe_fail(worker, "out of memory");
+        return pipe_memory_fail(worker);
     worker->dead_in_row++; /* Before the wait, because other partitions go on. */
     enum error error = pipe_commit_await(self, piece);
     if (error == ERROR_NONE)

@@ -6,8 +6,6 @@
 
 #include "pipe/worker/batch.h"
 
-enum { CHANGES_BYTES_MAX = 16 << 20 }; /* A piece takes no further record or closing then. */
-
 /* Each row of piece->changes has a struct span as its extra. A pipe that tallies has more there. */
 size_t change_extra_bytes(const struct pipe_options *options);
 struct tally *change_tally(struct key_row row);

@@ -3,6 +3,7 @@
 #include "pipe/state/state.h"
 
 #include "base/report.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "record/partitioner.h"
 
@@ -69,26 +70,6 @@ enum error pipe_placement_check_await(struct procedure *self, struct pipe_partit
 
 /* ---- memory ---- */
 
-bool pipe_memory_is_full(struct pipe_worker *worker)
-{
-    return atomic_load(&worker->state_bytes) > worker->options->state_memory_bytes;
-}
-
-enum error pipe_memory_check(struct pipe_worker *worker)
-{
-    if (!pipe_memory_is_full(worker) || worker->state.name == NULL)
-        return ERROR_NONE;
-    return pipe_fail_as(
-        worker, PIPE_CAUSE_MEMORY,
-        "the state %s%s needs more than %lld bytes of memory: raise --state-memory, or %s",
-        worker->state.name, worker->options->table_count > 0 ? ", with the tables," : "",
-        (long long)worker->options->state_memory_bytes,
-        worker->options->is_unsorted ? "sort the input by time and begin again without --unsorted"
-        : pipe_is_timed(worker->options) ? "shorten the windows or --grace"
-        : worker->options->is_merged     ? "let keys --expire in a new state"
-                                         : "start more workers");
-}
-
 static int64_t bytes_of(const struct pipe_partition *partition)
 {
     return (int64_t)(store_bytes(&partition->state) + partition->strangers.bytes);
@@ -108,7 +89,7 @@ static void deadline_note(struct pipe_partition *partition)
 
 void pipe_state_drop(struct pipe_partition *partition)
 {
-    atomic_fetch_sub(&partition->worker->state_bytes, bytes_of(partition));
+    pipe_memory_count(partition->worker, -bytes_of(partition));
     store_done(&partition->state);
     key_table_done(&partition->strangers);
 }
@@ -151,7 +132,7 @@ static enum error changes_apply(void *context)
         error = store_set(&partition->state,
                           &(struct stored){row.key, row.value, *(struct span *)row.extra});
     (void)store_deadline(&partition->state); /* The next call is then short. */
-    atomic_fetch_add(&partition->worker->state_bytes, bytes_of(partition) - before);
+    pipe_memory_count(partition->worker, bytes_of(partition) - before);
     return error;
 }
 
@@ -247,7 +228,7 @@ static enum error record_take(void *context, const struct record_place *place,
             partitioners_ruled_out(partition->committed.ruled_out, record->key, partition);
     int64_t before = bytes_of(partition);
     enum error error = record_store(partition, record);
-    atomic_fetch_add(&partition->worker->state_bytes, bytes_of(partition) - before);
+    pipe_memory_count(partition->worker, bytes_of(partition) - before);
     return error;
 }
 

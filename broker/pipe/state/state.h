@@ -22,11 +22,6 @@ enum error pipe_state_conflict_await(struct procedure *self, struct piece *piece
 enum error pipe_state_apply_await(struct procedure *self, struct piece *piece);
 void pipe_state_drop(struct pipe_partition *partition);
 
-/* Whether the state and the tables together exceed --state-memory. Any thread. */
-bool pipe_memory_is_full(struct pipe_worker *worker);
-/* Fails the worker if they do. */
-enum error pipe_memory_check(struct pipe_worker *worker);
-
 /* Adds to `ruled_out` a bit for each common partitioner that would put the key elsewhere. While one
  * of them explains all keys of a topic, no key can be in two partitions. Any thread. */
 uint32_t partitioners_ruled_out(uint32_t ruled_out, struct slice key,

@@ -94,7 +94,7 @@ static enum error aggregate(void *context)
     uint32_t count = 0;
     size_t position = 0;
     while (error == ERROR_NONE && count < piece->count &&
-           piece->changes.bytes < CHANGES_BYTES_MAX) {
+           piece->changes.bytes < piece->batch->piece_bytes) {
         error = options->sifts ? lines_tally(piece, piece->first + count, &position)
                                : record_tally(piece, piece->first + count);
         if (error == ERROR_NOT_FOUND) /* The record is dropped, or late. */

@@ -8,8 +8,6 @@
 
 #include <stdio.h>
 
-enum { ROUND_BYTES_MAX = 16 << 20 };
-
 struct job {
     enum error error;
     struct text result; /* The output, or with INVALID_RECORD the cause. */
@@ -48,9 +46,10 @@ static void key_release(struct pipe_batch *batch, uint32_t index)
         key_table_remove(&batch->partition->busy_keys, key);
 }
 
-static bool is_round_over(const struct pipe_jobs *jobs)
+static bool is_round_over(const struct pipe_batch *batch)
 {
-    return jobs->has_round_failed || jobs->round_bytes > ROUND_BYTES_MAX;
+    const struct pipe_jobs *jobs = batch->jobs;
+    return jobs->has_round_failed || jobs->round_bytes > batch->piece_bytes;
 }
 
 /* Takes the key of the next job. NOT_FOUND: the round is over. */
@@ -59,7 +58,7 @@ static enum error key_take_await(struct procedure *self, struct pipe_batch *batc
     struct pipe_partition *partition = batch->partition;
     struct slice key = order_key(batch, batch->jobs->started), value;
     enum error error = ERROR_NONE;
-    while (error == ERROR_NONE && !is_round_over(batch->jobs)) {
+    while (error == ERROR_NONE && !is_round_over(batch)) {
         if (slice_is_null(key))
             return ERROR_NONE;
         if (!key_table_find(&partition->busy_keys, key, &value))

@@ -7,8 +7,6 @@
 #include "pipe/lines/view.h"
 #include "pipe/worker/batch.h"
 
-enum { RUN_INPUT_BYTES_MAX = 16 << 20 };
-
 struct piece_run {
     struct piece *piece;
     struct pipe_worker *worker;

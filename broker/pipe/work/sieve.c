@@ -70,7 +70,7 @@ static enum error input_make(void *context)
     enum error error = ERROR_NONE;
     lookup_run_begin(&sifting->run.lookups);
     while (error == ERROR_NONE && sifting->end < piece->first + piece->count &&
-           sifting->run.input.size < RUN_INPUT_BYTES_MAX) {
+           sifting->run.input.size < piece->batch->piece_bytes) {
         error = record_show(sifting, sifting->end);
         sifting->end += error == ERROR_NONE;
     }

@@ -123,7 +123,7 @@ static enum error input_make(void *context)
     enum error error = ERROR_NONE;
     lookup_run_begin(&transform->run.lookups);
     while (error == ERROR_NONE && transform->shown < piece->count &&
-           transform->run.input.size + transform->run.state.size < RUN_INPUT_BYTES_MAX) {
+           transform->run.input.size + transform->run.state.size < piece->batch->piece_bytes) {
         error = record_show(transform, piece->first + transform->shown);
         transform->shown += error == ERROR_NONE;
     }

@@ -14,6 +14,7 @@
 #include "pipe/work/jobs.h"
 #include "pipe/work/sieve.h"
 #include "pipe/work/transform.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 
 #include <sys/param.h>
@@ -133,8 +134,8 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
                           .windows = {.options = worker->options, .whole_from = batch->whole_from},
                           .watermark = PIPE_NO_TIME};
     piece.closing_bytes = worker->pace.commit_bytes == 0
-                              ? CHANGES_BYTES_MAX
-                              : MIN(worker->pace.commit_bytes, CHANGES_BYTES_MAX);
+                              ? batch->piece_bytes
+                              : MIN(worker->pace.commit_bytes, batch->piece_bytes);
     const struct outbox empty = {.codec = worker->options->codec,
                                  .source = batch->partition->index};
     for (uint32_t i = 0; i < worker->options->output_count; i++) {
@@ -238,7 +239,7 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
         return ERROR_NONE;
     }
     if (error == ERROR_OUT_OF_MEMORY)
-        return pipe_fail(worker, "out of memory");
+        return pipe_memory_fail(worker);
     if (error != ERROR_INVALID_RECORD)
         return error;
     if (piece.count == 0)
@@ -257,6 +258,8 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
 }
 
 /* ---- its life ---- */
+
+enum { RECORD_ROOM_BYTES = 64 }; /* Also an empty record has an entry and a line. */
 
 static bool has_closings(const struct pipe_batch *batch)
 {
@@ -308,15 +311,13 @@ struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_part
         error = signal_await(self, PROCEDURE_FOREVER);
     if (error != ERROR_NONE || gate_enter_await(self, &partition->worker->batches) != ERROR_NONE)
         return NULL;
-    struct pipe_batch *batch = memory_allocate(sizeof *batch);
-    if (batch == NULL) {
-        gate_leave(&partition->worker->batches);
-        (void)pipe_fail(partition->worker, "out of memory");
-        return NULL;
-    }
+    struct pipe_batch *batch = memory_new(sizeof *batch);
     batch->partition = partition;
-    batch->bytes_max = worker->pace.bytes;
-    batch->records_max = (uint32_t)MIN(worker->records_left, worker->pace.records);
+    size_t room = pipe_batch_room(worker);
+    batch->bytes_max = MIN(worker->pace.bytes, room);
+    batch->piece_bytes = 2 * room;
+    uint32_t records = (uint32_t)MIN(worker->pace.records, room / RECORD_ROOM_BYTES);
+    batch->records_max = (uint32_t)MIN(worker->records_left, records);
     return batch;
 }
 

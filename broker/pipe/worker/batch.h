@@ -30,6 +30,7 @@ struct pipe_batch {
     struct inbox inbox;
     uint32_t records_max;
     size_t bytes_max;
+    size_t piece_bytes; /* A piece ends when its lines, results or changes reach this size. */
     int64_t end; /* The offset behind it. In a merged pipe, a number that grows with newer input. */
     /* These three are for a merged pipe. The first two hold behind the batch: see merge.h. */
     struct merge_place *rests;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Each message is one line, and replaces the line of progress. */
 #include "pipe/worker/messages.h"
+#include "pipe/worker/memory.h"
 
 #include "client/writing.h"
 #include "handle/broker.h"
@@ -98,6 +99,8 @@ enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *
     if (error == ERROR_NONE || error == ERROR_INTERRUPTED ||
         (topic == worker->marks.name && pipe_is_refusal_of_marks(error)))
         return error;
+    if (error == ERROR_OUT_OF_MEMORY)
+        return pipe_memory_fail(worker);
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
         return pipe_fail_as(worker, PIPE_CAUSE_RIGHTS, "this user lacks %s on the topic %s", right,
                             topic);

@@ -5,10 +5,12 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "pipe/input/feed.h"
 #include "pipe/output/commit.h"
 #include "pipe/state/state.h"
 #include "pipe/worker/batch.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
 
@@ -25,7 +27,7 @@ static enum error sources_open(struct pipe_partition *partition)
     struct pipe_reader reader = {
         .worker = worker, .topic = worker->inputs, .partition = partition->index, .is_input = true};
     if (sources == NULL)
-        return pipe_fail(worker, "out of memory");
+        return pipe_memory_fail(worker);
     for (uint32_t i = 0; i < count; i++) {
         sources[i].reader = reader;
         sources[i].committed.offset =
@@ -51,7 +53,8 @@ static enum error batch_fetch_await(struct procedure *self, struct pipe_partitio
         return ERROR_INTERRUPTED;
     struct pipe_intake intake = {reader,           &batch->inbox,    batch->records_max,
                                  batch->bytes_max, .end = INT64_MAX, .partition = partition};
-    enum error error = pipe_intake_await(self, &intake, pace_fetch_bytes(&partition->worker->pace));
+    int64_t bytes = smaller(pace_fetch_bytes(&partition->worker->pace), (int64_t)batch->bytes_max);
+    enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
     if (error != ERROR_NONE || reader->next == from)
         pipe_batch_free(batch);
     else
@@ -155,7 +158,7 @@ struct pipe_partition *pipe_partition_assign(struct pipe_worker *worker, int32_t
 {
     struct pipe_partition *partition = partition_get(worker, index);
     if (partition == NULL) {
-        (void)pipe_fail(worker, "out of memory");
+        (void)pipe_memory_fail(worker);
         return NULL;
     }
     partition->is_assigned = true;

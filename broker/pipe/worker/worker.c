@@ -10,6 +10,7 @@
 #include "pipe/worker/failure.h"
 #include "pipe/worker/forerunner.h"
 #include "pipe/worker/mark.h"
+#include "pipe/worker/memory.h"
 #include "pipe/worker/messages.h"
 #include "pipe/worker/place.h"
 
@@ -18,7 +19,6 @@
 
 enum {
     FIRST_RECORDS = 32,
-    SPARE_BATCHES = 2,
     TALLY_BATCH_BYTES = 8 << 20,
     RETRY_MS = 200,
     GRACE_MS = 5000,
@@ -62,7 +62,7 @@ static enum error ends_find_await(struct procedure *self, struct pipe_worker *wo
     input->end_count = input->partition_count;
     input->ends = memory_allocate_array(input->end_count, sizeof *input->ends);
     if (input->ends == NULL)
-        return pipe_fail(worker, "out of memory");
+        return pipe_memory_fail(worker);
     if (!options->until_end && options->from == PIPE_FROM_START)
         return ERROR_NONE;
     return each_await(self, input->end_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
@@ -388,7 +388,7 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_ALL;
     worker->rounding.has_tables = options->table_count > 0;
     gate_init(&worker->programs, options->jobs);
-    gate_init(&worker->batches, options->jobs + SPARE_BATCHES);
+    pipe_memory_plan(worker);
     worker->pace = options->each
                        ? pace_begin(options->jobs, options->jobs, options->program.limit_ms)
                        : pace_begin(FIRST_RECORDS, 1, options->program.limit_ms);

@@ -50,6 +50,7 @@ struct pipe_worker {
     int32_t failed_partition;
     struct list partitions; /* struct pipe_partition: all that it has ever had. */
     struct gate batches, programs;
+    uint32_t batch_limit; /* The width of the gate of batches. */
     struct pace pace;
     uint32_t dead_in_row;                           /* In all partitions together. */
     int64_t records_left;                           /* Only a dry run has a limit. */
