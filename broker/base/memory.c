@@ -4,6 +4,7 @@
 
 #include "base/account.h"
 #include "base/assertion.h"
+#include "base/memory_stored.h"
 #include "base/shortage.h"
 
 #include <errno.h>
@@ -123,6 +124,20 @@ void *memory_resize(void *block, size_t size)
     if (block != NULL && before > 0)
         account_count_blocks(-before);
     return block;
+}
+
+void *memory_allocate_stored(size_t size)
+{
+    void *block = memory_allocate(size);
+    int64_t bytes = counted_bytes(block);
+    if (bytes > 0)
+        account_count_blocks(-bytes);
+    return block;
+}
+
+void memory_free_stored(void *block)
+{
+    free(block);
 }
 
 char *memory_copy_text(const void *bytes, size_t size)

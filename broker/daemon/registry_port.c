@@ -8,6 +8,7 @@
 #include "base/report.h"
 #include "config/node/data_origin.h"
 #include "daemon/node.h"
+#include "registry/registry.h"
 #include "registry/rest/rest.h"
 
 #define KEY "topicfs.registry.listener"
@@ -115,6 +116,9 @@ enum error registry_port_bind(struct node *node)
 enum error registry_port_serve(struct node *node)
 {
     struct registry_port *port = &node->registry_port;
+    monitor_enter(node->control.monitor);
+    registry_warm(node->core.broker.registry);
+    monitor_leave(node->control.monitor);
     if (!port->http.is_bound)
         return ERROR_NONE;
     const struct web_listener listener = login_port_take(&port->http, node);

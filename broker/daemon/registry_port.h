@@ -22,7 +22,8 @@ enum error registry_port_check(const struct settings *settings, struct failure *
 
 /* After data_open. Only a port that was configured can fail the start. */
 enum error registry_port_bind(struct node *node);
-/* Once the node runs. Clients that came earlier have waited in the backlog. */
+/* Once the node runs. Clients that came earlier have waited in the backlog. Also without a port the
+ * registry then reads its schemas. */
 enum error registry_port_serve(struct node *node);
 /* Comes once the node has started, so that a start that fails prints only its reason. */
 void registry_port_report(struct node *node);

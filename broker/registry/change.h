@@ -29,6 +29,7 @@ enum {
     CODE_TOO_LARGE = 42209,
     CODE_BAD_RULES = 42210,
     CODE_CONTEXT_NOT_EMPTY = 42211,
+    CODE_NO_ROOM = 42290,
     CODE_STORE_FAILED = 50001,
     CODE_TIMED_OUT = 50002,
 };
@@ -89,6 +90,7 @@ struct change {
     enum error search_error; /* Why the search for those uses did not finish. */
     struct batch_builder records;
     enum error records_error;
+    size_t growth_bytes; /* Of the state, by those records. */
 };
 
 /* request.c */

@@ -3,7 +3,9 @@
  * stored schemas, and comparing. A job takes a few versions, so that its memory is bounded. */
 #define OPENSSL_SUPPRESS_DEPRECATED /* The plain functions of SHA-256 do not allocate. */
 
+#include "base/account.h"
 #include "base/assertion.h"
+#include "base/numbers.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 
@@ -15,6 +17,9 @@ enum { JOB_VERSIONS_MAX = 64, JOB_BYTES_MAX = 4 << 20, REASONS_BYTES_MAX = 16 <<
 /* A small request may refer to large schemas, so the budget counts the texts with their references.
  * The least share also bounds the number of jobs. */
 enum { CANDIDATE_BYTES_MAX = 8 << 20, SHARE_BYTES_MIN = 128 << 10 };
+
+/* The texts in work take such a part of the share of caches, because parsing multiplies them. */
+enum { TEXT_PART = 16 };
 
 static const struct level levels[] = {
     {"NONE", false, false, false},
@@ -67,9 +72,15 @@ static struct job *job_new(struct change *change, uint32_t wanted)
     return job;
 }
 
+static size_t text_room_now(size_t most)
+{
+    return (size_t)smaller((int64_t)account_share(ACCOUNT_CACHES) / TEXT_PART, (int64_t)most);
+}
+
 static bool job_is_full(const struct job *job)
 {
-    return job->count == job->capacity || job->bytes >= JOB_BYTES_MAX;
+    return job->count == job->capacity ||
+           (job->count > 0 && job->bytes >= text_room_now(JOB_BYTES_MAX));
 }
 
 static struct job_item *job_add(struct registry *registry, struct job *job,
@@ -212,7 +223,7 @@ bool judge_identify(struct change *change, const struct registry_subject *subjec
 static bool share_fits(const struct registry *registry, size_t share)
 {
     return registry->candidate_bytes == 0 ||
-           registry->candidate_bytes + share <= CANDIDATE_BYTES_MAX;
+           registry->candidate_bytes + share <= text_room_now(CANDIDATE_BYTES_MAX);
 }
 
 /* False: the change waits in the queue. One that has a share never waits again, because it may have
@@ -305,6 +316,12 @@ void judge_parse(struct change *change)
     struct candidate *candidate = &change->candidate;
     parsing_init(&candidate->parsing, change->registry, change->request->subject, candidate->format,
                  candidate->text, text_slice(&candidate->references));
+    if (!account_could_fit(schema_parse_bytes(candidate->format, candidate->parsing.bytes))) {
+        change_refuse(change, CODE_TOO_LARGE,
+                      "the schema is too large to be parsed within the memory limit of %lld MiB",
+                      (long long)(account_look().limit_bytes >> 20));
+        return;
+    }
     if (!share_take(change, candidate->parsing.bytes)) {
         candidate_forget(candidate);
         change->need = CHANGE_NEEDS_SHARE;

@@ -2,18 +2,19 @@
 /* The closure of a schema's references, the cache, and loads. */
 #include "registry/parsed.h"
 
+#include "base/account.h"
 #include "handle/broker.h"
 
 enum {
-    CACHE_BYTES_MAX = 64 << 20,
+    TRIM_MS = 1000,
     WALK_STEPS_MAX = 1 << 22, /* The walk holds the monitor. */
 };
 
 struct cached {
     struct list link; /* In no list while it is being loaded. */
     struct stored_schema *of;
-    struct list loads; /* struct registry_load: they wait for it. */
-    size_t bytes;
+    struct list loads;     /* struct registry_load: they wait for it. */
+    size_t bytes;          /* Without the schema, which counts itself. */
     struct schema *schema; /* NULL: the text cannot be parsed. */
     enum error error;
     char reason[];
@@ -26,27 +27,53 @@ static bool is_loading(const struct cached *cached)
     return list_empty(&cached->link);
 }
 
-void cache_drop(struct registry *registry, struct stored_schema *schema)
+void cache_drop(struct stored_schema *schema)
 {
     struct cached *cached = schema->cached;
     if (cached == NULL || is_loading(cached))
         return;
     schema->cached = NULL;
     list_remove(&cached->link);
-    registry->cache_bytes -= cached->bytes;
+    account_give(ACCOUNT_CACHES, cached->bytes);
     schema_release(cached->schema);
     memory_free(cached);
 }
 
 static void cache_drop_oldest(struct registry *registry)
 {
-    cache_drop(registry, container_of(registry->cache.next, struct cached, link)->of);
+    cache_drop(container_of(registry->cache.next, struct cached, link)->of);
 }
 
 void cache_empty(struct registry *registry)
 {
     while (!list_empty(&registry->cache))
         cache_drop_oldest(registry);
+}
+
+static void cache_trim(struct registry *registry)
+{
+    while (!list_empty(&registry->cache) &&
+           account_held(ACCOUNT_CACHES) > account_share(ACCOUNT_CACHES))
+        cache_drop_oldest(registry);
+}
+
+static void trim_plan(struct registry *registry);
+
+static void trim_due(struct timer *timer)
+{
+    struct registry *registry = container_of(timer, struct registry, cache_timer);
+    cache_trim(registry);
+    trim_plan(registry);
+}
+
+/* The share falls when other kinds grow. */
+static void trim_plan(struct registry *registry)
+{
+    if (!registry->trims_cache || list_empty(&registry->cache) ||
+        timer_running(&registry->cache_timer))
+        return;
+    registry->cache_timer.fire = trim_due;
+    executor_timer_start(registry->broker->executor, &registry->cache_timer, TRIM_MS);
 }
 
 static const struct cached *cache_find(struct registry *registry,
@@ -76,12 +103,12 @@ void parsing_keep(const struct parsing *parsing, struct registry *registry)
     cached->of = stored;
     cached->error = parsing->error;
     cached->schema = is_final ? NULL : schema_hold(parsing->schema);
-    cached->bytes = sizeof *cached + (is_final ? reason_size : parsing->schema->memory_bytes);
-    while (!list_empty(&registry->cache) && registry->cache_bytes + cached->bytes > CACHE_BYTES_MAX)
-        cache_drop_oldest(registry);
+    cached->bytes = sizeof *cached + reason_size;
+    account_add(ACCOUNT_CACHES, cached->bytes);
+    cache_trim(registry);
     list_push(&registry->cache, &cached->link);
-    registry->cache_bytes += cached->bytes;
     stored->cached = cached;
+    trim_plan(registry);
 }
 
 struct schema *registry_load_cached(struct registry *registry, const struct registry_load *load)

@@ -36,7 +36,7 @@ void parsing_done(struct parsing *parsing);
 /* Posts the load's `done`. It takes a hold of its own on `schema`, which may be NULL. */
 void load_finish(struct registry_load *load, enum error error, struct schema *schema);
 
-void cache_drop(struct registry *registry, struct stored_schema *schema);
+void cache_drop(struct stored_schema *schema);
 void cache_empty(struct registry *registry);
 
 #endif

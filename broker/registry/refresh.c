@@ -3,6 +3,7 @@
  *
  *   registry_refresh --> ListOffsets at the leader --> Fetch, parse (pool), apply --> done
  *         '-- a round has asked already --> the next round  '-- a gap --> read from the start */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/report.h"
@@ -148,6 +149,11 @@ static void records_arrived(struct client_consumer *consumer)
     int64_t next = consumer->next < consumer->end ? consumer->next : consumer->end;
     reader->unseen_count += next - registry->next;
     registry->next = next;
+    /* A part of the state would answer "not found" for the rest, and it would fill the node. */
+    if (has_memory && !client_consumer_is_over(consumer) && !account_may_load(FETCH_BYTES)) {
+        (void)account_refuse(ACCOUNT_SCHEMAS, NULL);
+        has_memory = false;
+    }
     if (!has_memory)
         state_empty(registry);
     reader->error = has_memory ? consumer->error : ERROR_OUT_OF_MEMORY;
@@ -392,11 +398,20 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     return ERROR_NONE;
 }
 
+void registry_warm(struct registry *registry)
+{
+    registry->trims_cache = true;
+    if (catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC)) != NULL)
+        round_want(registry);
+}
+
 void registry_stop(struct registry *registry)
 {
     if (registry == NULL || registry->is_stopping)
         return;
     registry->is_stopping = true;
+    registry->trims_cache = false;
+    executor_timer_stop(registry->broker->executor, &registry->cache_timer);
     registry_writer_stop(registry);
     round_cancel(&registry->reader, ERROR_CLOSING);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The life of a request: its first checks, its answer and its audit. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "handle/security/audit.h"
 #include "registry/change.h"
@@ -108,6 +109,8 @@ enum error error_of_code(int32_t code)
         return ERROR_NOT_PERMITTED;
     case CODE_TOO_LARGE:
         return ERROR_TOO_LARGE;
+    case CODE_NO_ROOM:
+        return ERROR_MEMORY_LIMIT;
     default:
         return code / 100 == 404 ? ERROR_NOT_FOUND : ERROR_UNKNOWN_SERVER;
     }
@@ -148,6 +151,11 @@ void change_fail(struct change *change, enum error error)
                                     "repeating it is safe");
     else if (change->is_queued && error == ERROR_REQUEST_TIMED_OUT)
         text_add(&request->message, "too many schemas are being checked at once: try again");
+    else if (error == ERROR_OUT_OF_MEMORY)
+        text_add(&request->message,
+                 "the memory limit of %lld MiB leaves no room to read, parse or compare the "
+                 "schemas: try again, or raise the limit",
+                 (long long)(account_look().limit_bytes >> 20));
     else
         text_add(&request->message, "the topic " REGISTRY_TOPIC " cannot be used now: %s",
                  error_text(error));

@@ -3,13 +3,22 @@
  * of a key, so no record relies on one before it. */
 #include "registry/state.h"
 
+#include "base/account.h"
 #include "base/array.h"
 #include "base/assertion.h"
+#include "base/memory_stored.h"
 #include "handle/broker.h"
 #include "registry/parsed.h"
 #include "registry/settings.h"
 
-enum { CLAIM_MS = 300 };
+enum {
+    CLAIM_MS = 300,
+    /* These three have the allocator's headers, and the buckets of the indexes. */
+    SCHEMA_EXTRA_BYTES = 80,
+    VERSION_BYTES = sizeof(struct stored_version) + 16,
+    SUBJECT_BYTES = sizeof(struct stored_subject) + 48,
+    FREE_SETTINGS_BYTES = 128, /* A subject's level and flags can be changed at any time. */
+};
 
 /* ---- schemas ---- */
 
@@ -21,8 +30,10 @@ struct stored_schema *stored_schema_hold(struct stored_schema *schema)
 
 void stored_schema_release(struct stored_schema *schema)
 {
-    if (schema != NULL && --schema->holds == 0)
-        memory_free(schema);
+    if (schema == NULL || --schema->holds > 0)
+        return;
+    account_give(ACCOUNT_SCHEMAS, schema->counted);
+    memory_free_stored(schema);
 }
 
 static struct slice bytes_put(uint8_t **room, struct slice bytes)
@@ -45,7 +56,7 @@ static struct stored_schema *schema_copy(const struct schema_record *record)
     for (struct slice rest = record->references; reference_unpack(&rest, &reference); count++)
         size += sizeof reference + sizeof(struct stored_reference) +
                 (context.size > 0 ? context.size + reference.subject.size : 0);
-    struct stored_schema *schema = memory_allocate(size);
+    struct stored_schema *schema = memory_allocate_stored(size);
     if (schema == NULL)
         return NULL;
     struct registry_reference *references = (struct registry_reference *)(schema + 1);
@@ -73,6 +84,7 @@ static struct stored_schema *schema_copy(const struct schema_record *record)
                                              .context = context};
     list_init(&schema->shown.versions);
     schema->holds = 1;
+    account_set(ACCOUNT_SCHEMAS, &schema->counted, size + SCHEMA_EXTRA_BYTES);
     schema->has_unknown_format = record->has_unknown_format;
     return schema;
 }
@@ -126,7 +138,7 @@ static void schema_leave(struct registry *registry, struct registry_version *ver
     index_remove(&registry->guids, &schema->by_guid);
     for (uint32_t i = 0; i < schema->shown.reference_count; i++)
         index_remove(&registry->referrers, &schema->links[i].entry);
-    cache_drop(registry, schema);
+    cache_drop(schema);
     stored_schema_release(schema);
 }
 
@@ -138,6 +150,7 @@ static void heritage_free(struct heritage **heritage)
         return;
     text_done(&(*heritage)->extra);
     text_done(&(*heritage)->keys);
+    account_give(ACCOUNT_SCHEMAS, (*heritage)->counted);
     memory_free(*heritage);
     *heritage = NULL;
 }
@@ -161,6 +174,8 @@ static bool heritage_take(struct heritage **place, const struct schema_record *r
         text_add_bytes(&heritage->keys, record->key.data, record->key.size);
         text_add_bytes(&heritage->keys, "", 1);
     }
+    account_set(ACCOUNT_SCHEMAS, &heritage->counted,
+                sizeof *heritage + heritage->extra.capacity + heritage->keys.capacity);
     return !heritage->extra.failed && !heritage->keys.failed;
 }
 
@@ -275,6 +290,23 @@ static bool config_apply(struct stored_subject *subject, const struct schema_rec
     return heritage_take(&subject->config_heritage, record);
 }
 
+static size_t settings_bytes(const struct registry_settings *settings)
+{
+    size_t bytes = 0;
+    for (size_t row = 0; row < SETTING_COUNT; row++)
+        bytes += setting_of(settings, row).size;
+    return bytes;
+}
+
+static void subject_count(struct stored_subject *subject)
+{
+    const struct registry_subject *shown = &subject->shown;
+    account_set(ACCOUNT_SCHEMAS, &subject->counted,
+                SUBJECT_BYTES + shown->name.size + settings_bytes(&shown->settings) +
+                    (size_t)shown->version_count * VERSION_BYTES +
+                    subject->version_capacity * sizeof(struct registry_version *));
+}
+
 static void subject_empty(struct registry *registry, struct stored_subject *subject)
 {
     const struct schema_record tombstone = {.is_tombstone = true};
@@ -282,6 +314,7 @@ static void subject_empty(struct registry *registry, struct stored_subject *subj
     (void)config_apply(subject, &tombstone); /* It only frees. */
     subject->shown.settings.mode = MODE_UNSET;
     heritage_free(&subject->mode_heritage);
+    account_set(ACCOUNT_SCHEMAS, &subject->counted, 0);
 }
 
 static void subject_free(struct registry *registry, struct stored_subject *subject)
@@ -346,6 +379,7 @@ static bool subject_apply(struct registry *registry, struct stored_subject *subj
     for (struct stored_subject *at = registry->subjects; at != NULL; at = at->hh.next) {
         if (subject == registry->own || scope_has(shown->name, at->shown.name))
             versions_remove(registry, &at->shown, false);
+        subject_count(at);
     }
     return true;
 }
@@ -393,6 +427,7 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
         return false;
     subject->generation = ++registry->generation;
     bool is_applied = subject_apply(registry, subject, record);
+    subject_count(subject);
     if (without_context(record->subject).size == 0)
         registry->upheaval = registry->generation;
     if (subject != registry->own && !subject->shown.is_context &&
@@ -400,6 +435,22 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
         subject->shown.settings.mode == MODE_UNSET)
         subject_free(registry, subject);
     return is_applied;
+}
+
+size_t state_growth(const struct registry *registry, const struct schema_record *record)
+{
+    if (record->is_tombstone || record->kind >= SCHEMA_RECORD_NOOP)
+        return 0;
+    const struct stored_subject *subject = stored_subject_find(registry, record->subject);
+    const struct registry_subject *shown = subject == NULL ? NULL : &subject->shown;
+    size_t bytes = subject == NULL ? SUBJECT_BYTES + record->subject.size : 0;
+    if (record->kind == SCHEMA_RECORD_VERSION &&
+        registry_version_find(shown, record->version, true) == NULL)
+        return bytes + VERSION_BYTES + sizeof(struct stored_schema) + SCHEMA_EXTRA_BYTES +
+               record->text.size + record->references.size + record->contract.size;
+    size_t before = subject == NULL ? 0 : settings_bytes(&shown->settings);
+    size_t after = record->kind == SCHEMA_RECORD_CONFIG ? settings_bytes(&record->settings) : 0;
+    return after > before && after > FREE_SETTINGS_BYTES ? bytes + after - before : bytes;
 }
 
 void state_empty(struct registry *registry)

@@ -30,6 +30,7 @@ struct stored_reference {
 struct stored_schema {
     struct registry_schema shown;
     uint32_t holds; /* One for all its versions, and one for each job of the pool. */
+    size_t counted; /* In the account. */
     struct slice packed_references;
     struct stored_reference *links;
     struct index_entry by_id, by_guid;
@@ -55,6 +56,7 @@ struct stored_schema {
 struct heritage {
     struct text extra;
     struct text keys; /* Other spellings of the key, each with a NUL behind it. */
+    size_t counted;
 };
 
 struct stored_version {
@@ -69,6 +71,7 @@ struct stored_subject {
     uint32_t version_capacity;
     uint64_t generation; /* Set at the last change. */
     bool has_config;
+    size_t counted; /* With its versions and settings, but without their schemas. */
     struct heritage *config_heritage, *mode_heritage;
     char name[];
 };
@@ -129,8 +132,9 @@ struct registry {
     struct index guids, bare_guids, referrers;
     struct index namesakes; /* The subjects in contexts, by their names without it. */
 
-    struct list cache; /* struct cached: the least recently used comes first. */
-    size_t cache_bytes;
+    struct list cache;        /* struct cached: the least recently used comes first. */
+    struct timer cache_timer; /* It runs while the cache holds something, if the next is set. */
+    bool trims_cache;
     uint64_t walks;
 
     size_t candidate_bytes;      /* The sum of the changes' shares. */
@@ -172,6 +176,8 @@ void state_done(struct registry *registry);
 /* False: out of memory. The state is then incomplete, and has to be emptied. */
 bool state_apply(struct registry *registry, const struct schema_record *record);
 void state_empty(struct registry *registry);
+/* About the bytes by which the record would make the state grow. */
+size_t state_growth(const struct registry *registry, const struct schema_record *record);
 /* The highest id once so many are skipped. */
 int32_t state_id_after_gap(const struct registry *registry, int32_t gap);
 

@@ -5,6 +5,7 @@
  *   [fence --> read, decide --> NOOP in a transaction] --> append --> [commit --> plain NOOP]
  *                                                            '-- lost --> [claim] --> read, decide
  */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "client/await.h"
@@ -66,6 +67,7 @@ void change_add(struct change *change, const struct schema_record *record,
                 const struct heritage *heritage)
 {
     struct schema_record full = *record;
+    change->growth_bytes += state_growth(change->registry, record);
     const struct text *keys = heritage == NULL ? NULL : &heritage->keys;
     if (heritage != NULL)
         full.extra = text_slice(&heritage->extra);
@@ -86,6 +88,7 @@ static enum error records_take(struct change *change, struct buffer **batch)
     batch_builder_done(&change->records);
     change->records = (struct batch_builder){0};
     change->records_error = ERROR_NONE;
+    change->growth_bytes = 0;
     return error;
 }
 
@@ -353,7 +356,13 @@ static void turn_give(struct registry_writer *writer, struct change *change)
 
 void change_write(struct change *change)
 {
-    if (!change_refuse_if_mirrored(change))
+    char text[ACCOUNT_TEXT_BYTES];
+    if (change_refuse_if_mirrored(change))
+        return;
+    if (change->growth_bytes > 0 && !account_admits(ACCOUNT_SCHEMAS, change->growth_bytes))
+        change_refuse(change, CODE_NO_ROOM, "%s: delete some permanently, or raise the limit",
+                      account_refuse(ACCOUNT_SCHEMAS, text));
+    else
         change->need = CHANGE_NEEDS_WRITE;
 }
 

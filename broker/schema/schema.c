@@ -2,7 +2,9 @@
 /* The table of formats, and the checks that all of them share. */
 #include "schema/formats.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
+#include "base/numbers.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -32,8 +34,25 @@ bool schema_format_find(struct slice name, enum schema_format *ret_format)
     return false;
 }
 
+/* Ordinary texts of many small fields take this much. Protobuf's library allocates outside the
+ * arena, so only this figure keeps it within the limit. */
+static const size_t bytes_per_byte[SCHEMA_FORMAT_COUNT] = {
+    [SCHEMA_AVRO] = 8, [SCHEMA_PROTOBUF] = 200, [SCHEMA_JSON] = 8};
+
+size_t schema_parse_bytes(enum schema_format format, size_t text_bytes)
+{
+    return bytes_per_byte[format] * text_bytes;
+}
+
+size_t schema_arena_bytes(size_t most)
+{
+    enum { LEAST_BYTES = 1 << 20 };
+    return (size_t)clamp((int64_t)account_share(ACCOUNT_TABLES), LEAST_BYTES, (int64_t)most);
+}
+
 static enum error check_sizes(struct slice text, const struct schema_source *references,
-                              uint32_t reference_count, struct schema_problem *problem)
+                              uint32_t reference_count, size_t *ret_size,
+                              struct schema_problem *problem)
 {
     if (text.size > SCHEMA_BYTES_MAX)
         return schema_refuse(problem, ERROR_TOO_LARGE, "the schema has %zu bytes; the limit is %d",
@@ -49,6 +68,7 @@ static enum error check_sizes(struct slice text, const struct schema_source *ref
         return schema_refuse(problem, ERROR_TOO_LARGE,
                              "the schema and its references have %zu bytes; the limit is %d", size,
                              SCHEMA_CLOSURE_BYTES_MAX);
+    *ret_size = size;
     return ERROR_NONE;
 }
 
@@ -57,9 +77,16 @@ enum error schema_parse(enum schema_format format, struct slice text,
                         struct schema **ret_schema, struct schema_problem *problem)
 {
     *problem = (struct schema_problem){0};
-    enum error error = check_sizes(text, references, reference_count, problem);
-    if (error == ERROR_NONE)
-        error = formats[format]->parse(text, references, reference_count, ret_schema, problem);
+    size_t size = 0;
+    enum error error = check_sizes(text, references, reference_count, &size, problem);
+    if (error != ERROR_NONE)
+        return error;
+    size_t bytes = schema_parse_bytes(format, size);
+    if (!account_may_load(bytes))
+        return ERROR_OUT_OF_MEMORY;
+    account_add(ACCOUNT_CACHES, bytes);
+    error = formats[format]->parse(text, references, reference_count, ret_schema, problem);
+    account_set(ACCOUNT_CACHES, &bytes, error == ERROR_NONE ? (*ret_schema)->memory_bytes : 0);
     if (error != ERROR_NONE)
         return error;
     (*ret_schema)->ops = formats[format];
@@ -75,8 +102,10 @@ struct schema *schema_hold(struct schema *schema)
 
 void schema_release(struct schema *schema)
 {
-    if (schema != NULL && atomic_fetch_sub_explicit(&schema->holds, 1, memory_order_acq_rel) == 1)
-        schema->ops->free(schema);
+    if (schema == NULL || atomic_fetch_sub_explicit(&schema->holds, 1, memory_order_acq_rel) != 1)
+        return;
+    account_give(ACCOUNT_CACHES, schema->memory_bytes);
+    schema->ops->free(schema);
 }
 
 enum schema_format schema_format_of(const struct schema *schema)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A parsed schema of any format: its text, its compatibility with another, and its records as JSON.
- * Pure. A schema never changes, so any thread may use it. */
+ * A schema never changes, so any thread may use it. */
 #ifndef BROKER_SCHEMA_SCHEMA_H
 #define BROKER_SCHEMA_SCHEMA_H
 
@@ -66,7 +66,7 @@ struct schema_ops;
 struct schema {
     const struct schema_ops *ops;
     atomic_uint holds;
-    size_t memory_bytes; /* About what it occupies, for caches. */
+    size_t memory_bytes; /* About what it occupies. The account counts it as a cache. */
     /* Why it should not be registered anew, although other registries hold such schemas and its
      * records can be read: a default of the wrong type, for one. NULL: it is sound. */
     const char *flaw;
@@ -79,6 +79,8 @@ struct schema {
 enum error schema_parse(enum schema_format format, struct slice text,
                         const struct schema_source *references, uint32_t reference_count,
                         struct schema **ret_schema, struct schema_problem *problem);
+/* About the memory that parsing so many bytes of text takes. */
+size_t schema_parse_bytes(enum schema_format format, size_t text_bytes);
 struct schema *schema_hold(struct schema *schema);
 void schema_release(struct schema *schema); /* Accepts NULL. */
 enum schema_format schema_format_of(const struct schema *schema);
@@ -111,6 +113,9 @@ enum error schema_name(const struct schema *schema, struct schema_datum datum, s
                        struct schema_problem *problem);
 
 /* ---- for the formats ---- */
+
+/* The limit for the arena of one parsing or comparison: `most`, or less if memory is short. */
+size_t schema_arena_bytes(size_t most);
 
 /* The steps for one record, whose own limit is `most`. */
 static inline int64_t schema_steps_grant(struct schema_datum datum, int64_t most)

@@ -2,6 +2,7 @@
 /* The topic `_schemas`: records of other registries, racing writers, loads, and refused memory. */
 #include "registry/registry_fixture.h"
 
+#include "base/account.h"
 #include "record/build.h"
 #include "registry/state.h"
 
@@ -157,7 +158,7 @@ static void retention_leaves_the_topic_alone(void **state)
 
 static void the_cache_is_bounded(void **state)
 {
-    enum { COUNT = 100, BYTES = 900000 };
+    enum { COUNT = 200, BYTES = 900000 };
     static char text[BYTES + 100];
     struct broker_fixture *f = *state;
     for (int id = 1; id <= COUNT; id++) {
@@ -179,7 +180,7 @@ static void the_cache_is_bounded(void **state)
             break;
     }
     assert_null(registry_load_cached(f->broker.registry, &(struct registry_load){.tag.id = 2}));
-    assert_in_range(f->broker.registry->cache_bytes, 32 << 20, 64 << 20);
+    assert_in_range(account_held(ACCOUNT_CACHES), 64 << 20, 128 << 20);
 }
 
 /* ---- writers ---- */

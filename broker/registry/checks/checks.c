@@ -2,6 +2,7 @@
 /* Keeps each topic's table, and takes a batch through its scans and waits. */
 #include "registry/checks/checks.h"
 
+#include "base/account.h"
 #include "base/arena.h"
 #include "base/assertion.h"
 #include "registry/checks/scan.h"
@@ -151,7 +152,9 @@ static void refreshed(struct registry_wait *wait, enum error error)
         checks->has_read = true;
         checks->fresh_ms = checks->asked_ms;
     }
-    topics_drop(checks, now_ms(checks) - UNUSED_MS);
+    /* The tables keep their schemas in memory. */
+    bool has_room = account_admits(ACCOUNT_CACHES, 0);
+    topics_drop(checks, now_ms(checks) - (has_room ? UNUSED_MS : 0));
     while (!list_empty(&checks->refreshing))
         job_waited(container_of(checks->refreshing.next, struct write_job, link),
                    error == ERROR_NONE);

@@ -21,7 +21,6 @@ struct remote {
     /* loads.c */
     struct remote_schema *schemas;
     struct list recent; /* The least recently used comes first. */
-    size_t cached_bytes;
     uint64_t registrations;
 };
 

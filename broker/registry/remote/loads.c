@@ -2,17 +2,17 @@
 /* Loads, and the cache of the registry's answers by tag. A schema is kept until the cache is full.
  * "Unknown" answers no load, because it holds only for the records that existed when it was asked
  * for. It is kept for registry_has_schema. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "registry/parsed.h"
 #include "registry/remote/job.h"
 
-enum { CACHE_BYTES_MAX = 32 << 20, UNKNOWN_AGE_MS = 5000 };
+enum { UNKNOWN_AGE_MS = 5000 };
 
 struct remote_schema {
     UT_hash_handle hh;
     struct remote_wish wish;
     struct list link; /* In remote->recent, unless it is being fetched. */
-    size_t bytes;
     bool is_unknown;
     int64_t asked_ms;
     uint64_t registrations;      /* The mount's own, at that time. */
@@ -51,24 +51,19 @@ static struct remote_schema *entry_new(struct remote *remote, const struct remot
     list_init(&entry->waiting);
     list_init(&entry->joined);
     HASH_ADD(hh, remote->schemas, wish.key, sizeof *key, entry);
-    if (entry->hh.tbl != NULL)
-        return entry;
-    memory_free(entry);
-    return NULL;
-}
-
-static void entry_unlist(struct remote *remote, struct remote_schema *entry)
-{
-    list_remove(&entry->link);
-    remote->cached_bytes -= entry->bytes;
-    entry->bytes = 0;
+    if (entry->hh.tbl == NULL) {
+        memory_free(entry);
+        return NULL;
+    }
+    account_add(ACCOUNT_CACHES, sizeof *entry); /* Its schema counts itself. */
+    return entry;
 }
 
 static void oldest_free(struct remote *remote)
 {
     struct remote_schema *entry =
         container_of(list_take(&remote->recent), struct remote_schema, link);
-    remote->cached_bytes -= entry->bytes;
+    account_give(ACCOUNT_CACHES, sizeof *entry);
     ASSERT(remote->schemas != NULL);
     HASH_DEL(remote->schemas, entry);
     schema_release(entry->parsed.schema);
@@ -77,13 +72,11 @@ static void oldest_free(struct remote *remote)
 
 static void entry_list(struct remote *remote, struct remote_schema *entry)
 {
-    entry_unlist(remote, entry);
-    entry->bytes =
-        sizeof *entry + (entry->parsed.schema == NULL ? 0 : entry->parsed.schema->memory_bytes);
-    while (!list_empty(&remote->recent) && remote->cached_bytes + entry->bytes > CACHE_BYTES_MAX)
+    list_remove(&entry->link);
+    while (!list_empty(&remote->recent) &&
+           account_held(ACCOUNT_CACHES) > account_share(ACCOUNT_CACHES))
         oldest_free(remote);
     list_push(&remote->recent, &entry->link);
-    remote->cached_bytes += entry->bytes;
 }
 
 void remote_schemas_free(struct remote *remote)
@@ -187,7 +180,7 @@ static void entry_fetched(struct remote_job *job)
 
 static void entry_fetch(struct remote *remote, struct remote_schema *entry)
 {
-    entry_unlist(remote, entry);
+    list_remove(&entry->link);
     asking_note(remote, entry);
     entry->parsed = (struct remote_parsed){0};
     entry->job = (struct remote_job){.run = entry_run, .done = entry_fetched};

@@ -89,7 +89,7 @@ static enum error avro_parse(struct slice text, const struct schema_source *refe
     struct avro *avro = memory_allocate(sizeof *avro);
     if (avro == NULL)
         return ERROR_OUT_OF_MEMORY;
-    arena_init(&avro->arena, AVRO_ARENA_BYTES_MAX);
+    arena_init(&avro->arena, schema_arena_bytes(AVRO_ARENA_BYTES_MAX));
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < reference_count && error == ERROR_NONE; i++) {
         struct schema_problem inner = {0};

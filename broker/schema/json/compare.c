@@ -297,7 +297,7 @@ enum error json_schema_reads(const struct schema *reader, const struct schema *w
                                 .reasons = reasons};
     for (int kind = 0; kind < COUNT_KINDS; kind++)
         comparer.anything.counts[kind].most = INT64_MAX;
-    arena_init(&comparer.arena, JSON_ARENA_BYTES_MAX);
+    arena_init(&comparer.arena, schema_arena_bytes(JSON_ARENA_BYTES_MAX));
     bool is_taken;
     do { /* Each further round starts with more questions whose answer is no. */
         comparer.round++;

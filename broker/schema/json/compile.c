@@ -251,6 +251,8 @@ static const struct json_pattern *compile_pattern(struct compiler *compiler, str
     compiler->schema->schema.memory_bytes += size;
     if (compiler->schema->schema.memory_bytes > COMPILED_BYTES_MAX)
         (void)refuse(compiler, path, keyword, "patterns that compile to at most 64 MiB in all");
+    else if (compiler->schema->schema.memory_bytes > compiler->schema->arena.limit_bytes)
+        return checked(compiler, NULL);
     return pattern;
 }
 

@@ -36,7 +36,7 @@ static enum error json_schema_parse(struct slice text, const struct schema_sourc
     struct json_schema *own = memory_allocate(sizeof *own);
     if (own == NULL)
         return ERROR_OUT_OF_MEMORY;
-    arena_init(&own->arena, JSON_ARENA_BYTES_MAX);
+    arena_init(&own->arena, schema_arena_bytes(JSON_ARENA_BYTES_MAX));
     enum error error = json_schema_compile(own, text, references, reference_count, problem);
     if (error == ERROR_NONE) {
         /* The copy keeps the spelling of strings, which the tree has lost. */
