@@ -2,6 +2,7 @@
 /* Makes one row of each record, and ends a row group when it is full. */
 #include "table/table.h"
 
+#include "base/account.h"
 #include "base/table.h"
 #include "base/typed_text.h"
 #include "record/batch.h"
@@ -42,6 +43,7 @@ struct table_writer {
     struct loose_json plain;
     uint32_t untried_count; /* So many values get a tree at once. */
     struct parquet_file file;
+    size_t counted;
 };
 
 static void bindings_clear(struct side *side)
@@ -265,6 +267,8 @@ enum error table_writer_add(struct table_writer *writer, const struct table_row 
         cells_add_bytes(cells, layout->error, slice_from(reasons->bytes, reasons->size));
     if (cells->failed || reasons->failed || writer->filling.scratch.failed)
         return ERROR_OUT_OF_MEMORY;
+    account_follow(ACCOUNT_TABLES, &writer->counted,
+                   cells->size + writer->key.bindings_size + writer->value.bindings_size);
     if (cells->columns[0].count < GROUP_ROWS_MAX && cells->size < GROUP_BYTES_MAX)
         return ERROR_NONE;
     enum error error = parquet_file_add_group(&writer->file, cells);
@@ -309,5 +313,6 @@ void table_writer_free(struct table_writer *writer)
     text_done(&writer->plain.mended);
     parquet_file_done(&writer->file);
     table_layout_release(writer->layout);
+    account_give(ACCOUNT_TABLES, writer->counted);
     memory_free(writer);
 }

@@ -6,9 +6,11 @@
  * partitions away. */
 #include "fs/kinds/derived/cache.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/clock.h"
 #include "base/disk_wait.h"
+#include "base/numbers.h"
 #include "base/polite.h"
 #include "base/thread.h"
 #include "fs/kinds/derived/cache_directory.h"
@@ -25,6 +27,7 @@
 enum {
     BLOCK_BYTES = 4096,
     FILES_MAX = 50000,
+    SHORT_FILES_MAX = 4000, /* When memory is short. Open files must not use it up. */
     LOOK_NS = 250 * 1000 * 1000,
     TOUCH_SECONDS = 3600, /* A file's mtime is its last use, to within this time. */
     UNUSED_SECONDS = 2 * 86400,
@@ -97,10 +100,12 @@ static struct derived_file *file_new(struct derived_cache *cache, const char *na
     file->used_at = time(NULL);
     list_init(&file->link);
     list_init(&file->unwritten_link);
-    if (file_name(file, name))
-        return file;
-    memory_free(file);
-    return NULL;
+    if (!file_name(file, name)) {
+        memory_free(file);
+        return NULL;
+    }
+    account_add(ACCOUNT_CACHES, sizeof *file);
+    return file;
 }
 
 static void file_free(struct derived_file *file)
@@ -108,6 +113,7 @@ static void file_free(struct derived_file *file)
     file_unname(file);
     file_resize(file, 0);
     list_remove(&file->link);
+    account_give(ACCOUNT_CACHES, sizeof *file);
     memory_free(file);
 }
 
@@ -148,11 +154,13 @@ static void closes_finish(struct derived_cache *cache)
 /* Evicts closed files until `wanted` more bytes fit into `room`. */
 static bool room_make(struct derived_cache *cache, uint64_t room, uint64_t wanted)
 {
+    size_t fitting = account_share(ACCOUNT_CACHES) / 2 / sizeof(struct derived_file);
+    size_t files_max = (size_t)clamp((int64_t)fitting, SHORT_FILES_MAX, FILES_MAX);
     if (cache->used + wanted > room)
         closes_finish(cache);
-    while (cache->used + wanted > room || HASH_COUNT(cache->by_name) > FILES_MAX) {
+    while (cache->used + wanted > room || HASH_COUNT(cache->by_name) > files_max) {
         bool has_many_notes = cache->used_by_notes > room / NOTES_PART ||
-                              cache->used_by_notes / BLOCK_BYTES > FILES_MAX / 2;
+                              cache->used_by_notes / BLOCK_BYTES > files_max / 2;
         struct list *link = has_many_notes ? list_take(&cache->notes) : NULL;
         if (link == NULL)
             link = list_take(&cache->closed);

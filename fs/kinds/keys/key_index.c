@@ -2,7 +2,9 @@
 /* The start and the end of a round, and the life of the open indexes. */
 #include "fs/kinds/keys/key_index.h"
 
+#include "base/account.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "fs/kinds/keys/key_round.h"
 
 enum {
@@ -11,6 +13,10 @@ enum {
     /* Sweeps may come faster than a large index is built. Each read would then build it again. */
     SERVE_MS_MIN = 60000,
     SAVE_BYTES = 256 << 10,
+    ROWS_BYTES_MIN = 240 << 10, /* These two stay below a doubling of the buffer. */
+    ROWS_BYTES_MAX = 15 << 20,
+    /* Two indexes are built at a time. Their buffers double, and sorting takes as much again. */
+    SHARE_PART = 8,
 };
 
 static void round_start(struct key_index *index);
@@ -172,6 +178,8 @@ static void answer_run(struct work *work)
     if (needs_save(index)) {
         (void)key_store_save(store); /* The rows stay in memory, so the answers are right. */
         index->has_saved = true;
+        if (store->fresh.count == 0) /* An idle index does not keep the buffers of its build. */
+            key_rows_done(&store->fresh);
     }
     store->failure = (struct failure){0};
     if (index->error == ERROR_NONE)
@@ -239,6 +247,8 @@ static void round_start(struct key_index *index)
     index->hidden_until_ms = 0;
     reason_set(index, NULL);
     index->attempts = 0;
+    index->store.memory_bytes = (size_t)clamp((int64_t)account_share(ACCOUNT_TABLES) / SHARE_PART,
+                                              ROWS_BYTES_MIN, ROWS_BYTES_MAX);
     index->error = is_stopped(index) ? ERROR_INTERRUPTED : parts_grow(index);
     if (index->error == ERROR_NONE)
         index->error = key_own_hold(index);
@@ -297,7 +307,6 @@ static struct key_index *index_get(struct tree *tree, struct inode *directory)
     index->store.cache = tree->kinds->cache;
     index->store.topic_id = directory->topic_id;
     index->store.last_id = executor_random(tree_executor(tree));
-    index->store.memory_bytes = KEY_STORE_MEMORY_BYTES;
     index->review.run = round_review;
     list_init(&index->review.link);
     list_init(&index->waiting);

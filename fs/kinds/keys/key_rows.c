@@ -2,6 +2,7 @@
 /* Rows are appended as they come, and a radix sort orders them when they are needed. */
 #include "fs/kinds/keys/key_rows.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 #include "base/polite.h"
 #include "base/search.h"
@@ -85,6 +86,8 @@ enum error key_rows_add(struct key_rows *rows, const struct key_row *row)
         rows->slots = slots;
         rows->capacity = capacity;
     }
+    account_set(ACCOUNT_TABLES, &rows->counted,
+                rows->bytes.capacity + rows->capacity * sizeof *rows->slots);
     rows->slots[rows->count] = row->order >> (KEY_ORDER_BITS - 32) << 32 | rows->bytes.size;
     if (!key_row_write(row, &rows->bytes))
         return ERROR_OUT_OF_MEMORY;
@@ -180,5 +183,6 @@ void key_rows_done(struct key_rows *rows)
 {
     text_done(&rows->bytes);
     memory_free(rows->slots);
+    account_give(ACCOUNT_TABLES, rows->counted);
     *rows = (struct key_rows){0};
 }

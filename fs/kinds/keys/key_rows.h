@@ -52,6 +52,7 @@ struct key_rows {
     uint64_t *slots; /* The upper 32 bits of the order, and the row's position. */
     uint32_t count, capacity;
     bool is_sorted;
+    size_t counted;
 };
 
 enum error key_rows_add(struct key_rows *rows, const struct key_row *row);

@@ -15,7 +15,7 @@
 #include "fs/kinds/keys/key_run.h"
 #include "record/record.h"
 
-enum { KEY_RUNS_MAX = 48, KEY_STORE_MEMORY_BYTES = 15 << 20 };
+enum { KEY_RUNS_MAX = 48 };
 
 /* How far the store reaches in one partition, as it lies in the manifest. */
 struct key_reach {

@@ -5,8 +5,10 @@
  *          '-- found ------------------------------------------------'--> end
  *
  * Every file of a topic may wait at once, so only a turn has a stack. */
+#include "base/account.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "fs/formats/file_time.h"
 #include "fs/kinds/derived/removals.h"
 #include "fs/kinds/records/kinds_state.h"
@@ -14,7 +16,8 @@
 #include "fs/kinds/tables/tables.h"
 
 enum {
-    MAKINGS_AT_ONCE = 3, /* On a small machine. Each holds a row group in memory. */
+    MAKINGS_AT_ONCE = 3,     /* On a small machine. Each holds a row group in memory. */
+    MAKING_BYTES = 32 << 20, /* A full row group, and its encoding. */
     /* A failure stands for this long, or until the next listing. So the open(2) behind a stat(2)
      * without a size fails too, and a query does not wait for one timeout in each file. */
     TROUBLE_MS = 10000,
@@ -293,9 +296,11 @@ static struct making *next_in_turn(struct tables *tables)
     return next != NULL && next->runs_alone && tables->running > 0 ? NULL : next;
 }
 
+/* A file's bytes must be the same on all nodes, so its row groups cannot follow the memory. */
 static uint32_t width_of(struct tree *tree)
 {
-    return executor_width(tree_executor(tree), MAKINGS_AT_ONCE);
+    return (uint32_t)clamp((int64_t)account_share(ACCOUNT_TABLES) / MAKING_BYTES, 1,
+                           executor_width(tree_executor(tree), MAKINGS_AT_ONCE));
 }
 
 static void turns_give(struct tree *tree)
