@@ -3,7 +3,13 @@
  * the hashes, so that the table stays small. */
 #include "aside/steps.h"
 
-enum { TABLE_ROWS_MAX = 400000 };
+#include "base/account.h"
+#include "base/numbers.h"
+
+enum { TABLE_ROWS_MIN = 10000, TABLE_ROWS_MAX = 400000 };
+
+/* A table is at least a quarter full, and is there one and a half times while it grows. */
+enum { PLACES_PER_ROW = 6 };
 
 struct pass {
     struct aside_plan *plan;
@@ -13,7 +19,10 @@ struct pass {
 
 static struct pass pass_first(struct aside_plan *plan, uint64_t rows, size_t row_bytes)
 {
-    uint32_t most = plan->question.table_rows_max ? plan->question.table_rows_max : TABLE_ROWS_MAX;
+    size_t fitting = account_share(ACCOUNT_COPIES) / (PLACES_PER_ROW * row_bytes);
+    uint32_t most = plan->question.table_rows_max;
+    if (most == 0)
+        most = (uint32_t)clamp((int64_t)fitting, TABLE_ROWS_MIN, TABLE_ROWS_MAX);
     return (struct pass){
         .plan = plan, .table.row_bytes = row_bytes, .count = (rows + most - 1) / most};
 }

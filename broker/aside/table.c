@@ -2,6 +2,7 @@
 /* Open addressing, in a table that is at most half full. */
 #include "aside/table.h"
 
+#include "base/account.h"
 #include "base/memory.h"
 
 static struct aside_row *row_at(const struct aside_table *table, size_t index)
@@ -35,6 +36,7 @@ static bool grow(struct aside_table *table)
     size_t position = 0;
     for (const struct aside_row *row; (row = aside_table_next(table, &position)) != NULL;)
         memcpy(place_of(&grown, row->hash), row, table->row_bytes);
+    account_add(ACCOUNT_COPIES, (grown.capacity - table->capacity) * table->row_bytes);
     memory_free(table->rows);
     *table = grown;
     return true;
@@ -62,6 +64,7 @@ void *aside_table_next(const struct aside_table *table, size_t *position)
 
 void aside_table_done(struct aside_table *table)
 {
+    account_give(ACCOUNT_COPIES, table->capacity * table->row_bytes);
     memory_free(table->rows);
     *table = (struct aside_table){.row_bytes = table->row_bytes};
 }

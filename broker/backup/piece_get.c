@@ -2,6 +2,8 @@
 /* The GET checks the object's checksum, and the pool compares the payload with the manifest. */
 #include "backup/piece_get.h"
 
+#include "base/account.h"
+
 /* Shorter than the timeouts of clients and of the mount, so that they get the bucket's reason. */
 enum { GET_TIMEOUT_MS = 10000 };
 
@@ -39,6 +41,7 @@ enum error piece_get_await(struct procedure *self, struct bucket *bucket,
 {
     struct piece_get get = {.piece = *piece};
     piece_request_init(&get.request, bucket, piece);
+    account_add(ACCOUNT_COPIES, piece->object_bytes);
     enum error error = bucket_await(self, &get.request);
     *ret_failure = get.request.failure;
     if (error == ERROR_NONE &&
@@ -48,5 +51,6 @@ enum error piece_get_await(struct procedure *self, struct bucket *bucket,
     if (error == ERROR_NONE && ret_payload != NULL)
         *ret_payload = buffer_ref(get.request.body);
     bucket_request_done(&get.request);
+    account_give(ACCOUNT_COPIES, piece->object_bytes);
     return error;
 }

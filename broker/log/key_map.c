@@ -2,8 +2,10 @@
 /* Keys by their hash. */
 #include "log/key_map.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 
 #include <string.h>
 
@@ -80,6 +82,7 @@ void key_map_init(struct key_map *map, struct key_hash seed)
 
 void key_map_done(struct key_map *map)
 {
+    account_give(ACCOUNT_UPKEEP, map->capacity * KEY_ENTRY_BYTES);
     memory_free(map->entries);
     map->entries = NULL;
     map->capacity = 0;
@@ -95,7 +98,10 @@ static bool is_full(const struct key_map *map)
 bool key_map_reserve(struct key_map *map, uint64_t keys, uint64_t bytes_max)
 {
     ASSERT(map->entries == NULL);
-    uint64_t capacity = bytes_max / KEY_ENTRY_BYTES;
+    enum { SHORT_BYTES = 4 << 20 }; /* The keys of one batch of the usual size fit. */
+    int64_t room = (int64_t)account_share(ACCOUNT_UPKEEP) - (int64_t)account_held(ACCOUNT_UPKEEP);
+    uint64_t capacity =
+        (uint64_t)smaller((int64_t)bytes_max, larger(room, SHORT_BYTES)) / KEY_ENTRY_BYTES;
     if (keys < capacity / 2)
         capacity = keys + keys / 8 + 2;
     if (capacity < 2)
@@ -104,6 +110,7 @@ bool key_map_reserve(struct key_map *map, uint64_t keys, uint64_t bytes_max)
     if (map->entries == NULL)
         return false;
     map->capacity = (size_t)capacity;
+    account_add(ACCOUNT_UPKEEP, map->capacity * KEY_ENTRY_BYTES);
     return true;
 }
 

@@ -41,7 +41,8 @@ enum { KEY_ENTRY_BYTES = sizeof(struct key_entry) };
 void key_map_init(struct key_map *map, struct key_hash seed);
 void key_map_done(struct key_map *map);
 
-/* Makes room for `keys` keys, or for as many as `bytes_max` holds. False without memory. */
+/* Makes room for `keys` keys, or for as many as `bytes_max` and the share of upkeep hold. False
+ * without memory. */
 bool key_map_reserve(struct key_map *map, uint64_t keys, uint64_t bytes_max);
 
 /* Notes an offset, the larger one counts. False when it is a new key's and the map is full. */

@@ -5,6 +5,7 @@
  * be appended and freed. Many partitions share a tail. They wait for each other and form a wave,
  * which reads each tail once, in merged ranges. */
 #include "backup/restore/state.h"
+#include "base/account.h"
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/crc32c.h"
@@ -14,7 +15,7 @@
 #include <stdlib.h>
 
 enum {
-    MEMORY_BYTES = 256 << 20, /* Of objects; one more may begin below it. */
+    AHEAD_BYTES = 256 << 20, /* Of objects. More would only wait for the disk. */
     REQUESTS_MAX = 12,
     DOWNLOADS_MAX = 256,
     OPENED_MAX = 32, /* Copies that hold a manifest. */
@@ -102,6 +103,7 @@ static void download_release(struct download *download)
     for (uint32_t i = 0; i < download->part_count; i++)
         partition_batches_done(&download->parts[i].batches);
     restorer->download_bytes -= download->request.size;
+    account_give(ACCOUNT_COPIES, download->request.size);
     restorer->download_count--;
     bucket_request_done(&download->request);
     memory_free(download);
@@ -166,6 +168,7 @@ static void download_start(struct download *download, size_t size)
     restorer->download_count++;
     restorer->downloads_running++;
     restorer->download_bytes += size;
+    account_add(ACCOUNT_COPIES, size);
     download->request.size = size;
     procedure_start(&download->procedure, restorer->broker->executor, download_run, download_ended);
 }
@@ -190,6 +193,7 @@ static bool piece_next(struct copy *copy)
                                               .size = piece->batch_bytes,
                                               .from_offset = piece->base_offset,
                                               .to_offset = piece->end_offset});
+    copy->restorer->piece_bytes = piece->object_bytes;
     download_start(download, piece->object_bytes);
     copy_piece_requested(copy);
     return true;
@@ -322,10 +326,12 @@ static bool range_next(struct restorer *restorer)
 
 /* ---- the limits ---- */
 
-static bool has_room(const struct restorer *restorer)
+/* One download always runs, so a restore goes on in little memory. */
+static bool has_room(const struct restorer *restorer, size_t bytes)
 {
     return restorer->downloads_running < REQUESTS_MAX && restorer->download_count < DOWNLOADS_MAX &&
-           restorer->download_bytes < MEMORY_BYTES;
+           restorer->download_bytes < AHEAD_BYTES &&
+           (restorer->download_count == 0 || account_admits(ACCOUNT_COPIES, bytes));
 }
 
 void downloads_pump(struct restorer *restorer)
@@ -346,7 +352,9 @@ void downloads_pump(struct restorer *restorer)
         (void)wave_goes_on(&restorer->wave);
         wave_begin(restorer);
         bool has_tails = wave_goes_on(&restorer->wave);
-        if (!has_room(restorer) || (!has_tails && counts[COPY_PIECES] == 0))
+        if (!has_tails && counts[COPY_PIECES] == 0)
+            return;
+        if (!has_room(restorer, has_tails ? RANGE_BYTES : restorer->piece_bytes))
             return;
         has_memory = has_tails ? range_next(restorer) : piece_next(first_of(restorer, COPY_PIECES));
     }

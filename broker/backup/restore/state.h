@@ -150,6 +150,7 @@ struct restorer {
     struct restore_wave wave;
     uint32_t download_count, downloads_running;
     size_t download_bytes;
+    size_t piece_bytes; /* Of the last piece. The next one is probably as large. */
 };
 
 static inline int64_t restorer_now_ms(const struct restorer *restorer)

@@ -6,7 +6,9 @@
 #include "backup/rounds/state.h"
 
 #include "backup/uploader.h"
+#include "base/account.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "log/check/damage.h"
 #include "log/lookup_await.h"
 #include "record/batch.h"
@@ -15,6 +17,7 @@
 
 enum {
     TAIL_BYTES = 32 << 20,
+    SHORT_TAIL_BYTES = 1 << 20, /* When memory is short. */
     TAIL_EXTENTS = 16384,
     TAILS_MAX = 1024,        /* Of one node in one round. */
     LIGHT_BYTES = 256 << 10, /* A tail up to this size holds any extents. */
@@ -37,6 +40,7 @@ struct tails {
     /* The tail that is being filled. */
     struct buffer *object;
     size_t room; /* For batches. */
+    size_t counted;
     uint32_t lane;
     struct tail_extent *extents;
     uint32_t extent_count, extent_capacity;
@@ -285,11 +289,17 @@ static uint32_t lane_of(int64_t bytes)
     return lane;
 }
 
+static int64_t tail_bytes_max(void)
+{
+    return clamp((int64_t)account_share(ACCOUNT_COPIES) / 4, SHORT_TAIL_BYTES, TAIL_BYTES);
+}
+
 static enum error tail_open(struct tails *tails, size_t least_bytes)
 {
-    size_t room = tails->left_bytes < TAIL_BYTES ? (size_t)tails->left_bytes : TAIL_BYTES;
+    size_t room = (size_t)smaller(tails->left_bytes, tail_bytes_max());
     tails->room = room > least_bytes ? room : least_bytes;
     buffer_unref(tails->object);
+    account_set(ACCOUNT_COPIES, &tails->counted, tails->room);
     tails->object =
         buffer_new(tails->room + tail_index_bytes(tails->extent_capacity) + OBJECT_TRAILER_BYTES);
     return tails->object == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
@@ -309,7 +319,7 @@ static enum error slice_find_await(struct procedure *self, const struct tails *t
                                    struct copying *copying)
 {
     const struct mark *mark = copying->mark;
-    int64_t most = tails->extent_count > 0 ? (int64_t)tails->room : TAIL_BYTES;
+    int64_t most = tails->extent_count > 0 ? (int64_t)tails->room : tail_bytes_max();
     most = mark->bytes < most ? mark->bytes : most;
     struct awaited_lookup awaited = {0};
     enum error error;
@@ -473,6 +483,7 @@ void tails_run(struct procedure *self)
     tails.deadline_ms = rounds_now_ms(rounds) + (time_ms < UPLOAD_MS_MAX ? time_ms : UPLOAD_MS_MAX);
     enum error error = marks_upload_await(self, &tails);
     buffer_unref(tails.object);
+    account_give(ACCOUNT_COPIES, tails.counted);
     memory_free(tails.extents);
     if (error == ERROR_NONE && !answer_fill(&tails, rounds->marking.request))
         error = ERROR_OUT_OF_MEMORY;

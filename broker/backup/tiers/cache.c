@@ -13,6 +13,7 @@
 #include "backup/tiers/damages.h"
 #include "backup/tiers/download.h"
 #include "backup/tiers/state.h"
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/table.h"
 #include "partition/tiering.h"
@@ -32,8 +33,7 @@ enum {
     TOLD_MS = 20,    /* The readers that waited for a failure all get it within this time. */
     FILES_MAX = 256, /* Each holds a descriptor. */
     AHEAD_MAX = 16,
-    REPLACEMENTS_MAX = 8,          /* Of a damaged file, each within TURN_MS of the last. */
-    RUNNING_BYTES_MAX = 256 << 20, /* Downloads are in memory. */
+    REPLACEMENTS_MAX = 8, /* Of a damaged file, each within TURN_MS of the last. */
 };
 
 enum entry_state { ENTRY_QUEUED, ENTRY_RUNNING, ENTRY_READY, ENTRY_FAILED };
@@ -227,6 +227,7 @@ static void downloaded(struct download *download)
     enum error error = download->failure.code;
     cache->running_count--;
     cache->running_bytes -= bytes_of(entry);
+    account_give(ACCOUNT_COPIES, (size_t)bytes_of(entry));
     if (error == ERROR_NONE) {
         entry_place(entry, ENTRY_READY, &cache->held);
         entry->used_ms = now_ms(cache);
@@ -251,25 +252,30 @@ static void entry_start(struct entry *entry)
     held_change(entry, 1);
     cache->running_count++;
     cache->running_bytes += bytes_of(entry);
+    account_add(ACCOUNT_COPIES, (size_t)bytes_of(entry));
     (void)snprintf(entry->download.path, sizeof entry->download.path, CACHE_DIRECTORY "/%llu",
                    (unsigned long long)++cache->last_number);
     entry->download.done = downloaded;
     download_start(&entry->download);
 }
 
-static bool may_start(const struct cache *cache, int64_t bytes)
-{
-    const struct config_set *config = cache->backup->broker->config;
-    if (cache->is_clearing || cache->running_count == 0)
-        return !cache->is_clearing;
-    return cache->running_bytes + bytes <= RUNNING_BYTES_MAX &&
-           cache->running_count < config_node_number(config, "remote.log.reader.threads");
-}
-
 /* ---- room ---- */
 
 /* Who asks for room. The later ones may take more from others. */
 enum claim { CLAIM_AHEAD, CLAIM_READER, CLAIM_OVERDUE };
+
+/* Downloads are in memory. The first one need not share with uploads, and it waits only for a
+ * while, so that a reader learns of a piece that cannot fit. */
+static bool may_start(const struct cache *cache, enum claim claim, int64_t bytes)
+{
+    const struct config_set *config = cache->backup->broker->config;
+    if (cache->is_clearing)
+        return false;
+    if (cache->running_count == 0 && claim != CLAIM_AHEAD)
+        return claim == CLAIM_OVERDUE || account_may_load((size_t)bytes);
+    return cache->running_count < config_node_number(config, "remote.log.reader.threads") &&
+           account_admits(ACCOUNT_COPIES, (size_t)bytes);
+}
 
 static bool is_kept(const struct entry *entry, enum claim claim, int64_t now)
 {
@@ -352,7 +358,7 @@ static void pump(struct task *task)
     list_init(&task->link);
     list_each_safe(struct entry, entry, &cache->queued, link) {
         enum claim claim = now_ms(cache) - entry->state_ms < TURN_MS ? CLAIM_READER : CLAIM_OVERDUE;
-        if (!may_start(cache, bytes_of(entry)) || !room_make(cache, claim, bytes_of(entry)))
+        if (!may_start(cache, claim, bytes_of(entry)) || !room_make(cache, claim, bytes_of(entry)))
             return;
         if (disk_make_room(entry))
             entry_start(entry);
@@ -436,7 +442,7 @@ static void read_ahead(struct cache *cache, const struct log_piece *pieces, uint
             entry_touch(entry);
         if (entry != NULL)
             continue;
-        if (!list_empty(&cache->queued) || !may_start(cache, bytes) ||
+        if (!list_empty(&cache->queued) || !may_start(cache, CLAIM_AHEAD, bytes) ||
             !room_make(cache, CLAIM_AHEAD, bytes) ||
             !room_is_on_disk(cache->backup->broker, cache->running_bytes + bytes))
             return;

@@ -7,6 +7,7 @@
  *             '------- a pause ---------------' */
 #include "backup/tiers/damages.h"
 #include "backup/tiers/state.h"
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/memory.h"
@@ -14,7 +15,6 @@
 
 enum {
     ASKED_MAX = 8, /* A prover holds these pieces in memory together. */
-    ASKED_BYTES_MAX = 64 << 20,
     VALID_MS = 60000,
     PAUSE_MS_MIN = 1000,
     PAUSE_MS_MAX = 60000
@@ -117,9 +117,10 @@ static void prover_run(struct procedure *self)
 static void ask(struct proof *proof, const struct log_piece *pieces, uint32_t sound, uint32_t count)
 {
     uint32_t end = sound + 1, most = proof->pause_ms > 0 ? 1 : ASKED_MAX;
+    size_t most_bytes = account_share(ACCOUNT_COPIES) / 2; /* The prover's is probably alike. */
     for (uint64_t bytes = pieces[sound].object_bytes; end < count && end - sound < most; end++) {
         bytes += pieces[end].object_bytes;
-        if (bytes > ASKED_BYTES_MAX)
+        if (bytes > most_bytes)
             break;
     }
     struct log_piece *copy = memory_resize(proof->pieces, end * sizeof *copy);

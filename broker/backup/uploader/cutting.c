@@ -3,14 +3,17 @@
  * the last has ended, and put in parallel. The limits hold for all jobs of the node together. */
 #include "backup/uploader/state.h"
 
+#include "base/account.h"
 #include "base/array.h"
+#include "base/numbers.h"
 #include "log/lookup_await.h"
 #include "record/batch.h"
 
 enum {
     CUTS_SMALL = 2,
     PUTS_SMALL = 16,
-    HELD_MIB_SMALL = 128,
+    SHORT_PIECE_BYTES = 2 << 20,
+    PIECES_IN_SHARE = 4,
     /* A long backlog goes up in several changes, so that a restart loses little. */
     JOB_PIECES_MAX = 64,
     JOB_MS = 2000,
@@ -21,7 +24,7 @@ enum {
 struct upload_put {
     struct procedure procedure;
     struct upload_job *job;
-    int64_t held_bytes;
+    size_t counted;
     struct bucket_request request;
     /* The pool thread owns the rest, and the request's key and body, while it cuts. */
     struct log_cut *cut;
@@ -31,12 +34,19 @@ struct upload_put {
     enum error error;
 };
 
+/* Short of memory the pieces are smaller, which also helps their later readers. */
+static int64_t cut_bytes(const struct uploader *uploader)
+{
+    int64_t fitting = (int64_t)account_share(ACCOUNT_COPIES) / PIECES_IN_SHARE;
+    return smaller(uploader->piece_bytes, larger(fitting, SHORT_PIECE_BYTES));
+}
+
 static void put_free(struct procedure *procedure)
 {
     struct upload_put *put = container_of(procedure, struct upload_put, procedure);
     struct uploader *uploader = put->job->entry->uploader;
     uploader->puts--;
-    uploader->held_bytes -= put->held_bytes;
+    account_give(ACCOUNT_COPIES, put->counted);
     put->job->put_count--;
     bucket_request_done(&put->request);
     memory_free(put);
@@ -108,8 +118,7 @@ static void cut_failed(struct upload_job *job, enum error error)
 static void piece_add(struct upload_job *job, struct upload_put *put)
 {
     struct uploader *uploader = job->entry->uploader;
-    uploader->held_bytes += (int64_t)put->request.body->capacity - put->held_bytes;
-    put->held_bytes = (int64_t)put->request.body->capacity;
+    account_set(ACCOUNT_COPIES, &put->counted, put->request.body->capacity);
     job->added[job->added_count++] = put->piece;
     job->next_offset = put->piece.end_offset;
     job->left_bytes -= put->piece.batch_bytes;
@@ -127,7 +136,6 @@ static struct upload_put *put_new(struct upload_job *job)
         return NULL;
     *put = (struct upload_put){
         .job = job,
-        .held_bytes = uploader->piece_bytes,
         .piece = {.generation = job->generation, .id = uuid_random(uploader->executor)},
         /* The cleaner's checkpoint misses a log that was copied from a compacted one. */
         .looks_for_gaps = !job->is_whole && job->copied == NULL &&
@@ -137,7 +145,7 @@ static struct upload_put *put_new(struct upload_job *job)
     object_key(OBJECT_PIECE, &put->piece.generation, &put->piece.id, key);
     bucket_request_init(&put->request, uploader->backup->bucket, BUCKET_PUT, key);
     uploader->puts++;
-    uploader->held_bytes += put->held_bytes;
+    account_set(ACCOUNT_COPIES, &put->counted, (size_t)cut_bytes(uploader));
     job->put_count++;
     return put;
 }
@@ -148,7 +156,7 @@ static enum error cut_begin(struct upload_job *job, struct log_lookup *lookup,
     struct uploader *uploader = job->entry->uploader;
     struct log_cut_options options = {.base_offset = job->next_offset,
                                       .end_offset = job->end_offset,
-                                      .bytes = (size_t)uploader->piece_bytes,
+                                      .bytes = (size_t)cut_bytes(uploader),
                                       .spare_bytes = OBJECT_TRAILER_BYTES};
     struct log *log;
     enum error error = partition_need_log(job->entry->partition, lookup);
@@ -225,10 +233,9 @@ static bool may_cut(const struct upload_job *job)
         partition_hurry_cleaning(job->entry->partition);
         return false;
     }
-    int64_t held_bytes_max = (int64_t)executor_width(uploader->executor, HELD_MIB_SMALL) << 20;
     if (uploader->cuts == executor_width(uploader->executor, CUTS_SMALL) ||
         uploader->puts == executor_width(uploader->executor, PUTS_SMALL) || yields(job) ||
-        (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > held_bytes_max))
+        (uploader->puts > 0 && !account_admits(ACCOUNT_COPIES, (size_t)cut_bytes(uploader))))
         return false;
     return !job->has_had_turn;
 }

@@ -90,7 +90,6 @@ struct uploader {
     uint32_t job_count;
     struct timer turn_timer; /* Lets the jobs go on that wait for the limits below. */
     uint32_t cuts, puts;
-    int64_t held_bytes;
     struct rate_limit rate;
 };
 

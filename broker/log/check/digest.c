@@ -2,6 +2,7 @@
 /* A sum adds one term for each record. A newer record of a key takes the older term out again. */
 #include "log/check/digest.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -47,8 +48,10 @@ void digest_init(struct digest *digest, struct digest_range range, uint64_t byte
 
 void digest_done(struct digest *digest)
 {
+    account_give(ACCOUNT_UPKEEP, digest->key_capacity * sizeof *digest->keys);
     memory_free(digest->keys);
     digest->keys = NULL;
+    digest->key_capacity = 0;
     codec_context_done(&digest->codec);
 }
 
@@ -92,18 +95,22 @@ static struct digest_key *slot_find(const struct digest *digest, struct key_hash
 
 static enum error keys_reserve(struct digest *digest)
 {
+    enum { SMALL_BYTES = 1 << 20 }; /* A comparison goes on however short memory is. */
     struct digest_key *old = digest->keys;
     size_t old_capacity = digest->key_capacity;
     if (digest->key_count < old_capacity - old_capacity / 4)
         return ERROR_NONE;
     size_t capacity = old_capacity == 0 ? KEYS_MIN : 2 * old_capacity;
-    if (old_capacity > 0 && (capacity + old_capacity) * sizeof *old > digest->bytes_max)
+    size_t bytes = (capacity + old_capacity) * sizeof *old;
+    bool has_room = bytes <= SMALL_BYTES || account_admits(ACCOUNT_UPKEEP, capacity * sizeof *old);
+    if (old_capacity > 0 && (bytes > digest->bytes_max || !has_room))
         return ERROR_TOO_LARGE;
     struct digest_key *grown = memory_allocate_array(capacity, sizeof *grown);
     if (grown == NULL)
         return ERROR_OUT_OF_MEMORY;
     digest->keys = grown;
     digest->key_capacity = capacity;
+    account_add(ACCOUNT_UPKEEP, (capacity - old_capacity) * sizeof *old);
     for (size_t i = 0; i < old_capacity; i++)
         if (old[i].hash.low != 0)
             *slot_find(digest, old[i].hash) = old[i];

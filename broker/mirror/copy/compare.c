@@ -12,6 +12,8 @@
  * source, until every key of that range has a newer record. */
 #include "mirror/copy/scan.h"
 
+#include "base/account.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "catalog/fork_note.h"
 #include "mirror/missed.h"
@@ -22,7 +24,9 @@ enum {
     PROBE_SPARE_BYTES = 4096,
     /* A deposed leader that is cut off from its controller answers for about this long. */
     DEPOSED_MS = 10000,
-    /* A key takes 130 bytes. More keys are tallied in shares, each with a scan of its own. */
+    /* More keys are tallied in shares, each with a scan of its own. */
+    KEY_BYTES = 130,
+    SHORT_KEYS_MAX = 1 << 14, /* When memory is short. */
     TALLY_KEYS_MIN = 256,
     TALLY_KEYS_MAX = 1 << 19,
     NODE_KEYS_MAX = 1 << 21,
@@ -42,6 +46,7 @@ static void scan_end(struct copying *copying)
     if (scan == NULL || scan->is_running)
         return;
     copying->copier->tallied_keys -= scan->options.keys_max;
+    account_give(ACCOUNT_COPIES, (size_t)scan->options.keys_max * KEY_BYTES);
     scan_free(scan);
     copying->comparison.scan = NULL;
 }
@@ -161,8 +166,10 @@ static void tally_begin(struct copying *copying)
     struct comparison *comparison = &copying->comparison;
     struct executor *executor = copying->copier->broker->executor;
     int64_t keys = 2 * (comparison->differs - comparison->agreed) + TALLY_KEYS_MIN;
-    uint32_t keys_max = keys < TALLY_KEYS_MAX ? (uint32_t)keys : TALLY_KEYS_MAX;
-    if (copying->copier->tallied_keys + keys_max > NODE_KEYS_MAX) {
+    int64_t fitting = (int64_t)account_share(ACCOUNT_COPIES) / 2 / KEY_BYTES;
+    uint32_t keys_max = (uint32_t)smaller(keys, clamp(fitting, SHORT_KEYS_MAX, TALLY_KEYS_MAX));
+    uint32_t others = copying->copier->tallied_keys;
+    if (others > 0 && others + keys_max > smaller(fitting, NODE_KEYS_MAX)) {
         copying_step_in(copying, COPYING_POLL_MS);
         return;
     }
@@ -172,6 +179,7 @@ static void tally_begin(struct copying *copying)
         return;
     }
     copying->copier->tallied_keys += keys_max;
+    account_add(ACCOUNT_COPIES, (size_t)keys_max * KEY_BYTES);
     comparison->scan->options =
         (struct tally_options){.limit = comparison->differs,
                                .keys_max = keys_max,

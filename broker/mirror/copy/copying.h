@@ -224,6 +224,7 @@ struct puller {
         struct fetch_request fetch;
         struct list_offsets_request offsets;
     } body;
+    size_t counted;        /* In the account, by the size of the last answer. */
     uint32_t answer_count; /* Answers whose batches are not written yet. */
     int32_t session_id, session_epoch;
     bool is_session_stale;

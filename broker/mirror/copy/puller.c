@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends the requests to one broker of a source. A fetch session (KIP-227) keeps idle partitions out
  * of them. The next Fetch goes out while the last answer is being written. */
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/numbers.h"
 #include "foreign/fetched.h"
@@ -14,7 +15,8 @@ enum {
     ANSWER_BYTES_MIN = 64 << 10,
     ANSWER_BYTES_FIRST = 1 << 20,
     ANSWER_BYTES_MAX = 8 << 20,
-    NODE_BYTES_MAX = 64 << 20, /* For one answer of each puller. */
+    /* Two answers of each puller take half of the share of copies. */
+    SHARE_PART = 2 * ANSWERS_MAX,
     REQUEST_BYTES_MAX = 64 << 20,
     WAIT_MS_MIN = 10,
     WAIT_MS_MAX = 500,
@@ -62,6 +64,7 @@ void puller_finish(struct puller *puller, enum error error, int64_t bytes, int32
         now_ms +
         clamp(throttle_ms, bytes < ANSWER_BYTES_FIRST / 4 ? GATHER_MS : 0, THROTTLE_MS_MAX);
     rate_charge(puller, bytes);
+    account_follow(ACCOUNT_COPIES, &puller->counted, ANSWERS_MAX * (size_t)bytes);
     puller->state = PULLER_RESTS;
     puller->is_session_stale = puller->is_session_stale || error != ERROR_NONE;
     list_each_safe(struct copying, copying, &puller->copyings, puller_link) {
@@ -112,8 +115,9 @@ static void fetch_begin(struct puller *puller)
 {
     struct fetch_request *body = &puller->body.fetch;
     int64_t rate = puller->feed->bytes_per_second;
+    int64_t all_bytes = (int64_t)account_share(ACCOUNT_COPIES) / SHARE_PART;
     int64_t bytes =
-        clamp(NODE_BYTES_MAX / puller->copier->puller_count, ANSWER_BYTES_MIN, puller->max_bytes);
+        clamp(all_bytes / puller->copier->puller_count, ANSWER_BYTES_MIN, puller->max_bytes);
     fetch_request_init(body);
     body->min_bytes = 1;
     body->max_bytes = (int32_t)(rate > 0 ? clamp(rate / RATE_ANSWERS_PER_SECOND, 1, bytes) : bytes);
@@ -255,6 +259,7 @@ static void puller_free(struct puller *puller)
     copier_release_feed(puller->feed);
     puller->copier->puller_count--;
     list_remove(&puller->link);
+    account_give(ACCOUNT_COPIES, puller->counted);
     memory_free(puller);
 }
 

@@ -9,11 +9,11 @@
  * A reading that is not safe yet waits for a later pass. Losing it costs only time. */
 #include "mirror/state/groups.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 
 enum {
     READINGS_MAX = 8,
-    READINGS_BYTES_MAX = 128 << 20,
     /* The leaders report each second. A healthy copy is safe within the pass. */
     CATCH_UP_MS = 2500,
     REPORTS_POLL_MS = 100,
@@ -159,7 +159,8 @@ static void readings_thin(struct mirror_pass *pass)
                 densest = &newer->older;
             }
         }
-        if (densest == NULL || (count <= READINGS_MAX && bytes <= READINGS_BYTES_MAX))
+        if (densest == NULL ||
+            (count <= READINGS_MAX && bytes <= account_share(ACCOUNT_COPIES) / 4))
             return;
         reading_drop(densest);
     }
