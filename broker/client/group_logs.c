@@ -10,6 +10,7 @@
 #include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/setback.h"
+#include "client/log_starts.h"
 #include "group/logs.h"
 #include "handle/ask/batcher.h"
 #include "wire/api_offset_for_leader_epoch.h"
@@ -50,6 +51,7 @@ struct node_logs {
     struct setback_listener listener;
     struct question *questions;
     struct list askings;
+    struct log_starts starts;
     struct timer round_timer, again_timer;
     int64_t next_round_ms;
     bool must_compare, is_comparing, is_stopped;
@@ -107,6 +109,16 @@ static bool logs_mirror_find(struct group_logs *logs, struct slice kept,
     const struct catalog *catalog = node_of(logs)->broker->catalog;
     const struct catalog_topic *topic = catalog_held_find_directory(catalog, kept);
     return topic != NULL && mirrored_topic_find(catalog, &topic->id, ret_mirror);
+}
+
+static int64_t logs_start(struct group_logs *logs, const struct group_log *log)
+{
+    return log_starts_find(&node_of(logs)->starts, log->topic_id, log->partition);
+}
+
+static void logs_starts_renew(struct group_logs *logs)
+{
+    log_starts_renew(&node_of(logs)->starts);
 }
 
 static void logs_wake(struct group_logs *logs)
@@ -355,10 +367,12 @@ enum error group_logs_new(struct broker *broker, struct partition_reporter *repo
     node->logs = (struct group_logs){.find = logs_find,
                                      .has_topic = logs_has_topic,
                                      .epoch_end = logs_epoch_end,
+                                     .start = logs_start,
+                                     .starts_renew = logs_starts_renew,
                                      .mirror_find = logs_mirror_find,
                                      .wake = logs_wake,
                                      .reporter = reporter};
-    node->broker = broker;
+    node->broker = node->starts.broker = broker;
     node->round_timer.fire = round_run;
     node->again_timer.fire = again;
     list_init(&node->askings);
@@ -375,6 +389,7 @@ void group_logs_stop(struct group_logs *logs)
     struct node_logs *node = node_of(logs);
     node->is_stopped = true;
     group_coordinator_set_logs(node->broker->groups, NULL);
+    log_starts_stop(&node->starts);
     setback_unlisten(&node->listener);
     executor_timer_stop(node->broker->executor, &node->round_timer);
     executor_timer_stop(node->broker->executor, &node->again_timer);
@@ -384,7 +399,8 @@ void group_logs_stop(struct group_logs *logs)
 
 bool group_logs_idle(struct group_logs *logs)
 {
-    return logs == NULL || list_empty(&node_of(logs)->askings);
+    return logs == NULL ||
+           (list_empty(&node_of(logs)->askings) && node_of(logs)->starts.asked == NULL);
 }
 
 void group_logs_free(struct group_logs *logs)
@@ -392,5 +408,6 @@ void group_logs_free(struct group_logs *logs)
     if (logs == NULL)
         return;
     questions_drop_unwanted(node_of(logs));
+    log_starts_done(&node_of(logs)->starts);
     memory_free(node_of(logs));
 }

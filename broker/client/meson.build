@@ -13,6 +13,7 @@ client_library = build_target('client', files(
     'group_types.c',
     'groups.c',
     'halves.c',
+    'log_starts.c',
     'member.c',
     'own_replica.c',
     'place.c',

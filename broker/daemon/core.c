@@ -96,8 +96,7 @@ static enum error groups_make(struct core *core)
                     config_node_number(config, "group.min.session.timeout.ms"),
                 .max_session_timeout_ms =
                     config_node_number(config, "group.max.session.timeout.ms"),
-                .offsets_retention_ms =
-                    config_node_number(config, "offsets.retention.minutes") * 60000,
+                .offsets_retention_ms = group_offsets_retention_ms(config),
                 .offsets_retention_check_interval_ms =
                     config_node_number(config, "offsets.retention.check.interval.ms"),
                 .commit_timeout_ms = config_node_number(config, "offsets.commit.timeout.ms"),

@@ -76,13 +76,13 @@ static struct group *make(struct group_coordinator *coordinator, int32_t shard, 
                           bool leaving)
 {
     struct group **table = leaving ? &coordinator->leaving : &coordinator->groups;
-    struct group *group = memory_allocate(sizeof *group + id.size + 1);
+    struct group *group = counted_allocate(sizeof *group + id.size + 1);
     if (group == NULL)
         return NULL;
     memcpy(group->id, id.data, id.size);
     HASH_ADD_KEYPTR(hh, *table, group->id, id.size, group);
     if (group->hh.tbl == NULL) {
-        memory_free(group);
+        counted_free(group);
         return NULL;
     }
     group->coordinator = coordinator;
@@ -147,10 +147,10 @@ void group_free(struct group *group)
         HASH_DELETE(hh, coordinator->leaving, group);
     else
         HASH_DELETE(hh, coordinator->groups, group);
-    memory_free(group->protocol_type);
-    memory_free(group->protocol_name);
-    memory_free(group->leader_id);
-    memory_free(group);
+    counted_free(group->protocol_type);
+    counted_free(group->protocol_name);
+    counted_free(group->leader_id);
+    counted_free(group);
 }
 
 uint32_t group_member_count(const struct group *group)
@@ -202,6 +202,7 @@ enum error group_coordinator_new(const struct group_coordinator_options *options
     list_init(&coordinator->committing);
     list_init(&coordinator->deleted);
     list_init(&coordinator->cursors);
+    list_init(&coordinator->purges_waiting);
     coordinator->deletion_timer.fire = group_deletion_due;
     coordinator->expiry_timer.fire = group_offsets_expire;
     executor_timer_start(options->executor, &coordinator->expiry_timer,

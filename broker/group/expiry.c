@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The end of committed offsets (KIP-211): their group is empty for offsets.retention.minutes, or
- * does not read their topic any more. */
+ * does not read their topic any more. Without that setting they also outlast their records. */
 #include "group/expiry.h"
 
 #include "base/assertion.h"
@@ -9,12 +9,14 @@
 #include "group/epochs/inside.h"
 #include "group/logs.h"
 #include "group/pipes.h"
-#include "group/state.h"
+#include "group/room.h"
 
 #include <stdio.h>
 
 /* Together with the other fields they fit into one report. */
 enum { GROUP_SHOWN_BYTES = 96, OFFSETS_SHOWN_BYTES = 240 };
+
+enum { WEEK_MS = 7 * 24 * 3600 * 1000, RELIEF_PAUSE_MS = 1000 };
 
 /* The fields of the report group_offsets_expired, for one group and one round of expiry. */
 struct expired {
@@ -30,11 +32,18 @@ void group_coordinator_keep_offsets(struct group_coordinator *coordinator, int64
     coordinator->options.config.offsets_retention_ms = retention_ms;
 }
 
+struct group_relief group_coordinator_relief(const struct group_coordinator *coordinator)
+{
+    return coordinator->relief.done;
+}
+
 static bool offset_expired(const struct group *group, const struct group_offset_entry *entry,
                            int64_t now_ms)
 {
     const struct stored_offset *offset = &entry->committed;
     int64_t retention_ms = group->coordinator->options.config.offsets_retention_ms;
+    if (retention_ms == OFFSETS_KEPT_WITH_RECORDS)
+        retention_ms = WEEK_MS;
     if (offset->expire_timestamp_ms >= 0)
         return now_ms >= offset->expire_timestamp_ms;
     struct executor *executor = group->coordinator->options.executor;
@@ -91,6 +100,11 @@ static enum error expired_keep(struct group_write *write, const struct expired *
 static void expired_report(const struct group_write *write, enum error error)
 {
     const struct group_logs *logs = write->coordinator->logs;
+    struct group_relief *relief = &write->coordinator->relief.done;
+    if (error == ERROR_NONE && write->early_offsets > 0) {
+        relief->count += write->early_offsets;
+        relief->last_ms = executor_wall_clock_ms(write->coordinator->options.executor);
+    }
     if (error == ERROR_NONE && write->context != NULL && logs != NULL && logs->reporter != NULL)
         logs->reporter->report(logs->reporter, REPORT_NOTICE, "group_offsets_expired", "", -1,
                                write->context);
@@ -152,6 +166,20 @@ static bool is_expired(const struct group *group, const struct group_offset_entr
            !offset_is_being_committed(group, entry);
 }
 
+/* A consumer could still go on from there. A leaving group is only an outdated copy. */
+static bool is_kept_with_records(const struct group *group, const struct group_offset_entry *entry)
+{
+    struct group_logs *logs = group->coordinator->logs;
+    struct group_log log;
+    if (group->coordinator->options.config.offsets_retention_ms != OFFSETS_KEPT_WITH_RECORDS ||
+        logs == NULL || group->leaving || entry->committed.expire_timestamp_ms >= 0 ||
+        entry->committed.offset < 0 || offset_standing(group, entry) == OFFSET_ORPHANED)
+        return false;
+    if (!logs->find(logs, slice_of(entry->topic), entry->partition, &log))
+        return logs->has_topic(logs, slice_of(entry->topic)); /* It may come out of the trash. */
+    return entry->committed.offset >= logs->start(logs, &log);
+}
+
 static void future_stamps_find(struct group *group)
 {
     struct executor *executor = group->coordinator->options.executor;
@@ -176,15 +204,21 @@ static void remove_expired(struct group *group, int64_t now_ms)
     if (write == NULL)
         return;
     struct expired expired = {.count = 0};
+    bool makes_room = group->coordinator->relief.lacking_bytes > 0;
     enum error error = ERROR_NONE;
     for (const struct group_offset_entry *entry = group->offsets;
          entry != NULL && error == ERROR_NONE; entry = entry->hh.next) {
         struct group_offset offset = {.topic = slice_of(entry->topic),
                                       .partition = entry->partition};
-        if (!is_expired(group, entry, now_ms)) {
+        bool is_old = is_expired(group, entry, now_ms);
+        bool is_kept = is_old && is_kept_with_records(group, entry);
+        if (!is_old || (is_kept && !makes_room)) {
             group_too = false;
             continue;
         }
+        write->early_offsets += is_kept;
+        group->coordinator->relief.lacking_bytes -=
+            (int64_t)(state_block_bytes(entry) + entry->committed.metadata_size);
         error = group_write_offset(write, &offset, true);
         expired_add(&expired, entry);
     }
@@ -251,8 +285,13 @@ void group_offsets_expire(struct timer *timer)
     struct executor *executor = coordinator->options.executor;
     struct table_cursor *cursor = &coordinator->expiry_cursor;
     int64_t now_ms = executor_expiry_clock_ms(executor);
-    if (!table_cursor_has_more(cursor))
+    if (!table_cursor_has_more(cursor)) {
         (void)group_cursor_start(coordinator, cursor);
+        coordinator->relief.runs = coordinator->relief.is_due;
+        coordinator->relief.is_due = false;
+        coordinator->relief.lacking_bytes =
+            coordinator->relief.runs ? (int64_t)group_room_lacking() : 0;
+    }
     uint32_t size = executor_turn_size(executor, GROUP_TURN_OFFSETS);
     for (uint32_t spent = 0; spent < size && table_cursor_has_more(cursor);) {
         struct group *group = table_cursor_next(cursor);
@@ -266,6 +305,21 @@ void group_offsets_expire(struct timer *timer)
     if (group_rule(coordinator) == GROUP_RULE_KAFKA) /* Before, their new place still needs them. */
         leaving_expire(coordinator, now_ms);
     group_trash_expire(coordinator);
+    /* A round for a lack of memory may come every second, which is too often to ask the leaders. */
+    if (coordinator->logs != NULL && !coordinator->relief.runs &&
+        coordinator->options.config.offsets_retention_ms == OFFSETS_KEPT_WITH_RECORDS)
+        coordinator->logs->starts_renew(coordinator->logs);
     executor_timer_start(executor, timer,
                          coordinator->options.config.offsets_retention_check_interval_ms);
+    if (coordinator->relief.is_due)
+        group_expiry_hasten(coordinator);
+}
+
+void group_expiry_hasten(struct group_coordinator *coordinator)
+{
+    struct executor *executor = coordinator->options.executor;
+    struct timer *timer = &coordinator->expiry_timer;
+    coordinator->relief.is_due = true;
+    if (timer_running(timer) && timer->due_ms > executor_monotonic_ms(executor) + RELIEF_PAUSE_MS)
+        executor_timer_start(executor, timer, RELIEF_PAUSE_MS);
 }

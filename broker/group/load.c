@@ -30,6 +30,7 @@ static void member_sessions_start(struct group_coordinator *coordinator, int32_t
                    shard_link) {
         if (group->shard != shard || group->leaving)
             continue;
+        group->usual_members = group_member_count(group);
         if (group->epochs != NULL) {
             epoch_group_loaded(group->epochs);
             continue;
@@ -64,17 +65,28 @@ static void loaded(struct state_shards *shards, int32_t partition)
     setbacks_wake(coordinator_of(shards));
 }
 
+static void forget(struct state_shards *shards, int32_t partition)
+{
+    group_shard_forget(coordinator_of(shards), partition);
+}
+
 void group_shards_init(struct group_coordinator *coordinator)
 {
     struct state_shards_options options = {.executor = coordinator->options.executor,
                                            .partitions = coordinator->options.partitions,
                                            .topic = "__consumer_offsets",
                                            .apply = apply,
-                                           .loaded = loaded};
+                                           .loaded = loaded,
+                                           .forget = forget};
     state_shards_init(&coordinator->shards, &options);
 }
 
 bool group_coordinator_loading(const struct group_coordinator *coordinator)
 {
     return state_shards_loading(&coordinator->shards);
+}
+
+uint32_t group_coordinator_unloaded(const struct group_coordinator *coordinator)
+{
+    return state_shards_count_too_large(&coordinator->shards);
 }

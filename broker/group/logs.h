@@ -25,6 +25,9 @@ struct group_logs {
     /* False: the leader has to be asked. group_offsets_compare follows its answer. */
     bool (*epoch_end)(struct group_logs *logs, const struct group_log *log, int32_t epoch,
                       struct setback_end *ret_end);
+    /* The log's start as last known, or else 0. After starts_renew a newer one is known. */
+    int64_t (*start)(struct group_logs *logs, const struct group_log *log);
+    void (*starts_renew)(struct group_logs *logs);
     /* False: the topic was never mirrored. May be NULL. */
     bool (*mirror_find)(struct group_logs *logs, struct slice kept,
                         struct mirrored_topic *ret_mirror);

@@ -36,13 +36,13 @@ void member_session_restart(struct group_member *member)
 
 static void free_contents(struct group_member *member)
 {
-    memory_free(member->id);
-    memory_free(member->instance_id);
-    memory_free(member->client_id);
-    memory_free(member->client_host);
-    memory_free(member->protocols);
-    memory_free(member->assignment);
-    memory_free(member);
+    counted_free(member->id);
+    counted_free(member->instance_id);
+    counted_free(member->client_id);
+    counted_free(member->client_host);
+    counted_free(member->protocols);
+    counted_free(member->assignment);
+    counted_free(member);
 }
 
 void member_free(struct group_member *member)
@@ -63,7 +63,7 @@ enum error member_set_protocols(struct group_member *member, const struct group_
     size_t size = count * sizeof *protocols;
     for (uint32_t i = 0; i < count; i++)
         size += protocols[i].name.size + protocols[i].metadata.size;
-    struct group_protocol *copy = memory_allocate(size);
+    struct group_protocol *copy = counted_allocate(size);
     if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
     uint8_t *next = (uint8_t *)(copy + count);
@@ -78,7 +78,7 @@ enum error member_set_protocols(struct group_member *member, const struct group_
         }
         copy[i] = (struct group_protocol){.name = copies[0], .metadata = copies[1]};
     }
-    memory_free(member->protocols);
+    counted_free(member->protocols);
     member->protocols = copy;
     member->protocol_count = count;
     return ERROR_NONE;
@@ -86,12 +86,12 @@ enum error member_set_protocols(struct group_member *member, const struct group_
 
 enum error member_set_assignment(struct group_member *member, struct slice assignment)
 {
-    uint8_t *copy = memory_allocate(assignment.size);
+    uint8_t *copy = counted_allocate(assignment.size);
     if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
     if (assignment.size > 0)
         memcpy(copy, assignment.data, assignment.size);
-    memory_free(member->assignment);
+    counted_free(member->assignment);
     member->assignment = copy;
     member->assignment_size = assignment.size;
     return ERROR_NONE;
@@ -99,12 +99,12 @@ enum error member_set_assignment(struct group_member *member, struct slice assig
 
 static char *copy_text(struct slice text)
 {
-    return memory_copy_text(text.data, text.size);
+    return counted_copy_text(text.data, text.size);
 }
 
 struct group_member *member_new(struct group *group, struct slice id, const struct group_join *join)
 {
-    struct group_member *member = memory_allocate(sizeof *member);
+    struct group_member *member = counted_allocate(sizeof *member);
     if (member == NULL)
         return NULL;
     member->group = group;
@@ -240,5 +240,5 @@ void pending_free(struct group *group, struct group_pending *pending)
 {
     executor_timer_stop(group->coordinator->options.executor, &pending->timer);
     HASH_DELETE(hh, group->pending, pending);
-    memory_free(pending);
+    counted_free(pending);
 }

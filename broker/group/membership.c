@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/uuid.h"
 #include "group/consumer/classic_members.h"
+#include "group/room.h"
 
 enum { MEMBER_METADATA_BYTES_MAX = 1 << 20 }; /* Of all its protocols. */
 
@@ -80,10 +81,10 @@ static void member_wait_join(struct group_member *member, struct group_join *joi
 static enum error join_as_new(struct group *group, struct group_join *join, struct slice id)
 {
     if (group->protocol_type == NULL || group->member_count == 0) {
-        char *type = memory_copy_text(join->protocol_type.data, join->protocol_type.size);
+        char *type = counted_copy_text(join->protocol_type.data, join->protocol_type.size);
         if (type == NULL)
             return ERROR_OUT_OF_MEMORY;
-        memory_free(group->protocol_type);
+        counted_free(group->protocol_type);
         group->protocol_type = type;
     }
     struct group_member *member = member_new(group, id, join);
@@ -177,9 +178,9 @@ static enum error replace_static(struct group *group, struct group_member *old,
         return ERROR_OUT_OF_MEMORY;
     }
     if (leads) {
-        char *leader = memory_copy_text(id.data, id.size);
+        char *leader = counted_copy_text(id.data, id.size);
         if (leader != NULL) {
-            memory_free(group->leader_id);
+            counted_free(group->leader_id);
             group->leader_id = leader;
         }
     }
@@ -206,14 +207,14 @@ static void pending_expired(struct timer *timer)
 
 enum error pending_hand_out(struct group *group, struct group_join *join, struct slice id)
 {
-    struct group_pending *pending = memory_allocate(sizeof *pending + id.size + 1);
+    struct group_pending *pending = counted_allocate(sizeof *pending + id.size + 1);
     if (pending == NULL)
         return ERROR_OUT_OF_MEMORY;
     memcpy(pending->id, id.data, id.size);
     pending->group = group;
     HASH_ADD_KEYPTR(hh, group->pending, pending->id, id.size, pending);
     if (pending->hh.tbl == NULL) {
-        memory_free(pending);
+        counted_free(pending);
         return ERROR_OUT_OF_MEMORY;
     }
     pending->timer.fire = pending_expired;
@@ -308,6 +309,8 @@ static enum error join_now(struct group_coordinator *coordinator, struct group_j
     struct group *group = group_find(coordinator, join->group_id);
     if (group == NULL && join->member_id.size > 0)
         return ERROR_UNKNOWN_MEMBER_ID;
+    if (group == NULL && (error = group_room_for_group(coordinator, join->group_id)) != ERROR_NONE)
+        return error;
     if (group == NULL)
         group = group_make(coordinator, join->group_id);
     if (group == NULL)
@@ -316,9 +319,11 @@ static enum error join_now(struct group_coordinator *coordinator, struct group_j
         error = ERROR_INVALID_REQUEST;
     else if (!protocols_fit(group, join))
         error = ERROR_INCONSISTENT_GROUP_PROTOCOL;
-    else if (group->epochs != NULL && !classic_group_is_reclaimable(group))
-        return classic_member_join(group, join);
     else
+        error = group_room_for_join(group, join);
+    if (error == ERROR_NONE && group->epochs != NULL && !classic_group_is_reclaimable(group))
+        return classic_member_join(group, join);
+    if (error == ERROR_NONE)
         error = join_classic(group, join);
     group_drop_if_unused(group);
     return error;

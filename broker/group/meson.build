@@ -36,6 +36,7 @@ group_sources = files(
     'pipe_metadata.c',
     'pipes.c',
     'rebalance.c',
+    'room.c',
     'sequence.c',
     'setbacks.c',
     'share/describe.c',
@@ -58,6 +59,7 @@ group_sources = files(
     'streams/tasks.c',
     'streams/topology.c',
     'trash.c',
+    'unloaded.c',
 )
 group_library = build_target('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep],
     target_type: room_type)

@@ -19,7 +19,7 @@ static struct offset_topic *topic_make(struct group_coordinator *coordinator, st
     struct offset_topic *topic = offset_topic_find(coordinator, name);
     if (topic != NULL)
         return topic;
-    topic = memory_allocate(sizeof *topic + name.size + 1);
+    topic = counted_allocate(sizeof *topic + name.size + 1);
     if (topic == NULL)
         return NULL;
     if (name.size > 0)
@@ -28,7 +28,7 @@ static struct offset_topic *topic_make(struct group_coordinator *coordinator, st
     HASH_ADD_KEYPTR(hh, coordinator->topics, topic->name, name.size, topic);
     if (topic->hh.tbl != NULL)
         return topic;
-    memory_free(topic);
+    counted_free(topic);
     return NULL;
 }
 
@@ -37,7 +37,7 @@ static void topic_drop_if_unused(struct group_coordinator *coordinator, struct o
     if (!list_empty(&topic->readings))
         return;
     HASH_DELETE(hh, coordinator->topics, topic);
-    memory_free(topic);
+    counted_free(topic);
 }
 
 /* A hash of the addresses would make the table grow differently in each run of a simulator seed. */
@@ -72,14 +72,14 @@ static struct group_reading *reading_new(struct group *group, struct slice name)
     struct offset_topic *topic = topic_make(coordinator, name);
     if (topic == NULL)
         return NULL;
-    struct group_reading *reading = memory_allocate(sizeof *reading);
+    struct group_reading *reading = counted_allocate(sizeof *reading);
     if (reading != NULL) {
         reading->key = (struct reading_key){group, topic};
         HASH_ADD_BYHASHVALUE(hh, coordinator->readings, key, sizeof reading->key,
                              hash_of(&reading->key), reading);
     }
     if (reading == NULL || reading->hh.tbl == NULL) {
-        memory_free(reading);
+        counted_free(reading);
         topic_drop_if_unused(coordinator, topic);
         return NULL;
     }
@@ -119,7 +119,7 @@ void offset_index_remove(struct group_offset_entry *entry)
     list_remove(&reading->deleted_link);
     list_remove(&reading->topic_link);
     topic_drop_if_unused(group->coordinator, reading->key.topic);
-    memory_free(reading);
+    counted_free(reading);
 }
 
 void offset_index_sort(struct group *group)

@@ -19,6 +19,21 @@ _Static_assert(offsetof(struct group_offset_entry, topic) ==
                    offsetof(struct group_offset_entry, partition) + sizeof(int32_t),
                "a key is one run of bytes");
 
+/* Most offsets have no metadata, and share this. */
+static const char no_metadata[1];
+
+static char *metadata_copy(struct slice metadata)
+{
+    return metadata.size == 0 ? (char *)no_metadata
+                              : counted_copy_text(metadata.data, metadata.size);
+}
+
+static void metadata_free(char *metadata)
+{
+    if (metadata != no_metadata)
+        counted_free(metadata);
+}
+
 static size_t key_size(size_t topic_size)
 {
     return offsetof(struct offset_key, topic) + topic_size;
@@ -42,7 +57,7 @@ static struct group_offset_entry *entry_make(struct group *group, struct slice t
     struct group_offset_entry *entry = offset_find(group, topic, partition);
     if (entry != NULL)
         return entry;
-    entry = memory_allocate(sizeof *entry + topic.size + 1);
+    entry = counted_allocate(sizeof *entry + topic.size + 1);
     if (entry == NULL)
         return NULL;
     entry->partition = partition;
@@ -50,13 +65,13 @@ static struct group_offset_entry *entry_make(struct group *group, struct slice t
         memcpy(entry->topic, topic.data, topic.size);
     list_init(&entry->pending);
     if (!offset_index_add(group, entry, slice_from(entry->topic, topic.size))) {
-        memory_free(entry);
+        counted_free(entry);
         return NULL;
     }
     HASH_ADD_KEYPTR(hh, group->offsets, &entry->partition, key_size(topic.size), entry);
     if (entry->hh.tbl == NULL) {
         offset_index_remove(entry);
-        memory_free(entry);
+        counted_free(entry);
         return NULL;
     }
     return entry;
@@ -79,14 +94,14 @@ static struct group_transaction *transaction_make(struct group_coordinator *coor
     struct group_transaction *transaction = transaction_find(coordinator, shard, producer_id);
     if (transaction != NULL)
         return transaction;
-    transaction = memory_allocate(sizeof *transaction);
+    transaction = counted_allocate(sizeof *transaction);
     if (transaction == NULL)
         return NULL;
     transaction->key = (struct transaction_key){.producer_id = producer_id, .shard = shard};
     list_init(&transaction->offsets);
     HASH_ADD(hh, coordinator->transactions, key, sizeof transaction->key, transaction);
     if (transaction->hh.tbl == NULL) {
-        memory_free(transaction);
+        counted_free(transaction);
         return NULL;
     }
     return transaction;
@@ -98,7 +113,7 @@ static void transaction_drop_if_unused(struct group_coordinator *coordinator,
     if (!list_empty(&transaction->offsets))
         return;
     HASH_DELETE(hh, coordinator->transactions, transaction);
-    memory_free(transaction);
+    counted_free(transaction);
 }
 
 static void pending_offset_free(struct group_pending_offset *pending)
@@ -106,8 +121,8 @@ static void pending_offset_free(struct group_pending_offset *pending)
     list_remove(&pending->of_entry);
     list_remove(&pending->of_transaction);
     transaction_drop_if_unused(pending->group->coordinator, pending->transaction);
-    memory_free(pending->value.metadata);
-    memory_free(pending);
+    metadata_free(pending->value.metadata);
+    counted_free(pending);
 }
 
 /* The place for what a producer's transaction commits: a later offset replaces an earlier one. */
@@ -118,12 +133,12 @@ static struct group_pending_offset *pending_offset_make(struct group *group,
     list_each(struct group_pending_offset, pending, &entry->pending, of_entry)
         if (pending->transaction->key.producer_id == origin->producer_id)
             return pending;
-    struct group_pending_offset *pending = memory_allocate(sizeof *pending);
+    struct group_pending_offset *pending = counted_allocate(sizeof *pending);
     if (pending == NULL)
         return NULL;
     pending->transaction = transaction_make(group->coordinator, group->shard, origin->producer_id);
     if (pending->transaction == NULL) {
-        memory_free(pending);
+        counted_free(pending);
         return NULL;
     }
     pending->group = group;
@@ -147,8 +162,8 @@ void offset_remove(struct group *group, struct group_offset_entry *entry)
             container_of(entry->pending.next, struct group_pending_offset, of_entry));
     offset_index_remove(entry);
     HASH_DELETE(hh, group->offsets, entry);
-    memory_free(entry->committed.metadata);
-    memory_free(entry);
+    metadata_free(entry->committed.metadata);
+    counted_free(entry);
 }
 
 /* A setback may have come while the commit or its transaction was under way. */
@@ -169,7 +184,7 @@ enum error offset_put(struct group *group, const struct group_offset *offset,
         .commit_timestamp_ms = offset->commit_timestamp_ms,
         .expire_timestamp_ms = origin->expire_timestamp_ms,
         .leader_epoch = offset->leader_epoch,
-        .metadata = memory_copy_text(offset->metadata.data, offset->metadata.size),
+        .metadata = metadata_copy(offset->metadata),
         .metadata_size = offset->metadata.size,
         .stamp = offset->stamp,
     };
@@ -184,12 +199,12 @@ enum error offset_put(struct group *group, const struct group_offset *offset,
         place = pending == NULL ? NULL : &pending->value;
     }
     if (place == NULL) {
-        memory_free(value.metadata);
+        metadata_free(value.metadata);
         if (entry != NULL && entry_is_empty(entry))
             offset_remove(group, entry);
         return ERROR_OUT_OF_MEMORY;
     }
-    memory_free(place->metadata);
+    metadata_free(place->metadata);
     *place = value;
     entry_committed(group, entry);
     return ERROR_NONE;
@@ -203,7 +218,7 @@ static void pending_offset_end(struct group_pending_offset *pending, bool commit
     struct group_offset_entry *entry = pending->entry;
     if (commits &&
         (!offset_is_committed(entry) || pending->value.log_offset > entry->committed.log_offset)) {
-        memory_free(entry->committed.metadata);
+        metadata_free(entry->committed.metadata);
         entry->committed = pending->value;
         pending->value.metadata = NULL;
         entry_committed(group, entry);

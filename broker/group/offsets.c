@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
 #include "group/pipes.h"
+#include "group/room.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
 
@@ -12,6 +13,7 @@
 struct group_commit_write {
     struct list link; /* In group->commits, unless it is a deletion. */
     struct group_commit *commit;
+    size_t promised_bytes; /* Counted until its offsets are. */
 };
 
 /* ---- commit ---- */
@@ -151,6 +153,7 @@ static void commit_stored(struct group_write *write, enum error error)
         list_remove(&write->group->committing_link);
     if (error == ERROR_NONE)
         commit_apply(write->group, commit, write->log.append.base_offset);
+    account_set(ACCOUNT_GROUPS, &context->promised_bytes, 0);
     commit_answer(write->coordinator, commit, error);
     memory_free(context);
 }
@@ -179,6 +182,7 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
         group_write_in_transaction(write, commit->producer_id, commit->producer_epoch);
     int64_t now_ms = executor_wall_clock_ms(group->coordinator->options.executor);
     enum error error = ERROR_NONE;
+    size_t added_bytes = group_room_for_commit(group, commit);
     uint32_t count = commit_makes(group, commit);
     if (count > 0)
         error = group_write_metadata(write, false);
@@ -204,6 +208,7 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
             commit_answer(group->coordinator, commit, ERROR_NONE);
         return error;
     }
+    account_set(ACCOUNT_GROUPS, &context->promised_bytes, added_bytes);
     list_init(&context->link);
     if (!commit->remove && list_empty(&group->commits))
         list_push(&group->coordinator->committing, &group->committing_link);
@@ -229,6 +234,9 @@ static enum error commit_now(struct group_coordinator *coordinator, struct group
         return ERROR_GROUP_ID_NOT_FOUND;
     if (group == NULL && commit->generation_id >= 0)
         return commit->knows_epochs ? ERROR_GROUP_ID_NOT_FOUND : ERROR_ILLEGAL_GENERATION;
+    if (group == NULL && !commit->taken_over &&
+        (error = group_room_for_group(coordinator, commit->group_id)) != ERROR_NONE)
+        return error;
     if (group == NULL)
         group = group_make(coordinator, commit->group_id);
     if (group == NULL)
@@ -446,6 +454,10 @@ void group_delete_start(struct group_coordinator *coordinator, struct group_dele
 {
     deletion->task.run = delete_task;
     list_init(&deletion->task.link);
+    if (group_is_unloaded(coordinator, deletion->group_id)) {
+        group_unloaded_delete(coordinator, deletion);
+        return;
+    }
     enum error error = delete_now(coordinator, deletion);
     if (error == ERROR_NONE)
         return;

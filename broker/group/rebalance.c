@@ -4,6 +4,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "group/room.h"
 
 static struct executor *executor_of(const struct group *group)
 {
@@ -81,10 +82,10 @@ static const struct group_protocol *choose_protocol(const struct group *group)
 
 static bool set_text(char **text, struct slice value)
 {
-    char *copy = memory_copy_text(value.data, value.size);
+    char *copy = counted_copy_text(value.data, value.size);
     if (copy == NULL)
         return false;
-    memory_free(*text);
+    counted_free(*text);
     *text = copy;
     return true;
 }
@@ -220,9 +221,9 @@ static void complete_join(struct group *group)
     }
     group->generation_id = group->generation_id == INT32_MAX ? 1 : group->generation_id + 1;
     if (group->member_count == 0) {
-        memory_free(group->protocol_name);
+        counted_free(group->protocol_name);
         group->protocol_name = NULL;
-        memory_free(group->leader_id);
+        counted_free(group->leader_id);
         group->leader_id = NULL;
         group_become(group, GROUP_EMPTY);
         group_store(group);
@@ -364,7 +365,7 @@ static struct slice assignment_for(const struct group_sync *sync, const char *me
 
 enum error group_sync_begin(struct group *group, const struct group_sync *sync)
 {
-    enum error error = ERROR_NONE;
+    enum error error = group_room_for_sync(group, sync);
     list_each(struct group_member, member, &group->members, link)
         if (error == ERROR_NONE)
             error = member_set_assignment(member, assignment_for(sync, member->id));

@@ -8,7 +8,8 @@
 
 #include "base/arena.h"
 #include "base/future_stamps.h"
-#include "base/table.h"
+#include "group/counted.h"
+#include "group/expiry.h"
 #include "group/logs.h"
 #include "partition/state_shards.h"
 #include "record/build.h"
@@ -162,6 +163,7 @@ struct group {
     struct list members;
     struct group_member *members_by_id;
     uint32_t member_count;
+    uint32_t usual_members; /* The most that it had while there was memory: room.c. */
     struct group_pending *pending;
     struct group_offset_entry *offsets;
     struct group_reading *readings;
@@ -198,6 +200,13 @@ struct group_coordinator {
     struct topic_matcher *matcher; /* NULL while no group has a regular expression. */
     struct group_logs *logs;       /* NULL: offsets are not compared with their logs. */
     struct trashed *trash;
+    struct group_purge *purge;  /* NULL: none runs. See unloaded.c. */
+    struct list purges_waiting; /* Of struct group_delete. */
+    struct {
+        bool is_due, runs;     /* The next round of expiry, or this one, is for a lack of memory. */
+        int64_t lacking_bytes; /* This round has still to free them. */
+        struct group_relief done;
+    } relief;
     struct offset_topic *topics;
     struct group_reading *readings;
     struct list committing;  /* The groups with commits under way. */
@@ -298,6 +307,9 @@ enum error group_sync_begin(struct group *group, const struct group_sync *sync);
 
 /* ---- store.c: records of __consumer_offsets ---- */
 
+enum { RECORD_OFFSET_COMMIT_OLD, RECORD_OFFSET_COMMIT, RECORD_GROUP_METADATA };
+enum { METADATA_VALUE_VERSION_MAX = 4 };
+
 /* One batch on its way; `done` runs when it is committed or refused, then the write is freed. */
 struct group_write {
     struct state_log_write log;
@@ -307,6 +319,7 @@ struct group_write {
     void *context;
     void (*done)(struct group_write *write, enum error error);
     bool forgets_topic;
+    uint32_t early_offsets;  /* Of an expiry: so many go only for a lack of memory. */
     struct trashed *trashed; /* It enters the trash when the batch is committed. */
     struct arena scratch;    /* For one offset at a time. */
     /* The rest belongs to sequence.c. */
@@ -409,7 +422,15 @@ enum error group_trash_apply(struct group_coordinator *coordinator, int32_t shar
 void group_trash_forget(struct group_coordinator *coordinator, int32_t shard);
 void group_trash_expire(struct group_coordinator *coordinator);
 
+/* ---- unloaded.c ---- */
+/* This node coordinates the group, but its partition does not fit into memory. */
+bool group_is_unloaded(struct group_coordinator *coordinator, struct slice id);
+/* Posts the deletion's task when it has ended. */
+void group_unloaded_delete(struct group_coordinator *coordinator, struct group_delete *deletion);
+
 /* ---- expiry.c ---- */
+/* Memory is short: the next round comes within a second. */
+void group_expiry_hasten(struct group_coordinator *coordinator);
 /* Takes a write of tombstones for offsets. It is dropped if it is empty or `error` is set. */
 void group_tombstones_submit(struct group_write *write, enum error error);
 

@@ -13,9 +13,6 @@
 #include "wire/writer.h"
 
 enum {
-    RECORD_OFFSET_COMMIT_OLD = 0,
-    RECORD_OFFSET_COMMIT = 1,
-    RECORD_GROUP_METADATA = 2,
     OFFSET_VALUE_VERSION = 3,
     METADATA_VALUE_VERSION = 3,
     STORE_ARENA_BYTES = 64 << 20,
@@ -53,7 +50,7 @@ void group_write_free(struct group_write *write)
     write->coordinator->writes--;
     state_log_write_done(&write->log);
     arena_done(&write->scratch);
-    memory_free(write->trashed);
+    counted_free(write->trashed);
     memory_free(write);
     group_drop_if_unused(group);
 }
@@ -257,8 +254,10 @@ static enum error apply_offset(struct group_coordinator *coordinator, int32_t sh
     if (value.data == NULL) {
         struct group_offset_entry *entry =
             group == NULL ? NULL : offset_find(group, key.topic, key.partition);
-        if (entry != NULL)
+        if (entry != NULL) {
             offset_remove(group, entry);
+            group_drop_if_unused(group);
+        }
         return ERROR_NONE;
     }
     struct reader reader;
@@ -338,8 +337,8 @@ static void forget_members(struct group *group)
 
 static bool set_text(char **text, struct slice value)
 {
-    char *copy = value.data == NULL ? NULL : memory_copy_text(value.data, value.size);
-    memory_free(*text);
+    char *copy = value.data == NULL ? NULL : counted_copy_text(value.data, value.size);
+    counted_free(*text);
     *text = copy;
     return copy != NULL || value.data == NULL;
 }
@@ -366,15 +365,17 @@ static enum error apply_metadata(struct group_coordinator *coordinator, int32_t 
     if (group != NULL)
         epoch_group_free(group->epochs);
     if (value.data == NULL) {
-        if (group != NULL)
+        if (group != NULL) {
             group_forget_classic(group);
+            group_drop_if_unused(group);
+        }
         return ERROR_NONE;
     }
     struct reader reader;
     reader_init(&reader, value);
     int16_t version = read_int16(&reader);
     struct group_metadata_value body;
-    if (version < 0 || version > 4)
+    if (version < 0 || version > METADATA_VALUE_VERSION_MAX)
         return ERROR_UNSUPPORTED_VERSION;
     error = group_metadata_value_decode(&reader, version, arena, &body);
     if (error != ERROR_NONE)

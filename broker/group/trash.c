@@ -6,7 +6,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/ids.h"
-#include "group/state.h"
+#include "group/room.h"
 #include "wire/group_trash_records.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -53,7 +53,7 @@ static enum error key_make(struct slice group_id, int64_t deleted_ms, struct are
 
 static struct trashed *entry_new(int32_t shard, struct slice key, struct slice value)
 {
-    struct trashed *entry = memory_allocate(sizeof *entry + key.size + value.size);
+    struct trashed *entry = counted_allocate(sizeof *entry + key.size + value.size);
     if (entry == NULL)
         return NULL;
     memcpy(entry->bytes, key.data, key.size);
@@ -77,7 +77,7 @@ static void entry_remove(struct group_coordinator *coordinator, struct trashed *
         return;
     ASSERT(coordinator->trash != NULL && (entry->hh.prev != NULL || coordinator->trash == entry));
     HASH_DELETE(hh, coordinator->trash, entry);
-    memory_free(entry);
+    counted_free(entry);
 }
 
 /* Takes the entry, which may be NULL. */
@@ -89,7 +89,7 @@ static enum error entry_add(struct group_coordinator *coordinator, struct trashe
     HASH_ADD_KEYPTR(hh, coordinator->trash, entry->key.data, entry->key.size, entry);
     if (entry->hh.tbl != NULL)
         return ERROR_NONE;
-    memory_free(entry);
+    counted_free(entry);
     return ERROR_OUT_OF_MEMORY;
 }
 
@@ -231,6 +231,7 @@ void group_trash_stored(struct group_write *write)
     write->trashed = NULL;
     if (entry_add(write->coordinator, entry) != ERROR_NONE)
         group_fail(write->group);
+    group_room_relieve(write->coordinator);
 }
 
 /* ---- reading ---- */
@@ -392,9 +393,22 @@ static void shard_expire(struct group_coordinator *coordinator, int32_t shard, i
         discard_free(discard);
 }
 
+static size_t bytes_kept(struct group_coordinator *coordinator, int64_t kept_ms)
+{
+    size_t bytes = 0;
+    for (struct trashed *entry = coordinator->trash; entry != NULL; entry = entry->hh.next)
+        bytes += is_over(coordinator, entry, kept_ms) ? 0 : state_block_bytes(entry);
+    return bytes;
+}
+
+/* When memory is short the oldest entries go early, so that a deletion gives memory back. */
 void group_trash_expire(struct group_coordinator *coordinator)
 {
+    int64_t kept_ms = retention_ms(coordinator);
+    size_t most = group_room_of_trash(coordinator);
+    while (most != SIZE_MAX && bytes_kept(coordinator, kept_ms) > most)
+        kept_ms /= 2;
     for (int32_t i = 0; coordinator->trash != NULL && i < (int32_t)coordinator->shards.count; i++)
         if (state_shards_look(&coordinator->shards, i) == SHARD_ACTIVE)
-            shard_expire(coordinator, i, retention_ms(coordinator));
+            shard_expire(coordinator, i, kept_ms);
 }

@@ -15,6 +15,7 @@
 #include "group/group.h"
 #include "handle/cluster/noted_rewinds.h"
 #include "handle/config_layers.h"
+#include "handle/groups/group_catalog.h"
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
 #include "handle/records/write_checks.h"
@@ -417,9 +418,7 @@ static void configure_parts(const struct broker *broker)
     cleaner.enabled = cleaner.enabled && !broker->only_reads;
     partition_table_configure_cleaner(broker->partitions, &cleaner);
     if (broker->groups != NULL)
-        group_coordinator_keep_offsets(
-            broker->groups,
-            config_node_number(broker->config, "offsets.retention.minutes") * 60000);
+        group_coordinator_keep_offsets(broker->groups, group_offsets_retention_ms(broker->config));
     if (broker->config_changed != NULL)
         broker->config_changed(broker);
 }

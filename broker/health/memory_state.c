@@ -3,7 +3,9 @@
 #include "health/memory_state.h"
 
 #include "base/account.h"
+#include "group/expiry.h"
 #include "handle/broker.h"
+#include "handle/share/share_state.h"
 
 #include <inttypes.h>
 
@@ -31,8 +33,36 @@ static void remedy_add(struct health_lines *lines, enum account_kind largest)
     text_add(remedy, "; %s has the figures", HEALTH_FILE(lines, "cat", ".cluster/memory"));
 }
 
+static void groups_write_health(struct health_lines *lines, const struct broker *broker)
+{
+    enum { RELIEF_SHOWN_MS = 3600 * 1000 };
+    char when[TIME_TEXT_BYTES];
+    if (broker->groups == NULL)
+        return;
+    uint32_t unloaded = group_coordinator_unloaded(broker->groups);
+    if (broker->share_state != NULL)
+        unloaded += state_coordinator_unloaded(broker->share_state->coordinator);
+    if (unloaded > 0) {
+        text_add(
+            health_add(lines, HEALTH_OUT_OF_MEMORY),
+            "node %d cannot load the groups of %u internal partitions, so their consumers wait",
+            broker->node_id, unloaded);
+        remedy_add(lines, ACCOUNT_GROUPS);
+    }
+    struct group_relief relief = group_coordinator_relief(broker->groups);
+    if (relief.count > 0 &&
+        executor_wall_clock_ms(broker->executor) - relief.last_ms < RELIEF_SHOWN_MS) {
+        text_add(health_add(lines, HEALTH_MEMORY_ALMOST_FULL),
+                 "node %d has removed %" PRIu64 " offsets that were idle for over seven days, the "
+                 "last at %s. It logged them as group_offsets_expired",
+                 broker->node_id, relief.count, text_time(relief.last_ms, when));
+        remedy_add(lines, ACCOUNT_GROUPS);
+    }
+}
+
 void memory_write_health(struct health_lines *lines, const struct broker *broker)
 {
+    groups_write_health(lines, broker);
     const struct shortage_watch *shortage = &broker->shortages[SHORTAGE_MEMORY];
     struct account_view view = account_look();
     char when[TIME_TEXT_BYTES];

@@ -5,6 +5,7 @@
 #include "catalog/differences.h"
 #include "handle/records/write_checks.h"
 
+#include "base/account.h"
 #include "base/array.h"
 #include "base/assertion.h"
 #include "base/ids.h"
@@ -207,12 +208,36 @@ static void add_member(void *context, const struct group_member_view *member)
                                               &group->members[group->member_count++]);
 }
 
+/* A node may be full of groups, and have no room for a copy. Without details the picture is for the
+ * metrics, whose text has lines for each offset. */
+static bool room_take(struct picture *picture, const struct picture_group *group,
+                      uint32_t offset_count)
+{
+    enum { METRICS_BYTES = 256, MEMBER_BYTES = 1024 };
+    size_t each = sizeof(struct picture_offset) + (picture->scope.with_details ? 0 : METRICS_BYTES);
+    size_t bytes = offset_count * each + group->member_count * (size_t)MEMBER_BYTES;
+    if (bytes > 0 && !account_take(ACCOUNT_UPKEEP, bytes)) {
+        (void)account_refuse(ACCOUNT_GROUPS, NULL);
+        return false;
+    }
+    picture->counted_bytes += bytes;
+    return true;
+}
+
 /* Inside the monitor. False: out of memory. */
 static bool take_group(struct picture *picture, struct broker *broker, struct picture_group *group)
 {
     struct offsets_taking taking = {broker->catalog, .picture = picture, .group = group};
     struct group_view view;
     if (slice_is_null(group->name))
+        return false;
+    uint32_t topic_count, count = group_offset_count(broker->groups, group->name, &topic_count);
+    if (!room_take(picture, group, count)) {
+        group->lacks_offsets = group->lacks_members = true;
+        group->member_count = 0;
+        return true;
+    }
+    if (!array_room(group->offsets, group->offset_room, 0, count))
         return false;
     group->lacks_offsets =
         group->type == GROUP_SHARE ||
@@ -564,6 +589,7 @@ void picture_done(struct picture *picture)
     for (uint32_t i = 0; i < picture->group_count; i++)
         memory_free(picture->groups[i].offsets);
     memory_free(picture->groups);
+    account_set(ACCOUNT_UPKEEP, &picture->counted_bytes, 0);
     memory_free(picture->topics);
     memory_free(picture->partitions);
     health_lines_done(&picture->health);

@@ -126,7 +126,7 @@ struct picture_group {
     uint32_t offset_count;
     uint32_t offset_room;
     int32_t coordinator;
-    bool lacks_offsets, lacks_members; /* The coordinator did not answer. */
+    bool lacks_offsets, lacks_members; /* No answer came, or memory is short. */
     struct picture_member *members;
     struct picture_reading *readings; /* By topic. */
     uint32_t reading_count;
@@ -145,7 +145,8 @@ struct picture_node {
 };
 
 struct picture {
-    struct arena arena; /* Names, and whatever is small. */
+    struct arena arena;   /* Names, and whatever is small. */
+    size_t counted_bytes; /* For the offsets and members of groups. */
     struct picture_scope scope;
     int32_t node_id;
     int32_t controller_id; /* -1: none is known. */

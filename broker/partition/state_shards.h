@@ -7,10 +7,12 @@
  *      ^---- the coordinator, when it resigned
  *
  * A partition with unreadable records stays LOADING until they are repaired or their loss is
- * accepted. So no answer and no listing is made from a part of the state. */
+ * accepted, and one that is too large until there is memory. So no answer and no listing is made
+ * from a part of the state. */
 #ifndef BROKER_PARTITION_STATE_SHARDS_H
 #define BROKER_PARTITION_STATE_SHARDS_H
 
+#include "partition/state_fit.h"
 #include "partition/state_log.h"
 
 enum shard_state { SHARD_ABSENT, SHARD_LOADING, SHARD_ACTIVE, SHARD_LOST };
@@ -20,6 +22,7 @@ struct state_shard {
     int64_t next_offset; /* While loading. */
     int64_t retry_ms;    /* Monotonic: when to try an unreadable record again. */
     bool complete;       /* The coordinator's own mark; an election takes it away. */
+    struct state_fit fit;
 };
 
 enum { SHARD_LISTS = 64 };
@@ -34,6 +37,8 @@ struct state_shards_options {
     enum error (*apply)(struct state_shards *shards, int32_t partition,
                         const struct batch_header *header, const struct record *record);
     void (*loaded)(struct state_shards *shards, int32_t partition); /* It is ACTIVE. */
+    /* Frees what was applied, which counts as ACCOUNT_GROUPS. NULL: it loads whatever its size. */
+    void (*forget)(struct state_shards *shards, int32_t partition);
 };
 
 struct state_shards {
@@ -43,6 +48,7 @@ struct state_shards {
     struct list lists[SHARD_LISTS];
     struct timer timer;
     struct log_lookup lookup;
+    int32_t paused; /* -1: none. */
     bool stopped;
 };
 
@@ -69,5 +75,13 @@ static inline struct list *state_shards_list(struct state_shards *shards, int32_
 
 /* Whether one of them is still being read. */
 bool state_shards_loading(const struct state_shards *shards);
+
+/* It is LOADING, and has not fitted into memory so far. */
+bool state_shards_is_too_large(const struct state_shards *shards, int32_t partition);
+uint32_t state_shards_count_too_large(const struct state_shards *shards);
+
+/* One partition is not read in between, while its coordinator writes tombstones to it. */
+void state_shards_pause(struct state_shards *shards, int32_t partition);
+void state_shards_resume(struct state_shards *shards);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/state_room.h"
 #include "share/dead_letters.h"
 #include "share/persist.h"
 
@@ -255,7 +256,14 @@ static void share_partition_free(struct share_partition *share)
     list_remove(&share->serve.link);
     partition_unref(share->partition);
     share->leader->alive_count--;
+    account_set(ACCOUNT_GROUPS, &share->counted_bytes, 0);
     memory_free(share);
+}
+
+static void recount(struct share_partition *share)
+{
+    account_set(ACCOUNT_GROUPS, &share->counted_bytes,
+                state_block_bytes(share) + state_block_bytes(share->window.runs));
 }
 
 static void serve(struct task *task)
@@ -281,6 +289,7 @@ static void serve(struct task *task)
     share->offered = NULL;
     share->is_serving = false;
     held_up_report(share);
+    recount(share);
     if (!is_needed(share))
         share_partition_free(share);
 }
@@ -305,6 +314,7 @@ static void share_partition_init(struct share_partition *share, struct share_lea
     list_init(&share->due);
     partition_wait_add(partition, &share->wait);
     leader->alive_count++;
+    recount(share);
     serve_soon(share); /* Frees it if the caller does not keep it. */
 }
 
@@ -330,10 +340,12 @@ enum error share_partition_find(struct share_leader *leader, struct slice group_
         memory_free(share);
         return ERROR_NONE;
     }
-    HASH_ADD_KEYPTR(hh, leader->share_partitions, share->name, name_size, share);
+    bool has_room = state_room_to_go_on(ACCOUNT_GROUPS, sizeof *share + name_size) == ERROR_NONE;
+    if (has_room)
+        HASH_ADD_KEYPTR(hh, leader->share_partitions, share->name, name_size, share);
     if (share->hh.tbl == NULL) {
         memory_free(share);
-        return ERROR_OUT_OF_MEMORY;
+        return has_room ? ERROR_OUT_OF_MEMORY : ERROR_OVERLOADED;
     }
     share_partition_init(share, leader, partition);
     *ret_share = share;

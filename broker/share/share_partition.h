@@ -30,6 +30,7 @@ struct share_partition {
     struct share_leader *leader;
     struct partition *partition; /* Counted. */
     struct share_key key;
+    size_t counted_bytes;
     uint32_t references;
     enum share_phase phase;
     enum error error; /* With SHARE_FAILED. */

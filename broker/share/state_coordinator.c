@@ -59,6 +59,12 @@ void state_store_report(const struct state_store *store, const char *event, cons
         reporter->report(reporter, REPORT_WARNING, event, SHARE_STATE_TOPIC, store->shard, detail);
 }
 
+static void entries_free(struct state_store *store)
+{
+    while (store->entries != NULL)
+        state_entry_free(store, store->entries);
+}
+
 static void store_drop(struct state_coordinator *coordinator, int32_t shard, enum error error)
 {
     struct state_store *store =
@@ -69,8 +75,7 @@ static void store_drop(struct state_coordinator *coordinator, int32_t shard, enu
     coordinator->shards.each[shard].state = SHARD_ABSENT;
     executor_timer_stop(coordinator->options.executor, &store->prune_timer);
     state_batch_drop_all(store, error);
-    while (store->entries != NULL)
-        state_entry_free(store, store->entries);
+    entries_free(store);
     memory_free(store);
 }
 
@@ -164,6 +169,17 @@ static void loaded(struct state_shards *shards, int32_t shard)
     state_prune_start(store_of(shards, shard));
 }
 
+static void forget(struct state_shards *shards, int32_t shard)
+{
+    entries_free(store_of(shards, shard));
+    store_of(shards, shard)->new_bytes = 0;
+}
+
+uint32_t state_coordinator_unloaded(const struct state_coordinator *coordinator)
+{
+    return state_shards_count_too_large(&coordinator->shards);
+}
+
 /* ---- life ---- */
 
 enum error state_coordinator_new(const struct state_coordinator_options *options,
@@ -180,7 +196,8 @@ enum error state_coordinator_new(const struct state_coordinator_options *options
                                                      .partitions = options->partitions,
                                                      .topic = SHARE_STATE_TOPIC,
                                                      .apply = apply,
-                                                     .loaded = loaded});
+                                                     .loaded = loaded,
+                                                     .forget = forget});
     *ret_coordinator = coordinator;
     return ERROR_NONE;
 }

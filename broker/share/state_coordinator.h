@@ -49,6 +49,8 @@ void state_coordinator_elected(struct state_coordinator *coordinator, int32_t sh
 void state_coordinator_resigned(struct state_coordinator *coordinator, int32_t shard);
 /* A topic is deleted for good. The state of its partitions is deleted soon. */
 void state_coordinator_topic_deleted(struct state_coordinator *coordinator);
+/* The partitions of the state topic that wait for memory. */
+uint32_t state_coordinator_unloaded(const struct state_coordinator *coordinator);
 
 /* The key's partition of the state topic: Kafka's hash of "GROUP:TOPIC_ID:PARTITION". */
 int32_t state_key_shard(const struct state_key *key, uint32_t shard_count);

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/table.h"
 #include "partition/deletion.h"
+#include "partition/state_room.h"
 #include "partition/state_shards.h"
 #include "share/state_coordinator.h"
 #include "wire/reader.h"
@@ -23,6 +24,7 @@ struct state_entry {
     UT_hash_handle hh;
     struct list link; /* In store->by_snapshot. */
     struct state_value value;
+    size_t counted_bytes;
     int64_t created_ms;
     uint64_t round; /* The store's round at its last snapshot. */
     int32_t snapshot_epoch;

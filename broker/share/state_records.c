@@ -52,6 +52,7 @@ void state_entry_free(struct state_store *store, struct state_entry *entry)
     HASH_DELETE(hh, store->entries, entry);
     list_remove(&entry->link);
     state_ranges_done(&entry->value.ranges);
+    account_set(ACCOUNT_GROUPS, &entry->counted_bytes, 0);
     memory_free(entry);
 }
 
@@ -67,6 +68,9 @@ static void entry_set(struct state_entry *entry, const struct state_value *value
     if (entry->value.ranges.each != value->ranges.each)
         state_ranges_done(&entry->value.ranges);
     entry->value = *value;
+    account_set(ACCOUNT_GROUPS, &entry->counted_bytes,
+                state_block_bytes(entry) + state_block_bytes(value->ranges.each) +
+                    sizeof(UT_hash_bucket));
 }
 
 /* ---- writing ---- */

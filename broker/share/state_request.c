@@ -24,6 +24,10 @@ static enum error initialize(struct state_store *store, struct state_entry *entr
             return ERROR_NONE;
     }
     bool is_new = entry == NULL;
+    size_t bytes = sizeof *entry + request->key.group_id.size;
+    if (is_new && state_room_for_new(ACCOUNT_GROUPS, bytes) != ERROR_NONE)
+        return refuse(request, ERROR_MEMORY_LIMIT,
+                      "The share coordinator's memory limit leaves no room for more groups.");
     if (is_new && (entry = state_entry_add(store, &request->key)) == NULL)
         return ERROR_OUT_OF_MEMORY;
     struct state_value value = {
@@ -149,6 +153,9 @@ static enum error write_state(struct state_store *store, struct state_entry *ent
     if (error != ERROR_NONE)
         return error;
     const struct state_value *asked = &request->value;
+    size_t bytes = asked->ranges.count * sizeof *asked->ranges.each;
+    if (bytes > 0 && (error = state_room_to_go_on(ACCOUNT_GROUPS, bytes)) != ERROR_NONE)
+        return error;
     struct state_value change = entry->value;
     change.ranges = asked->ranges;
     change.committed_ms = executor_wall_clock_ms(store->coordinator->options.executor);

@@ -367,6 +367,19 @@ void transaction_go_on(struct transaction *transaction)
 
 /* ---- what producers ask ---- */
 
+/* A transaction can always end, and an existing id can always get a new instance. */
+static enum error room_check(const struct transaction *transaction,
+                             const struct transaction_request *request)
+{
+    if (transaction == NULL && request->kind == TRANSACTION_INITIALISE)
+        return state_room_for_new(ACCOUNT_TRANSACTIONS,
+                                  sizeof *transaction + request->transactional_id.size);
+    size_t bytes = 0;
+    for (uint32_t i = 0; transaction != NULL && i < request->partition_count; i++)
+        bytes += sizeof request->partitions[i] + request->partitions[i].topic.size;
+    return bytes == 0 ? ERROR_NONE : state_room_to_go_on(ACCOUNT_TRANSACTIONS, bytes);
+}
+
 /* *ret_pending: the answer comes later. */
 static enum error attempt(struct transaction_coordinator *coordinator,
                           struct transaction_request *request, bool *ret_pending)
@@ -380,6 +393,8 @@ static enum error attempt(struct transaction_coordinator *coordinator,
     if (error != ERROR_NONE)
         return error;
     struct transaction *transaction = transaction_find(coordinator, id);
+    if ((error = room_check(transaction, request)) != ERROR_NONE)
+        return error;
     struct transaction_verdict verdict;
     transaction_judge(transaction == NULL ? NULL : &transaction->record,
                       transaction != NULL && transaction_is_busy(transaction), request,

@@ -21,6 +21,13 @@ struct transaction *transaction_find(struct transaction_coordinator *coordinator
     return NULL;
 }
 
+static void recount(struct transaction *transaction)
+{
+    account_set(ACCOUNT_TRANSACTIONS, &transaction->counted_bytes,
+                state_block_bytes(transaction) + sizeof(UT_hash_bucket) +
+                    state_block_bytes(transaction->record.partitions));
+}
+
 struct transaction *transaction_make(struct transaction_coordinator *coordinator, struct slice id)
 {
     struct transaction *transaction = memory_allocate(sizeof *transaction + id.size + 1);
@@ -39,6 +46,7 @@ struct transaction *transaction_make(struct transaction_coordinator *coordinator
     list_push(state_shards_list(&coordinator->shards, transaction->shard),
               &transaction->shard_link);
     transaction->record = (struct transaction_record){.producer_id = -1, .producer_epoch = -1};
+    recount(transaction);
     return transaction;
 }
 
@@ -46,6 +54,7 @@ void transaction_free_if_resigned(struct transaction *transaction)
 {
     if (!transaction->resigned || transaction->writing || transaction->delivering)
         return;
+    account_set(ACCOUNT_TRANSACTIONS, &transaction->counted_bytes, 0);
     memory_free(transaction->record.partitions);
     memory_free(transaction);
 }
@@ -70,6 +79,7 @@ void transaction_install(struct transaction *transaction, const struct transacti
     if (transaction->record.partitions != next->partitions)
         memory_free(transaction->record.partitions);
     transaction->record = *next;
+    recount(transaction);
     transaction->is_repeated = false;
     /* Compaction removes older records first, so a load sees every abort behind one of these. */
     bool ends_epoch = next->version >= 2 && next->state != TRANSACTION_ONGOING;

@@ -7,6 +7,7 @@
 
 #include "base/future_stamps.h"
 #include "base/table.h"
+#include "partition/state_room.h"
 #include "partition/state_shards.h"
 #include "transaction/transaction.h"
 
@@ -73,6 +74,7 @@ bool transaction_is_prepared(const struct transaction_record *record);
 struct transaction {
     UT_hash_handle hh;
     struct transaction_coordinator *coordinator;
+    size_t counted_bytes;
     int32_t shard;
     bool is_stale;          /* Its shard was dropped. It counts as absent until a turn frees it. */
     struct list shard_link; /* Or in coordinator->stale. */

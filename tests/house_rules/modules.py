@@ -45,7 +45,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client", "schema", "registry"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
-    "health": {"base", "catalog", "partition", "share", "handle"},
+    "health": {"base", "catalog", "partition", "group", "share", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
     "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http",
              "health"},
@@ -96,6 +96,7 @@ MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
     "broker/base/account.c": "memory is the whole process's",
     "broker/config/node/memory_gauge.c": "the account calls it from any thread, and there is one account",
+    "broker/partition/state_room.c": "its reserves lie above the marks of the one account",
     "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/crash.c": "a signal handler gets no context",
     "broker/base/descriptors.c": "the limit of open files is the whole process's",

@@ -48,13 +48,13 @@ static void topic_list_release(struct topic_list *list)
     if (list == NULL || --list->references > 0)
         return;
     names_free(&list->names);
-    memory_free(list);
+    counted_free(list);
 }
 
 static void verdicts_clear(struct verdicts *verdicts)
 {
     topic_list_release(verdicts->topics);
-    memory_free(verdicts->each);
+    counted_free(verdicts->each);
     *verdicts = (struct verdicts){0};
 }
 
@@ -84,11 +84,11 @@ static enum error follow_topics(struct topic_matcher *matcher)
     if (all.items == NULL)
         return ERROR_OUT_OF_MEMORY;
     options->catalog->topic_each(options->context, gather_name, &all);
-    struct topic_list *list = memory_allocate(sizeof *list);
+    struct topic_list *list = counted_allocate(sizeof *list);
     bool is_made = list != NULL && names_make(all.items, all.count, &list->names);
     memory_free(all.items);
     if (!is_made) {
-        memory_free(list);
+        counted_free(list);
         return ERROR_OUT_OF_MEMORY;
     }
     list->references = 1;
@@ -199,7 +199,7 @@ enum error matching_poll(struct matching *matching, struct matching_result *ret_
     enum error error = follow_topics(matcher);
     if (error != ERROR_NONE || known->topics == matcher->topics)
         return error;
-    matching->next.each = memory_allocate(matcher->topics->names.count);
+    matching->next.each = counted_allocate(matcher->topics->names.count);
     if (matching->next.each == NULL)
         return ERROR_OUT_OF_MEMORY;
     matching->next.topics = matcher->topics;
@@ -213,13 +213,13 @@ enum error matching_poll(struct matching *matching, struct matching_result *ret_
 
 struct matching *matching_new(struct group_coordinator *coordinator, struct slice expression)
 {
-    struct matching *matching = memory_allocate(sizeof *matching + expression.size);
+    struct matching *matching = counted_allocate(sizeof *matching + expression.size);
     if (matching == NULL)
         return NULL;
     if (coordinator->matcher == NULL) {
-        struct topic_matcher *matcher = memory_allocate(sizeof *matcher);
+        struct topic_matcher *matcher = counted_allocate(sizeof *matcher);
         if (matcher == NULL) {
-            memory_free(matching);
+            counted_free(matching);
             return NULL;
         }
         matcher->coordinator = coordinator;
@@ -247,10 +247,10 @@ void matching_free(struct matching *matching)
     verdicts_clear(&matching->known);
     verdicts_clear(&matching->next);
     pattern_free(matching->pattern);
-    memory_free(matching);
+    counted_free(matching);
     if (--matcher->matchings > 0)
         return;
     matcher->coordinator->matcher = NULL;
     topic_list_release(matcher->topics);
-    memory_free(matcher);
+    counted_free(matcher);
 }

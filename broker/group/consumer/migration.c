@@ -205,8 +205,8 @@ static enum error name_protocol(struct group *base)
     for (uint32_t i = first->protocol_count; i-- > 0;)
         at = members_all_know(base, first->protocols[i].name) ? i : at;
     struct slice name = first->protocols[at].name;
-    base->protocol_name = memory_copy_text(name.data, name.size);
-    base->protocol_type = memory_copy_text(CLASSIC_PROTOCOL_TYPE, strlen(CLASSIC_PROTOCOL_TYPE));
+    base->protocol_name = counted_copy_text(name.data, name.size);
+    base->protocol_type = counted_copy_text(CLASSIC_PROTOCOL_TYPE, strlen(CLASSIC_PROTOCOL_TYPE));
     return base->protocol_name != NULL && base->protocol_type != NULL ? ERROR_NONE
                                                                       : ERROR_OUT_OF_MEMORY;
 }

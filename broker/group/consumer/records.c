@@ -36,7 +36,7 @@ enum error consumer_member_set_protocols(struct consumer_member *member,
     size_t size = count * sizeof *protocols;
     for (uint32_t i = 0; i < count; i++)
         size += protocols[i].name.size + protocols[i].metadata.size;
-    struct group_protocol *copy = memory_allocate(size);
+    struct group_protocol *copy = counted_allocate(size);
     if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
     uint8_t *at = (uint8_t *)(copy + count);
@@ -44,7 +44,7 @@ enum error consumer_member_set_protocols(struct consumer_member *member,
         copy[i].name = copy_to(&at, protocols[i].name);
         copy[i].metadata = copy_to(&at, protocols[i].metadata);
     }
-    memory_free(member->protocols);
+    counted_free(member->protocols);
     member->protocols = copy;
     member->protocol_count = count;
     epoch_member_mark(&member->core, EPOCH_RECORD_MEMBER);
@@ -291,7 +291,7 @@ static void member_clear(struct epoch_member *core)
     struct consumer_member *member = consumer_member_of(core);
     epoch_text_free(&member->assignor);
     epoch_text_free(&member->pattern);
-    memory_free(member->protocols);
+    counted_free(member->protocols);
 }
 
 const struct epoch_type consumer_type = {

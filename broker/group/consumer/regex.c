@@ -49,13 +49,13 @@ static struct consumer_regex *regex_find(const struct consumer_group *group, str
 static struct consumer_regex *regex_find_or_add(struct consumer_group *group, struct slice text)
 {
     struct consumer_regex *regex = regex_find(group, text);
-    if (regex != NULL || (regex = memory_allocate(sizeof *regex + text.size)) == NULL)
+    if (regex != NULL || (regex = counted_allocate(sizeof *regex + text.size)) == NULL)
         return regex;
     memcpy(regex->text, text.data, text.size);
     HASH_ADD_KEYPTR(hh, group->regexes, regex->text, text.size, regex);
     if (regex->hh.tbl != NULL)
         return regex;
-    memory_free(regex);
+    counted_free(regex);
     return NULL;
 }
 
@@ -64,7 +64,7 @@ static void regex_free(struct consumer_group *group, struct consumer_regex *rege
     HASH_DELETE(hh, group->regexes, regex);
     matching_free(regex->matching);
     names_free(&regex->topics);
-    memory_free(regex);
+    counted_free(regex);
 }
 
 static enum error refuse(struct group_call *call, struct slice text, const char *why)
@@ -139,7 +139,10 @@ enum error consumer_regex_subscribe(struct consumer_member *member, struct slice
     if (slice_compare(member->pattern, pattern) == 0)
         return ERROR_NONE;
     bool had_one = member->pattern.size > 0;
-    enum error error = consumer_regex_member_leaves(&member->core);
+    enum error error = epoch_group_room(member->core.group, pattern.size, member->pattern.size);
+    if (error != ERROR_NONE)
+        return error;
+    error = consumer_regex_member_leaves(&member->core);
     if (error == ERROR_NONE)
         error = epoch_member_set_text(&member->core, &member->pattern, pattern);
     if (error == ERROR_NONE)
@@ -193,7 +196,9 @@ static enum error regex_store(struct epoch_group *group, struct consumer_regex *
 static enum error regex_set_topics(struct epoch_group *group, struct consumer_regex *regex,
                                    struct names *topics, struct group_call *call)
 {
-    enum error error = epoch_group_hold_topics(group, topics);
+    enum error error = epoch_group_room_for_topics(group, topics, &regex->topics);
+    if (error == ERROR_NONE)
+        error = epoch_group_hold_topics(group, topics);
     if (error == ERROR_TOO_LARGE)
         return refuse(call, text_of(regex), "matches more topics than a group may subscribe to");
     if (error != ERROR_NONE)

@@ -3,6 +3,7 @@
 #include "group/epochs/inside.h"
 
 #include "base/assertion.h"
+#include "group/room.h"
 
 enum { WAITING_HEARTBEAT_MS = 500, ASSIGNING_HEARTBEAT_MS = 50 };
 
@@ -153,6 +154,10 @@ static enum error join(struct epoch_group *group, const struct epoch_claim *clai
                                     group_type_name(group->type->type), group->settings.max_size);
             return ERROR_GROUP_MAX_SIZE_REACHED;
         }
+        /* A classic member has asked with its JoinGroup. */
+        if (!claim->is_classic &&
+            group_room_for_member(group->base, group->type->member_bytes) != ERROR_NONE)
+            return ERROR_COORDINATOR_NOT_AVAILABLE;
         *ret_member = group->joining = epoch_member_add(group, claim->member_id);
         if (*ret_member == NULL)
             return ERROR_OUT_OF_MEMORY;

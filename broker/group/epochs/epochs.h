@@ -177,6 +177,9 @@ struct epoch_group *epoch_group_prepare(struct group *base, const struct epoch_t
  * group_write_metadata. */
 enum error epoch_group_delete(struct epoch_group *group);
 
+/* Whether a part of the group may grow. COORDINATOR_NOT_AVAILABLE leaves the group usable. */
+enum error epoch_group_room(const struct epoch_group *group, size_t bytes, size_t bytes_before);
+
 /* Raises the group epoch, and follows the topics. */
 void epoch_group_raise(struct epoch_group *group);
 void epoch_group_mark(struct epoch_group *group, enum epoch_record record);
@@ -196,6 +199,9 @@ enum error epoch_group_add_tombstone(struct epoch_group *group, int16_t type,
 
 /* ---- topics.c ---- */
 
+/* Whether a subscription may change from `before` to `names`. As epoch_group_room. */
+enum error epoch_group_room_for_topics(const struct epoch_group *group, const struct names *names,
+                                       const struct names *before);
 /* Counts a subscriber of each topic in or out. The topics that members name are counted by the
  * core. TOO_LARGE: more than EPOCH_TOPICS_MAX. After an error nothing is held. */
 enum error epoch_group_hold_topics(struct epoch_group *group, const struct names *names);
@@ -207,7 +213,8 @@ bool epoch_group_follow_topics(struct epoch_group *group);
 
 /* ---- target.c ---- */
 
-/* The group epoch is ahead, no assignor runs, and the assignment interval has passed. */
+/* The group epoch is ahead, no assignor runs, the assignment interval has passed, and there is
+ * memory. */
 bool epoch_group_assignment_is_due(const struct epoch_group *group);
 /* Starts an assignor of partitions (assigning.h), unless one runs. */
 enum error epoch_group_assign(struct epoch_group *group, group_assignor *assignor);

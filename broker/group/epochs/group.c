@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "group/epochs/assigning.h"
+#include "group/room.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -47,6 +48,10 @@ static void call_prepare(struct group_call *call, enum error error)
             call, ERROR_INVALID_REQUEST,
             "A group can subscribe to at most %d topics, and a member to %d bytes of names.",
             EPOCH_TOPICS_MAX, EPOCH_NAMES_BYTES_MAX);
+    char why[ACCOUNT_TEXT_BYTES];
+    if (error == ERROR_MEMORY_LIMIT)
+        (void)group_call_refuse(call, error, "On the coordinator %s.",
+                                account_refuse(ACCOUNT_GROUPS, why));
     call->task.run = call_task;
     list_init(&call->task.link);
 }
@@ -61,7 +66,7 @@ void epoch_call_end(struct group_coordinator *coordinator, struct group_call *ca
 struct epoch_group *epoch_group_new(struct group *base, const struct epoch_type *type)
 {
     ASSERT(base->epochs == NULL);
-    struct epoch_group *group = memory_allocate(type->group_bytes);
+    struct epoch_group *group = counted_allocate(type->group_bytes);
     if (group == NULL)
         return NULL;
     group->base = base;
@@ -90,7 +95,7 @@ void epoch_group_free(struct epoch_group *group)
         group->type->group_clear(group);
     epoch_group_free_topics(group);
     group->base->epochs = NULL;
-    memory_free(group);
+    counted_free(group);
 }
 
 void epoch_group_read_settings(struct epoch_group *group)
@@ -150,6 +155,8 @@ enum error epoch_group_open(struct group_coordinator *coordinator, const struct 
     if (base == NULL && !create)
         return group_call_refuse(call, ERROR_GROUP_ID_NOT_FOUND, "%c%s group %.*s not found.",
                                  name[0] - 'a' + 'A', name + 1, SLICE_PRINT(group_id));
+    if (base == NULL && (error = group_room_for_group(coordinator, group_id)) != ERROR_NONE)
+        return error;
     if (base == NULL)
         base = group_make(coordinator, group_id);
     if (base == NULL)
@@ -213,6 +220,13 @@ enum error epoch_group_delete(struct epoch_group *group)
     if (error != ERROR_NONE)
         group_fail(base);
     return error;
+}
+
+enum error epoch_group_room(const struct epoch_group *group, size_t bytes, size_t bytes_before)
+{
+    if (bytes <= bytes_before || group->is_loading)
+        return ERROR_NONE;
+    return state_room_to_go_on(ACCOUNT_GROUPS, bytes - bytes_before);
 }
 
 void epoch_group_raise(struct epoch_group *group)

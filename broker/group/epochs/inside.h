@@ -55,6 +55,8 @@ enum error epoch_group_check_fetch(const struct epoch_group *group, struct slice
                                    int32_t epoch);
 
 /* ---- load.c ---- */
+/* NULL: no type has it. EPOCH_RECORD_COUNT stands for the type's other record. */
+const struct epoch_type *epoch_type_of_record(int16_t number, enum epoch_record *ret_record);
 /* One record of the log; `key` stands behind its type. UNSUPPORTED_VERSION: not one of ours. */
 enum error epoch_record_apply(struct group_coordinator *coordinator, int32_t shard, int16_t type,
                               struct reader *key, struct arena *arena, struct slice value);

@@ -15,8 +15,7 @@ static const struct epoch_type *const types[] = {
     &streams_type,
 };
 
-/* EPOCH_RECORD_COUNT stands for the type's other record. */
-static const struct epoch_type *type_of_record(int16_t number, enum epoch_record *ret_record)
+const struct epoch_type *epoch_type_of_record(int16_t number, enum epoch_record *ret_record)
 {
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
         for (int record = 0; record <= EPOCH_RECORD_COUNT; record++) {
@@ -98,16 +97,19 @@ enum error epoch_record_apply(struct group_coordinator *coordinator, int32_t sha
                               struct reader *key, struct arena *arena, struct slice value)
 {
     enum epoch_record record;
-    const struct epoch_type *group_type = type_of_record(type, &record);
+    const struct epoch_type *group_type = epoch_type_of_record(type, &record);
     if (group_type == NULL)
         return ERROR_UNSUPPORTED_VERSION;
     struct slice id = read_string(key, false, false);
     if (!reader_good(key))
         return ERROR_MALFORMED;
     if (slice_is_null(value)) {
-        const struct group *base = group_stored_find(coordinator, shard, id);
-        bool is_of_type = base != NULL && base->epochs != NULL && base->epochs->type == group_type;
-        return is_of_type ? apply_tombstone(base->epochs, record, key, arena) : ERROR_NONE;
+        struct group *base = group_stored_find(coordinator, shard, id);
+        if (base == NULL || base->epochs == NULL || base->epochs->type != group_type)
+            return ERROR_NONE;
+        enum error error = apply_tombstone(base->epochs, record, key, arena);
+        group_drop_if_unused(base);
+        return error;
     }
     struct reader reader;
     reader_init(&reader, value);

@@ -23,13 +23,13 @@ struct epoch_member *epoch_member_find_instance(const struct epoch_group *group,
 
 void epoch_text_free(struct slice *text)
 {
-    memory_free((void *)text->data);
+    counted_free((void *)text->data);
     *text = SLICE_NULL;
 }
 
 static bool text_replace(struct slice *field, struct slice text)
 {
-    char *copy = slice_is_null(text) ? NULL : memory_copy_text(text.data, text.size);
+    char *copy = slice_is_null(text) ? NULL : counted_copy_text(text.data, text.size);
     if (copy == NULL && !slice_is_null(text))
         return false;
     epoch_text_free(field);
@@ -74,7 +74,7 @@ static void withdraw_instance(struct epoch_member *member)
 struct epoch_member *epoch_member_new(struct epoch_group *group, struct slice id)
 {
     ASSERT(!slice_is_null(id) && epoch_member_find(group, id) == NULL);
-    struct epoch_member *member = memory_allocate(group->type->member_bytes);
+    struct epoch_member *member = counted_allocate(group->type->member_bytes);
     if (member == NULL)
         return NULL;
     member->group = group;
@@ -84,7 +84,7 @@ struct epoch_member *epoch_member_new(struct epoch_group *group, struct slice id
     if (enter_id(member, id))
         return member;
     epoch_text_free(&member->id);
-    memory_free(member);
+    counted_free(member);
     return NULL;
 }
 
@@ -112,7 +112,7 @@ void epoch_member_free(struct epoch_member *member)
     units_free(&member->target);
     units_free(&member->assigned);
     units_free(&member->revoking);
-    memory_free(member);
+    counted_free(member);
 }
 
 enum error epoch_member_index(struct epoch_member *member)
@@ -217,8 +217,9 @@ enum error epoch_member_set_topics(struct epoch_member *member, const struct sli
     if (!names_make(topics, count, &names))
         return ERROR_OUT_OF_MEMORY;
     bool is_same = names_equal(&names, &member->topics);
-    enum error error = ERROR_NONE;
-    if (!is_same && group->is_indexed)
+    enum error error =
+        is_same ? ERROR_NONE : epoch_group_room_for_topics(group, &names, &member->topics);
+    if (!is_same && group->is_indexed && error == ERROR_NONE)
         error = epoch_group_hold_topics(group, &names);
     if (is_same || error != ERROR_NONE) {
         names_free(&names);
@@ -245,7 +246,9 @@ enum error epoch_member_set_client(struct epoch_member *member, const struct gro
 {
     struct slice id = slice_is_null(call->client_id) ? SLICE_EMPTY : call->client_id;
     struct slice host = slice_is_null(call->client_host) ? SLICE_EMPTY : call->client_host;
-    enum error error = epoch_member_set_text(member, &member->client_id, id);
+    enum error error = epoch_group_room(member->group, id.size, member->client_id.size);
+    if (error == ERROR_NONE)
+        error = epoch_member_set_text(member, &member->client_id, id);
     if (error == ERROR_NONE)
         error = epoch_member_set_text(member, &member->client_host, host);
     if (error == ERROR_NONE && !slice_is_null(rack_id))

@@ -35,13 +35,13 @@ static bool hold(struct epoch_group *group, const struct units *units)
     for (uint32_t i = 0; i < units->count && !group->type->is_shared; i++) {
         struct epoch_holders *holders = holders_find(group, &units->items[i]);
         if (holders == NULL) {
-            holders = memory_allocate(sizeof *holders);
+            holders = counted_allocate(sizeof *holders);
             if (holders == NULL)
                 return false;
             holders->unit = units->items[i];
             HASH_ADD_KEYPTR(hh, group->holders, &holders->unit, UNIT_KEY_BYTES, holders);
             if (holders->hh.tbl == NULL) {
-                memory_free(holders);
+                counted_free(holders);
                 return false;
             }
         }
@@ -58,7 +58,7 @@ static void release(struct epoch_group *group, const struct units *units)
         if (holders == NULL || --holders->count > 0)
             continue;
         HASH_DELETE(hh, group->holders, holders);
-        memory_free(holders);
+        counted_free(holders);
     }
 }
 
@@ -81,7 +81,7 @@ void epoch_group_free_holders(struct epoch_group *group)
     HASH_CLEAR(hh, group->holders);
     while (holders != NULL) {
         struct epoch_holders *next = holders->hh.next;
-        memory_free(holders);
+        counted_free(holders);
         holders = next;
     }
 }

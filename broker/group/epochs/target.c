@@ -13,7 +13,8 @@ bool epoch_group_assignment_is_due(const struct epoch_group *group)
     int64_t age_ms =
         executor_wall_clock_ms(epoch_options(group)->executor) - group->assignment_timestamp_ms;
     /* Below 0, the clock was set back or was another node's. */
-    return age_ms < 0 || age_ms >= group->settings.assignment_interval_ms;
+    return (age_ms < 0 || age_ms >= group->settings.assignment_interval_ms) &&
+           state_room_to_go_on(ACCOUNT_GROUPS, 0) == ERROR_NONE;
 }
 
 void epoch_member_set_target(struct epoch_member *member, struct units *target)

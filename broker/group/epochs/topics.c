@@ -18,19 +18,30 @@ static enum error hold(struct epoch_group *group, struct slice name)
     if (topic == NULL) {
         if (HASH_COUNT(group->topics) >= EPOCH_TOPICS_MAX && !group->is_loading)
             return ERROR_TOO_LARGE;
-        topic = memory_allocate(sizeof *topic + name.size + 1);
+        topic = counted_allocate(sizeof *topic + name.size + 1);
         if (topic == NULL)
             return ERROR_OUT_OF_MEMORY;
         topic->name = slice_from(memcpy(topic + 1, name.data, name.size), name.size);
         HASH_ADD_KEYPTR(hh, group->topics, topic->name.data, name.size, topic);
         if (topic->hh.tbl == NULL) {
-            memory_free(topic);
+            counted_free(topic);
             return ERROR_OUT_OF_MEMORY;
         }
         group->topics_are_stale = true;
     }
     topic->holds++;
     return ERROR_NONE;
+}
+
+enum error epoch_group_room_for_topics(const struct epoch_group *group, const struct names *names,
+                                       const struct names *before)
+{
+    size_t bytes = state_block_bytes(names->items);
+    for (uint32_t i = 0; i < names->count; i++) {
+        if (epoch_group_topic(group, names->items[i]) == NULL)
+            bytes += sizeof(struct epoch_topic) + names->items[i].size;
+    }
+    return epoch_group_room(group, bytes, state_block_bytes(before->items));
 }
 
 enum error epoch_group_hold_topics(struct epoch_group *group, const struct names *names)
@@ -54,7 +65,7 @@ void epoch_group_release_topics(struct epoch_group *group, const struct names *n
             continue;
         ASSERT(group->topics != NULL);
         HASH_DELETE(hh, group->topics, topic);
-        memory_free(topic);
+        counted_free(topic);
         group->topics_are_stale = true;
     }
 }
@@ -65,7 +76,7 @@ void epoch_group_free_topics(struct epoch_group *group)
     HASH_CLEAR(hh, group->topics);
     while (topic != NULL) {
         struct epoch_topic *next = topic->hh.next;
-        memory_free(topic);
+        counted_free(topic);
         topic = next;
     }
 }

@@ -3,7 +3,7 @@
 #include "group/epochs/units.h"
 
 #include "base/array.h"
-#include "base/memory.h"
+#include "group/counted.h"
 
 #include <stdlib.h>
 
@@ -27,8 +27,12 @@ static int by_unit(const void *a, const void *b)
 
 bool units_add(struct units *units, struct unit unit)
 {
-    if (!array_room(units->items, units->capacity, units->count, 1))
-        return false;
+    if (units->count == units->capacity) {
+        size_t before = state_block_bytes(units->items);
+        if (!array_room(units->items, units->capacity, units->count, 1))
+            return false;
+        (void)counted_block(units->items, before);
+    }
     units->items[units->count++] = unit;
     return true;
 }
@@ -72,7 +76,7 @@ bool units_copy(const struct units *units, struct units *ret_copy)
 {
     if (units->count == 0)
         return true;
-    struct unit *items = memory_allocate_array(units->count, sizeof *items);
+    struct unit *items = counted_allocate(units->count * sizeof *items);
     if (items == NULL)
         return false;
     memcpy(items, units->items, units->count * sizeof *items);
@@ -82,7 +86,7 @@ bool units_copy(const struct units *units, struct units *ret_copy)
 
 void units_free(struct units *units)
 {
-    memory_free(units->items);
+    counted_free(units->items);
     *units = (struct units){0};
 }
 
@@ -110,7 +114,7 @@ bool names_make(const struct slice *items, uint32_t count, struct names *ret_nam
     size_t size = count * sizeof *items;
     for (uint32_t i = 0; i < count; i++)
         size += items[i].size + 1;
-    struct slice *sorted = memory_allocate(size);
+    struct slice *sorted = counted_allocate(size);
     if (sorted == NULL)
         return false;
     memcpy(sorted, items, count * sizeof *items);
@@ -149,6 +153,6 @@ bool names_equal(const struct names *a, const struct names *b)
 
 void names_free(struct names *names)
 {
-    memory_free(names->items);
+    counted_free(names->items);
     *names = (struct names){0};
 }

@@ -22,27 +22,29 @@ struct share_topic *share_topic_reserve(struct share_group *group, const struct 
 {
     struct share_topic *topic = share_topic_find(group, id);
     if (topic == NULL) {
-        topic = memory_allocate(sizeof *topic + name.size + 1);
+        topic = counted_allocate(sizeof *topic + name.size + 1);
         if (topic == NULL)
             return NULL;
         topic->id = *id;
         memcpy(topic->name, name.data, name.size);
         HASH_ADD(hh, group->topics, id, sizeof *id, topic);
         if (topic->hh.tbl == NULL) {
-            memory_free(topic);
+            counted_free(topic);
             return NULL;
         }
     }
+    size_t before = state_block_bytes(topic->slots);
     if (!array_extend(topic->slots, topic->slot_count, slot_count))
         return NULL;
+    (void)counted_block(topic->slots, before);
     return topic;
 }
 
 void share_topic_free(struct share_group *group, struct share_topic *topic)
 {
     HASH_DELETE(hh, group->topics, topic);
-    memory_free(topic->slots);
-    memory_free(topic);
+    counted_free(topic->slots);
+    counted_free(topic);
 }
 
 void share_topics_clear(struct epoch_group *core)

@@ -210,7 +210,7 @@ static enum error note_shutdown(const struct heartbeat *beat)
     if (!beat->request->shutdown_application || group->core.member_count == 0 ||
         !slice_is_null(group->shutdown_member_id))
         return ERROR_NONE;
-    char *copy = memory_copy_text(id.data, id.size);
+    char *copy = counted_copy_text(id.data, id.size);
     if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
     group->shutdown_member_id = slice_from(copy, id.size);

@@ -15,7 +15,7 @@ static void leave_process(struct streams_member *member)
     if (!list_empty(&process->members))
         return;
     HASH_DELETE(hh, streams_group_of(member->core.group)->processes, process);
-    memory_free(process);
+    counted_free(process);
 }
 
 enum error streams_member_set_process(struct streams_member *member, struct slice id)
@@ -26,14 +26,14 @@ enum error streams_member_set_process(struct streams_member *member, struct slic
     if (process != NULL && process == member->process)
         return ERROR_NONE;
     if (process == NULL) {
-        process = memory_allocate(sizeof *process + id.size);
+        process = counted_allocate(sizeof *process + id.size);
         if (process == NULL)
             return ERROR_OUT_OF_MEMORY;
         list_init(&process->members);
         process->id = slice_from(memcpy(process + 1, id.data, id.size), id.size);
         HASH_ADD_KEYPTR(hh, group->processes, process->id.data, id.size, process);
         if (process->hh.tbl == NULL) {
-            memory_free(process);
+            counted_free(process);
             return ERROR_OUT_OF_MEMORY;
         }
     }
@@ -73,7 +73,8 @@ enum error streams_member_set_tags(struct streams_member *member, const void *ta
         if (writer_finish_slice(&writer, arena, &bytes) != ERROR_NONE)
             return ERROR_OUT_OF_MEMORY;
     }
-    return epoch_member_set_text(&member->core, &member->tags, bytes);
+    enum error room = epoch_group_room(member->core.group, bytes.size, member->tags.size);
+    return room != ERROR_NONE ? room : epoch_member_set_text(&member->core, &member->tags, bytes);
 }
 
 void *streams_member_tags(const struct streams_member *member, struct arena *arena,
@@ -102,7 +103,10 @@ enum error streams_offsets_set(struct task_offsets *offsets, const struct topolo
         return ERROR_NONE;
     uint32_t room = count < TOPOLOGY_TASKS_MAX ? count : TOPOLOGY_TASKS_MAX;
     struct task_offsets read = {0};
-    if (room > 0 && (read.items = memory_allocate_array(room, sizeof *read.items)) == NULL)
+    size_t bytes = room * sizeof *read.items, before = state_block_bytes(offsets->items);
+    if (bytes > before && state_room_to_go_on(ACCOUNT_GROUPS, bytes - before) != ERROR_NONE)
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (room > 0 && (read.items = counted_allocate(bytes)) == NULL)
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < count && read.count < room; i++) {
         struct unit task = {.source = subtopology_source(list[i].subtopology_id),
@@ -110,7 +114,7 @@ enum error streams_offsets_set(struct task_offsets *offsets, const struct topolo
         if (topology_find(topology, &task.source) != NULL)
             read.items[read.count++] = (struct task_offset){task, list[i].offset};
     }
-    memory_free(offsets->items);
+    counted_free(offsets->items);
     *offsets = read;
     return ERROR_NONE;
 }
@@ -121,8 +125,8 @@ void streams_member_clear(struct epoch_member *core)
     leave_process(member);
     epoch_text_free(&member->host);
     epoch_text_free(&member->tags);
-    memory_free(member->offsets.items);
-    memory_free(member->end_offsets.items);
+    counted_free(member->offsets.items);
+    counted_free(member->end_offsets.items);
     member->offsets = member->end_offsets = (struct task_offsets){0};
 }
 

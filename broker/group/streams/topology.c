@@ -2,6 +2,7 @@
 /* Reads a topology and checks all that does not depend on the cluster's topics. */
 #include "group/streams/topology.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/hash.h"
 #include "base/memory.h"
@@ -404,6 +405,8 @@ enum error topology_parse(struct slice bytes, struct topology **ret_topology,
         return ERROR_OUT_OF_MEMORY;
     arena_init(&topology->arena, TOPOLOGY_ARENA_BYTES_MAX);
     enum error error = parse(topology, bytes, ret_reason);
+    account_set(ACCOUNT_GROUPS, &topology->counted_bytes,
+                sizeof *topology + topology->arena.used_bytes + ARENA_BLOCK_BYTES);
     if (error == ERROR_NONE)
         *ret_topology = topology;
     else
@@ -417,6 +420,7 @@ void topology_free(struct topology *topology)
         return;
     names_free(&topology->names);
     arena_done(&topology->arena);
+    account_set(ACCOUNT_GROUPS, &topology->counted_bytes, 0);
     memory_free(topology);
 }
 

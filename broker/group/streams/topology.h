@@ -60,6 +60,7 @@ struct subtopology {
 
 struct topology {
     struct arena arena;
+    size_t counted_bytes;
     struct slice bytes; /* The value of its record, behind the version. */
     struct streams_group_topology_value stored;
     struct names names;                /* Every topic that it names. */

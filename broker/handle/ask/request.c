@@ -180,6 +180,10 @@ static enum error response_error(struct client_request *request)
         (error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION))
         return topic_is_deleted(request) ? ERROR_UNKNOWN_TOPIC_OR_PARTITION
                                          : ERROR_LEADER_NOT_AVAILABLE;
+    /* The two share a code, and coordinators have no policy. */
+    if (error == ERROR_POLICY_VIOLATION &&
+        (request->target.kind == CLIENT_TO_GROUP || request->target.kind == CLIENT_TO_TRANSACTION))
+        return ERROR_MEMORY_LIMIT;
     if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && is_between_nodes(request))
         return ERROR_LEADER_NOT_AVAILABLE;
     return error;

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "config/config_group.h"
+#include "group/expiry.h"
 #include "handle/broker.h"
 
 #include <strings.h>
@@ -172,4 +173,14 @@ void broker_share_settings(const struct broker *broker, struct slice group_id,
         config_group_boolean(node, own, "errors.deadletterqueue.copy.record.enable");
     ret_settings->dead_letter_creates =
         config_node_boolean(node, "errors.deadletterqueue.auto.create.topics.enable");
+}
+
+/* The default is the largest value, so it wins while the nodes differ. */
+int64_t group_offsets_retention_ms(const struct config_set *config)
+{
+    enum config_source source;
+    (void)config_node_value(config, "offsets.retention.minutes", &source);
+    return source == CONFIG_SOURCE_DEFAULT
+               ? OFFSETS_KEPT_WITH_RECORDS
+               : config_node_number(config, "offsets.retention.minutes") * 60000;
 }

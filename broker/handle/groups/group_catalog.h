@@ -8,6 +8,7 @@
 #include "share/settings.h"
 
 struct broker;
+struct config_set;
 
 /* The context of its functions is the struct broker. */
 extern const struct group_catalog broker_group_catalog;
@@ -18,5 +19,8 @@ bool broker_serves_groups(const struct broker *broker, enum group_type type);
 
 void broker_share_settings(const struct broker *broker, struct slice group_id,
                            struct share_settings *ret_settings);
+
+/* The coordinator's offsets_retention_ms, from offsets.retention.minutes. */
+int64_t group_offsets_retention_ms(const struct config_set *config);
 
 #endif

@@ -11,9 +11,24 @@ struct commit_state {
     int16_t **answers; /* Where each offset's error code goes. */
 };
 
+/* A commit of nothing has no partition for its error, so the answer gets one. */
+static void refusal_add(struct request *request)
+{
+    struct offset_commit_response *response = request->response;
+    struct offset_commit_response_topic *topic = arena_new(&request->arena, sizeof *topic);
+    topic->name = SLICE_EMPTY;
+    topic->partitions = arena_new(&request->arena, sizeof *topic->partitions);
+    topic->partitions->partition_index = -1;
+    topic->partitions->error_code = error_to_kafka(ERROR_MEMORY_LIMIT);
+    topic->partitions_count = response->topics_count = 1;
+    response->topics = topic;
+}
+
 static void commit_done(struct group_commit *commit)
 {
     struct commit_state *state = container_of(commit, struct commit_state, commit);
+    if (commit->offset_count == 0 && commit->error == ERROR_MEMORY_LIMIT)
+        refusal_add(state->request);
     for (uint32_t i = 0; i < commit->offset_count; i++)
         if (*state->answers[i] == 0)
             *state->answers[i] = error_to_kafka(commit->offsets[i].error);

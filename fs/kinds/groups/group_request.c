@@ -139,6 +139,10 @@ bool group_send_await(struct node_op *op)
         group_timed_out(op, "this node is cut off from the controller");
     else if (op->request.timed_out)
         request_timed_out(op);
+    else if (op->request.error == ERROR_MEMORY_LIMIT)
+        node_op_fail(op, ERROR_MEMORY_LIMIT,
+                     "the memory limit of the group's coordinator leaves no room for more groups "
+                     "or offsets: delete some, or see .health");
     else if (op->request.error == ERROR_UNSUPPORTED_VERSION && op->request.response == NULL)
         node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
                      "the group's coordinator is too old: it has no request %s",

@@ -290,8 +290,15 @@ static void groups_lookup(struct node_op *op)
 
 enum { MAKE_AGAIN_MS = 50 };
 
-/* A commit of nothing makes the group. Its answer has no place for an error, so the group is looked
- * at again. */
+static enum error empty_commit_error(struct client_request *request)
+{
+    const struct offset_commit_response *response = request->response;
+    bool has_one = response->topics_count == 1 && response->topics[0].partitions_count == 1;
+    return has_one ? error_from_kafka(response->topics[0].partitions[0].error_code) : ERROR_NONE;
+}
+
+/* A commit of nothing makes the group. Its answer has no error but that of the memory limit, so the
+ * group is looked at again. */
 static bool empty_commit_await(struct node_op *op, struct slice id)
 {
     struct offset_commit_request *body =
@@ -302,6 +309,7 @@ static bool empty_commit_await(struct node_op *op, struct slice id)
     body->member_id = SLICE_EMPTY;
     body->topics = WIRE_EMPTY;
     op->request.target = client_to_group(id);
+    op->request.error_of = empty_commit_error;
     return group_send_await(op) && group_look_await(op, id);
 }
 

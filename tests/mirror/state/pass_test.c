@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes from scripted brokers to a node: partial listings, delayed requests, expiry and faults. */
 #include "base/memory.h"
+#include "group/expiry.h"
 #include "group/group.h"
 #include "handle/security/access.h"
 #include "handle/security/acls.h"
@@ -354,6 +355,7 @@ TEST(a_delayed_request_writes_nothing)
 
 TEST(a_copy_ages_only_after_the_switch)
 {
+    group_coordinator_keep_offsets(rig.f->broker.groups, 7LL * DAY_MS);
     group_coordinator_resigned(rig.f->broker.groups, 0);
     group_coordinator_elected(rig.f->broker.groups, 0);
     time_pass(8LL * DAY_MS);
