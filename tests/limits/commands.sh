@@ -23,14 +23,14 @@ state_does_not_fit() {
     topic large 4
     topic orders
     echo compact > "$MOUNT/large/.config/cleanup.policy"
-    seq -f '%0500.0f:{}' $count | kcat -b "$BOOTSTRAP" -P -K : -t large
+    seq -f '%0500.0f:{}' "$count" | kcat -b "$BOOTSTRAP" -P -K : -t large
     echo '{}' >> "$MOUNT/orders/0"
     check_error 'a table that does not fit is named' "the table large does not fit into $limit" \
         limited pipe --until-end orders rich --table large=.key -- cat
     check_error 'held records do not fit' "$limit: raise that limit, or sort the input" \
         limited pipe --until-end large sessions --by .key --expire 1h --count --unsorted
     check 'a pipe without a state shrinks its batches' limited pipe --until-end --jobs 16 large copy --view json -- cat
-    check_equal 'and passes all records on' $count "$(wc -l < "$MOUNT/copy/.all")"
+    check_equal 'and passes all records on' "$count" "$(wc -l < "$MOUNT/copy/.all")"
     check_unkilled 'pipes'
 }
 

@@ -18,7 +18,7 @@ read_table() {
 all_at_once() {
     local name pid pids=()
     for name in a b c d; do
-        "$2" $name &
+        "$2" "$name" &
         pids+=($!)
     done
     for pid in "${pids[@]}"; do check "$1" wait "$pid"; done
@@ -29,7 +29,7 @@ tables_take_turns() {
     start_limited
     for name in a b c d; do
         mkdir "$MOUNT/$name"
-        keyed_records $name 40000 450
+        keyed_records "$name" 40000 450
     done
     sound_begin
     all_at_once 'a key is found' read_key

@@ -25,7 +25,7 @@ write_schema() {
 
 schemas_fill_the_node() {
     local count held number
-    start_limited $listener
+    start_limited "$listener"
     find_registry
     sound_begin
     load many_schemas.py "${REGISTRY##*:}" 200000 > filled
@@ -39,21 +39,21 @@ schemas_fill_the_node() {
     has .compatibility '"FULL"' PUT /config/s1 '{"compatibility":"FULL"}'
     check_unkilled 'new schemas'
 
-    check_starts_again 'schemas' $listener
+    check_starts_again 'schemas' "$listener"
     check 'the schemas have their memory before anybody asks' wait_for 20 schemas_are_counted "$held"
     find_registry
     has length "$count" GET /subjects
 
     stop_node
     limit_set node memory $((MIB / 2))
-    start_limited $listener
+    start_limited "$listener"
     find_registry
     refused 50001 GET /schemas/ids/"$count"
     check_unkilled 'a lowered limit'
 
     stop_node
     limit_set node memory "$MIB"
-    start_limited $listener
+    start_limited "$listener"
     find_registry
     for number in 0 1 2 3 4; do
         answers '[1]' DELETE "/subjects/s$number"
@@ -63,7 +63,7 @@ schemas_fill_the_node() {
 }
 
 large_schemas_are_refused() {
-    start_limited $listener
+    start_limited "$listener"
     find_registry
     seq 200000 | awk 'BEGIN { print "syntax = \"proto3\";" } { print "message M" $1 " {}" }' |
         jq -Rs '{schemaType: "PROTOBUF", schema: .}' > messages
