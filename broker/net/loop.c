@@ -503,8 +503,7 @@ enum error loop_start(struct io_loop *loop, struct failure *failure)
         (void)pthread_setname_np(loop->thread, name);
     }
     if (refused != 0)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start an io thread: %s",
-                          strerror(refused));
+        return failure_at(failure, ERROR_OUT_OF_THREADS, "start an io thread");
     loop->started = true;
     return ERROR_NONE;
 }

@@ -116,6 +116,7 @@ struct io_loop {
 
     struct list connections; /* struct connection.link */
     struct list trials;      /* struct connection.trial, the oldest first. */
+    uint64_t greeting_turn_ms, greeting_until_ns, greeted_ns; /* See stream.c. */
     uint32_t trial_count;
     struct list muted;    /* struct connection.muted */
     struct list watched;  /* struct connection.watched */
