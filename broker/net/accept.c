@@ -4,7 +4,9 @@
 
 #include "base/account.h"
 #include "base/assertion.h"
+#include "base/descriptors.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "base/shortage.h"
 #include "handle/security/quotas.h"
@@ -18,20 +20,13 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 enum { ACCEPTS_AT_ONCE = 64, ACCEPT_RETRY_MS = 100 };
-enum { FILES_KEPT_PART = 4 }; /* Of the open files that the process may have: not for clients. */
 
 uint32_t accept_clients_max(uint32_t wanted)
 {
-    struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= UINT32_MAX)
-        return wanted;
-    uint32_t most = (uint32_t)files.rlim_cur;
-    most -= most / FILES_KEPT_PART;
-    return wanted < most ? wanted : most;
+    return descriptors_bound_port(DESCRIPTORS_KAFKA_PORT, wanted);
 }
 
 uint32_t accept_address_max(const struct net *net, const uint8_t key[16])
@@ -39,7 +34,8 @@ uint32_t accept_address_max(const struct net *net, const uint8_t key[16])
     uint32_t most = atomic_load(&net->connections_per_ip_max);
     if (most != INT32_MAX || address_key_is_loopback(key))
         return most;
-    return accept_clients_max(2 * NET_REMOTE_CONNECTIONS_MAX) / 2;
+    return (uint32_t)smaller(NET_REMOTE_CONNECTIONS_MAX,
+                             descriptors_share(DESCRIPTORS_KAFKA_PORT) / 2);
 }
 
 enum error listener_open(struct net *net, struct net_listener *listener,
@@ -116,8 +112,11 @@ static bool has_trials(const struct net *net)
 static void report_full(const struct net *net)
 {
     report(REPORT_WARNING, "connections_full", "",
-           "connections=%u lost=nothing do=\"raise max.connections, or the limit of open files\"",
-           atomic_load(&net->connections_max));
+           "connections=%u open_files=%u lost=nothing do=\"%s\"",
+           atomic_load(&net->connections_max), descriptors_limit(),
+           descriptors_port_fill(DESCRIPTORS_KAFKA_PORT).lacks_descriptors
+               ? shortage_remedy(SHORTAGE_DESCRIPTORS)
+               : "raise max.connections");
 }
 
 bool accept_as_client(struct net *net, const uint8_t key[16], bool *counted_by_ip)
@@ -140,6 +139,7 @@ void accept_client_gone(const struct net_listener *listener, const uint8_t key[1
     if (counted_by_ip)
         peers_remove(&net->peers, key);
     (void)atomic_fetch_sub(&net->client_count, 1);
+    descriptors_give(DESCRIPTORS_KAFKA_PORT);
     if (atomic_load(&net->accept_paused))
         loop_post_accept(&net->loops[0]);
 }
@@ -240,6 +240,7 @@ static void deal_out(struct net *net, struct accepted *accepted)
     }
     (void)atomic_fetch_add(&net->connection_count, 1);
     (void)atomic_fetch_add(&accepted->listener->use->client_count, 1);
+    descriptors_take(DESCRIPTORS_KAFKA_PORT);
     uint32_t clients = atomic_fetch_add(&net->client_count, 1);
     if (clients >= atomic_load(&net->connections_max))
         accepted->on_trial = true;

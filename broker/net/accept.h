@@ -19,8 +19,8 @@ enum error accept_start(struct net *net);
 /* After a pause for want of connections or descriptors. */
 void accept_resume(struct net *net);
 
-/* Clients that may be connected at a time when `wanted` may by max.connections: a quarter of the
- * open files is left to the node's own, so that idle clients cannot keep it from opening a log. Any
+/* Clients that may be connected at a time when `wanted` may by max.connections: the port has its
+ * share of the open files, so that idle clients cannot keep the node from opening a log. Any
  * thread. */
 uint32_t accept_clients_max(uint32_t wanted);
 

@@ -63,11 +63,11 @@ TEST(connections_beyond_the_limit_wait)
     node_stop(&node);
 }
 
-/* Clients leave a quarter of the open files to the node's own: idle ones must not keep it from
+/* Clients get only their share of the open files: idle ones must not keep it from
  * opening a log. */
 TEST(connections_leave_open_files)
 {
-    enum { FILES = 64, CLIENTS = 48 };
+    enum { FILES = 256, CLIENTS = 56 };
     struct rlimit before;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     struct rlimit few = {.rlim_cur = FILES, .rlim_max = before.rlim_max};
