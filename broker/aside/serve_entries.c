@@ -122,11 +122,7 @@ static void serving_done(struct work *work)
 
 void aside_serve_entries(struct request *request)
 {
-    struct serving *serving = arena_allocate(&request->arena, sizeof *serving);
-    if (serving == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct serving *serving = arena_new(&request->arena, sizeof *serving);
     *serving = (struct serving){.work = {.run = serving_run, .done = serving_done},
                                 .request = request,
                                 .unique = uuid_random(request->broker->executor)};

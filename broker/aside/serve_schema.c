@@ -50,11 +50,7 @@ static enum error version_read(struct storing *storing)
 
 void aside_serve_schema(struct request *request)
 {
-    struct storing *storing = arena_allocate(&request->arena, sizeof *storing);
-    if (storing == NULL) {
-        set_aside_request_answer(request, ERROR_OUT_OF_MEMORY, SLICE_NULL);
-        return;
-    }
+    struct storing *storing = arena_new(&request->arena, sizeof *storing);
     *storing = (struct storing){.import = {.request.done = stored, .lost = &storing->version},
                                 .request = request};
     enum error error =

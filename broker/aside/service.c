@@ -279,12 +279,9 @@ static void fetched(struct client_request *sent)
 static enum error start_fill(struct client_request *sent, const char *name)
 {
     struct list_offsets_request *body = sent->body;
-    struct list_offsets_request_list_offsets_topic *topic =
-        arena_allocate(&sent->arena, sizeof *topic);
+    struct list_offsets_request_list_offsets_topic *topic = arena_new(&sent->arena, sizeof *topic);
     struct list_offsets_request_list_offsets_partition *partition =
-        arena_allocate(&sent->arena, sizeof *partition);
-    if (topic == NULL || partition == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        arena_new(&sent->arena, sizeof *partition);
     list_offsets_request_list_offsets_partition_init(partition);
     partition->partition_index = sent->target.partition;
     partition->timestamp = EARLIEST;
@@ -320,11 +317,7 @@ static enum error fetch_ask(struct relay *relay, const struct catalog_topic *top
 static void relay_start(struct request *request, const struct catalog_topic *topic)
 {
     const struct set_aside_request *body = request->body;
-    struct relay *relay = arena_allocate(&request->arena, sizeof *relay);
-    if (relay == NULL) {
-        set_aside_request_answer(request, ERROR_OUT_OF_MEMORY, SLICE_NULL);
-        return;
-    }
+    struct relay *relay = arena_new(&request->arena, sizeof *relay);
     relay->request = request;
     enum error error = topic == NULL                     ? node_ask(relay)
                        : body->action == SET_ASIDE_FETCH ? fetch_ask(relay, topic)

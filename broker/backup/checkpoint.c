@@ -344,9 +344,7 @@ static enum error fields_take(struct slice bytes, struct checkpoint *checkpoint)
 enum error checkpoint_decode(const struct checkpoint_name *name, struct slice payload,
                              struct checkpoint **ret_checkpoint)
 {
-    struct checkpoint *checkpoint = memory_allocate(sizeof *checkpoint);
-    if (checkpoint == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct checkpoint *checkpoint = memory_new(sizeof *checkpoint);
     checkpoint->name = *name;
     struct codec_context codec;
     struct slice bytes = SLICE_NULL;

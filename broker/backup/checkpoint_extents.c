@@ -162,13 +162,11 @@ enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_ex
     char step[CHECKPOINT_NAME_BYTES + 32];
     (void)snprintf(step, sizeof step, "read the tails of %s", checkpoint->name.text);
     *ret_failure = (struct failure){0};
-    struct tail_indexes *indexes = extents->indexes = memory_allocate(sizeof *indexes);
-    if (indexes != NULL) {
-        indexes->owner = extents;
-        indexes->tail_errors = memory_allocate_array(count, sizeof *indexes->tail_errors);
-        indexes->chains = memory_allocate_array(checkpoint->row_count, sizeof *indexes->chains);
-    }
-    if (indexes == NULL || indexes->tail_errors == NULL || indexes->chains == NULL)
+    struct tail_indexes *indexes = extents->indexes = memory_new(sizeof *indexes);
+    indexes->owner = extents;
+    indexes->tail_errors = memory_allocate_array(count, sizeof *indexes->tail_errors);
+    indexes->chains = memory_allocate_array(checkpoint->row_count, sizeof *indexes->chains);
+    if (indexes->tail_errors == NULL || indexes->chains == NULL)
         return failure_at(ret_failure, ERROR_OUT_OF_MEMORY, "%s", step);
     enum error error =
         transfers_await(self, count, READS_MAX, index_read_await, indexes, step, ret_failure);

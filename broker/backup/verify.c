@@ -123,9 +123,7 @@ static void sound_note(struct verifying *verifying, struct uuid id, int64_t numb
     const struct backup_verify *verify = verifying->verify;
     if (verify->checkpoints_done + 1 == verify->checkpoint_count || is_sound(verifying, id, number))
         return;
-    struct sound *sound = memory_allocate(sizeof *sound);
-    if (sound == NULL)
-        return;
+    struct sound *sound = memory_new(sizeof *sound);
     sound->key = (struct sound_key){id, number};
     HASH_ADD(hh, verifying->sound, key, sizeof sound->key, sound);
     if (sound->hh.tbl == NULL)

@@ -125,6 +125,7 @@ void *arena_allocate(struct arena *arena, size_t size)
 
 void *arena_take_fixed(struct arena *arena, size_t size)
 {
+    ASSERT(size <= ARENA_BLOCK_BYTES);
     if (!has_room(arena, size)) {
         size_t block_size = next_block_size(arena, size);
         struct arena_block *block = memory_allocate_optional(sizeof *block + block_size);

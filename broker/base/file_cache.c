@@ -83,13 +83,10 @@ static enum error cache_open(struct storage *storage, const char *path, unsigned
                              struct storage_file **ret_file)
 {
     struct file_cache *cache = cache_of(storage);
-    struct cached_file *file = memory_allocate(sizeof *file);
     char *copy = memory_copy_text(path, strlen(path));
-    if (file == NULL || copy == NULL) {
-        memory_free(file);
-        memory_free(copy);
+    if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
-    }
+    struct cached_file *file = memory_new(sizeof *file);
     *file = (struct cached_file){.base.storage = storage, .path = copy, .flags = flags, .users = 1};
     file_cache_lock(cache);
     while (file_cache_is_changing(cache, path) && !disk_wait_is_forbidden())
@@ -333,9 +330,7 @@ static const struct storage_ops cache_ops = {
 struct storage *file_cache_new(struct storage *inner, bool trusts_write_back)
 {
     static const struct thread_pool_ops recaller_ops = {.run = file_cache_give_back};
-    struct file_cache *cache = memory_allocate(sizeof *cache);
-    if (cache == NULL)
-        return NULL;
+    struct file_cache *cache = memory_new(sizeof *cache);
     cache->base.ops = &cache_ops;
     cache->base.is_in_memory = inner->is_in_memory;
     cache->inner = inner;

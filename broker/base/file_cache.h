@@ -15,7 +15,7 @@
 #include "base/storage.h"
 
 /* Without `trusts_write_back` a file is synced before it is parked: on some filesystems only a sync
- * reports every error. `inner` must outlive the result. NULL: out of memory. */
+ * reports every error. `inner` must outlive the result. */
 struct storage *file_cache_new(struct storage *inner, bool trusts_write_back);
 
 /* For descriptors_lend. If the cache holds more than descriptors_for_logs, a thread parks files. */

@@ -528,9 +528,7 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
     static const char *const names[WORK_CLASSES] = {
         [WORK_SYNC] = "sync", [WORK_LOG] = "log",       [WORK_REQUEST] = "request",
         [WORK_COLD] = "cold", [WORK_URGENT] = "urgent", [WORK_UPKEEP] = "upkeep"};
-    struct monitor *monitor = memory_allocate(sizeof *monitor);
-    if (monitor == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct monitor *monitor = memory_new(sizeof *monitor);
 
     monitor->base.ops = &monitor_ops;
     monitor->wake = wake;

@@ -269,9 +269,7 @@ enum error pattern_new(struct slice text, struct pattern **ret_pattern)
 {
     if (text.size > TEXT_BYTES_MAX)
         return ERROR_INVALID_REGULAR_EXPRESSION;
-    struct pattern *pattern = memory_allocate(sizeof *pattern);
-    if (pattern == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct pattern *pattern = memory_new(sizeof *pattern);
     pattern->limits = regex_limits_new(BACKTRACK_STEPS);
     enum error error =
         pattern->limits == NULL ? ERROR_OUT_OF_MEMORY : compile(text, &pattern->code);

@@ -69,9 +69,7 @@ static struct held_file *file_hold(struct reclaimer *reclaimer, int parent, cons
         fstatat(parent, path, &status, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(status.st_mode) ||
         status.st_nlink != 1 || (uint64_t)status.st_size <= 2 * huge_page_bytes())
         return NULL;
-    struct held_file *file = memory_allocate(sizeof *file);
-    if (file == NULL)
-        return NULL;
+    struct held_file *file = memory_new(sizeof *file);
     file->descriptor = openat(parent, path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (file->descriptor < 0) {
         memory_free(file);

@@ -206,9 +206,7 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
     if (error != ERROR_NONE)
         return error;
 
-    struct directory_file *file = memory_allocate(sizeof *file);
-    if (file == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct directory_file *file = memory_new(sizeof *file);
 
     /* O_NONBLOCK: a FIFO somebody left in the directory must not hang us; no effect on files. */
     struct name_notes *names = &container_of(storage, struct storage_directory, base)->names;

@@ -10,9 +10,7 @@
 
 enum error catalog_new(struct executor *executor, struct catalog **ret_catalog)
 {
-    struct catalog *catalog = memory_allocate(sizeof *catalog);
-    if (catalog == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct catalog *catalog = memory_new(sizeof *catalog);
     enum error error = image_new(&catalog->image);
     if (error != ERROR_NONE) {
         memory_free(catalog);

@@ -8,9 +8,7 @@
 
 enum error image_new(struct image **ret_image)
 {
-    struct image *image = memory_allocate(sizeof *image);
-    if (image == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct image *image = memory_new(sizeof *image);
     image->outcomes = memory_allocate_array(CATALOG_OUTCOMES_KEPT, sizeof *image->outcomes);
     if (image->outcomes == NULL) {
         memory_free(image);
@@ -78,9 +76,7 @@ enum error image_node_set(struct image *image, const struct catalog_node *node)
 {
     struct catalog_node *known = image_node_find(image, node->id);
     if (known == NULL) {
-        known = memory_allocate(sizeof *known);
-        if (known == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        known = memory_new(sizeof *known);
         if (!pointers_insert(&image->nodes, node_position(image, node->id), known)) {
             memory_free(known);
             return ERROR_OUT_OF_MEMORY;

@@ -149,9 +149,7 @@ enum error topic_entry_new(struct slice name, const struct uuid *id, int64_t cre
                            struct topic_entry **ret_entry)
 {
     ASSERT(topic_name_valid(name) || trash_name_valid(name));
-    struct topic_entry *entry = memory_allocate(sizeof *entry);
-    if (entry == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct topic_entry *entry = memory_new(sizeof *entry);
     entry->name = memory_copy_text(name.data, name.size);
     if (entry->name == NULL) {
         memory_free(entry);

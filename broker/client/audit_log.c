@@ -203,11 +203,10 @@ static void topic_make(struct broker *broker)
         {{(const uint8_t *)"retention.ms", 12},
          {(const uint8_t *)retention_ms, sizeof retention_ms - 1}},
     };
-    struct topic_making *making =
-        broker->audit_topic_pending ? NULL : memory_allocate(sizeof *making);
-    struct slice reason;
-    if (making == NULL)
+    if (broker->audit_topic_pending)
         return;
+    struct topic_making *making = memory_new(sizeof *making);
+    struct slice reason;
     arena_init(&making->arena, 1 << 20);
     making->creation = (struct topic_creation){
         .name = slice_of(AUDIT_TOPIC),

@@ -124,11 +124,7 @@ static void stored(struct group_commit *commit)
 static void store(struct group_moves *moves, struct slice group_id, struct group_offset *offsets,
                   uint32_t count)
 {
-    struct move *move = arena_allocate(&moves->page, sizeof *move);
-    if (move == NULL) {
-        moves->failed = true;
-        return;
-    }
+    struct move *move = arena_new(&moves->page, sizeof *move);
     *move = (struct move){.moves = moves,
                           .commit = {.group_id = group_id,
                                      .member_id = SLICE_EMPTY,

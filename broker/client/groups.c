@@ -25,8 +25,8 @@ static enum error describe_as(struct client_request *request, enum group_type ty
 
 static enum error described_error(struct client_request *request)
 {
-    group_description *group = arena_allocate(&request->arena, sizeof *group);
-    enum error error = group == NULL ? ERROR_OUT_OF_MEMORY : client_described_at(request, 0, group);
+    group_description *group = arena_new(&request->arena, sizeof *group);
+    enum error error = client_described_at(request, 0, group);
     if (error != ERROR_NONE)
         return error;
     request->result = group;
@@ -182,13 +182,13 @@ static enum error start_offsets_error(struct client_request *request)
     if (!is_listing && (told->topics_count != 1 || count != 1))
         return ERROR_NETWORK;
     struct arena *arena = &request->arena;
-    struct share_positions *positions = arena_allocate(arena, sizeof *positions);
+    struct share_positions *positions = arena_new(arena, sizeof *positions);
     struct offset_fetch_response_topics *topics =
         arena_allocate_array(arena, told->topics_count, sizeof *topics);
     struct offset_fetch_response_partitions *partitions =
         arena_allocate_array(arena, count, sizeof *partitions);
     int64_t *lags = arena_allocate_array(arena, count, sizeof *lags);
-    if (positions == NULL || topics == NULL || partitions == NULL || lags == NULL)
+    if (topics == NULL || partitions == NULL || lags == NULL)
         return ERROR_OUT_OF_MEMORY;
     *positions = (struct share_positions){.offsets.topics = topics, .lags = lags};
     request->result = positions;

@@ -84,9 +84,7 @@ static enum error part_shrink(struct client_halves *halves)
 enum error client_halves_split(struct client_halves **halves, const struct batch_header *refused)
 {
     if (*halves == NULL) {
-        *halves = memory_allocate(sizeof **halves);
-        if (*halves == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        *halves = memory_new(sizeof **halves);
         (*halves)->part = *refused;
     }
     (*halves)->refused_bytes = refused->size;

@@ -440,9 +440,7 @@ static struct producer_queue *queue_get(struct client_producer *producer,
     HASH_FIND(hh, producer->queues, &key, sizeof key, queue);
     if (queue != NULL)
         return queue;
-    queue = memory_allocate(sizeof *queue);
-    if (queue == NULL)
-        return NULL;
+    queue = memory_new(sizeof *queue);
     *queue = (struct producer_queue){.key = key,
                                      .producer = producer,
                                      .next = {.producer_id = PRODUCER_ID_NONE},
@@ -503,13 +501,8 @@ static void id_given(void *context, enum error error, const char *reason)
 
 struct client_producer *client_producer_new(struct broker *broker)
 {
-    struct client_producer *producer = memory_allocate(sizeof *producer);
-    if (producer != NULL)
-        producer->epochs = producer_epochs_new(broker, id_given, producer);
-    if (producer == NULL || producer->epochs == NULL) {
-        memory_free(producer);
-        return NULL;
-    }
+    struct client_producer *producer = memory_new(sizeof *producer);
+    producer->epochs = producer_epochs_new(broker, id_given, producer);
     producer->broker = broker;
     list_init(&producer->backing_off);
     producer->watcher.topic_changed = topic_changed;

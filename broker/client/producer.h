@@ -91,7 +91,6 @@ struct client_batch {
     bool is_final; /* The results do not change any more. */
 };
 
-/* NULL: out of memory. */
 struct client_producer *client_producer_new(struct broker *broker);
 
 /* No batch may be left. Accepts NULL. */

@@ -121,9 +121,7 @@ struct producer_epochs *producer_epochs_new(struct broker *broker,
                                                           const char *reason),
                                             void *context)
 {
-    struct producer_epochs *epochs = memory_allocate(sizeof *epochs);
-    if (epochs == NULL)
-        return NULL;
+    struct producer_epochs *epochs = memory_new(sizeof *epochs);
     epochs->broker = broker;
     epochs->given = given;
     epochs->context = context;

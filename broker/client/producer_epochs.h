@@ -9,8 +9,7 @@
 struct producer_epochs;
 
 /* `given` comes with NONE when there is a new id, and with an error and its reason when the cluster
- * refuses one. After any other failure nothing comes, and the owner asks again.
- * NULL: out of memory. */
+ * refuses one. After any other failure nothing comes, and the owner asks again. */
 struct producer_epochs *producer_epochs_new(struct broker *broker,
                                             void (*given)(void *context, enum error error,
                                                           const char *reason),

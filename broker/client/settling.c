@@ -58,10 +58,9 @@ static void transaction_abort(struct settling *settling, struct partition *parti
                               const struct log_producer *producer)
 {
     char detail[REPORT_LINE_BYTES];
-    struct marker_write *write =
-        partition_may_abort(partition, producer) ? memory_allocate(sizeof *write) : NULL;
-    if (write == NULL)
+    if (!partition_may_abort(partition, producer))
         return;
+    struct marker_write *write = memory_new(sizeof *write);
     *write = (struct marker_write){.marker = {.producer_id = producer->producer_id,
                                               .producer_epoch = producer->producer_epoch,
                                               .coordinator_epoch = producer->coordinator_epoch},

@@ -41,11 +41,10 @@ static void fetch_end(struct client_share *share, enum error error)
     fetching->has_regained = fetching->has_lower = false;
     for (uint32_t i = 0; i < fetching->part_count; i++) {
         struct share_fetched *part = &fetching->parts[i];
-        enum error failure = fetching->decode_error;
-        if (failure == ERROR_NONE)
-            failure = share_fetched_deliver(share, part);
-        if (failure != ERROR_NONE)
-            error = failure;
+        if (fetching->decode_error == ERROR_NONE)
+            share_fetched_deliver(share, part);
+        else
+            error = fetching->decode_error;
         struct share_run *run = &fetching->runs[(uint32_t)part->run.partition % SHARE_RUNS];
         share_run_clear(run);
         *run = part->run;
@@ -177,10 +176,8 @@ static bool partitions_fill(struct client_share *share, struct share_peer *peer,
     struct share_fetch_request *body = fetching->request.body;
     struct arena *arena = &fetching->request.arena;
     uint32_t count = partition_count(share);
-    struct share_fetch_request_fetch_topic *read = arena_allocate(arena, sizeof *read);
-    struct share_fetch_request_forgotten_topic *others = arena_allocate(arena, sizeof *others);
-    if (read == NULL || others == NULL)
-        return false;
+    struct share_fetch_request_fetch_topic *read = arena_new(arena, sizeof *read);
+    struct share_fetch_request_forgotten_topic *others = arena_new(arena, sizeof *others);
     read->topic_id = others->topic_id = share->topic_id;
     read->partitions = arena_allocate_array(arena, count, sizeof *read->partitions);
     others->partitions = arena_allocate_array(arena, count, sizeof *others->partitions);

@@ -156,9 +156,7 @@ static enum error topic_make(struct node_link *link, struct slice name)
     link->making_error = ERROR_NONE;
     if (error != ERROR_NONE || link->making != NULL)
         return error != ERROR_NONE ? error : ERROR_PENDING;
-    struct topic_making *making = memory_allocate(sizeof *making);
-    if (making == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct topic_making *making = memory_new(sizeof *making);
     arena_init(&making->arena, MAKING_ARENA_BYTES_MAX);
     making->creation = (struct topic_creation){
         .name = arena_copy(&making->arena, name),

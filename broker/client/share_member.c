@@ -41,8 +41,7 @@ void share_fail(struct client_share *share, enum error error)
 
 void share_await_memory(struct client_share *share, struct client_request *request)
 {
-    if (request != NULL)
-        client_request_done(request);
+    client_request_done(request);
     if (share->state->is_ending) /* The locks and the membership time out. */
         share_fail(share, ERROR_OUT_OF_MEMORY);
     (void)share_is_due(share, share->state->now_ms + CLIENT_MEMORY_WAIT_MS);
@@ -295,11 +294,9 @@ static void catalog_changed(struct catalog_watcher *watcher, int64_t index)
 
 /* ---- the owner's calls ---- */
 
-enum error client_share_start(struct client_share *share, struct slice former_id)
+void client_share_start(struct client_share *share, struct slice former_id)
 {
-    struct share_member_state *state = share->state = memory_allocate(sizeof *state);
-    if (state == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct share_member_state *state = share->state = memory_new(sizeof *state);
     if (former_id.size > 0 && former_id.size <= SHARE_ID_BYTES_MAX) {
         memcpy(state->id_bytes, former_id.data, former_id.size);
     } else {
@@ -319,7 +316,6 @@ enum error client_share_start(struct client_share *share, struct slice former_id
     state->watcher.applied = catalog_changed;
     catalog_watch(share->broker->catalog, &state->watcher);
     share_wake(share);
-    return ERROR_NONE;
 }
 
 void client_share_want(struct client_share *share, uint32_t count)
@@ -348,9 +344,7 @@ struct client_delivery *client_share_take(struct client_share *share)
 struct client_delivery *client_share_adopt(struct client_share *share, int32_t partition,
                                            int64_t offset, enum client_outcome outcome)
 {
-    struct client_delivery *delivery = memory_allocate(sizeof *delivery);
-    if (delivery == NULL)
-        return NULL;
+    struct client_delivery *delivery = memory_new(sizeof *delivery);
     delivery->partition = partition;
     delivery->offset = delivery->last_offset = offset;
     delivery->outcome = outcome;

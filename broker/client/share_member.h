@@ -100,9 +100,8 @@ struct client_share {
     struct share_member_state *state; /* The implementation's own. */
 };
 
-/* `former_id`: the member id that a previous program had, or empty. OUT_OF_MEMORY: nothing was
- * started. */
-enum error client_share_start(struct client_share *share, struct slice former_id);
+/* `former_id`: the member id that a previous program had, or empty. */
+void client_share_start(struct client_share *share, struct slice former_id);
 
 /* How many records the owner would take now. It holds until the next call. */
 void client_share_want(struct client_share *share, uint32_t count);
@@ -113,7 +112,7 @@ uint32_t client_share_expected(const struct client_share *share);
 /* NULL: no record waits. */
 struct client_delivery *client_share_take(struct client_share *share);
 
-/* Goes on with a record that the previous program held, or had settled. NULL: out of memory. */
+/* Goes on with a record that the previous program held, or had settled. */
 struct client_delivery *client_share_adopt(struct client_share *share, int32_t partition,
                                            int64_t offset, enum client_outcome outcome);
 

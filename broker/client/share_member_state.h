@@ -141,6 +141,7 @@ void share_fail(struct client_share *share, enum error error);
  * after a while. */
 void *share_request_make(struct client_share *share, struct client_request *request,
                          int16_t api_key, int16_t version);
+/* Ends the request. A turn follows after a while. */
 void share_await_memory(struct client_share *share, struct client_request *request);
 
 /* The node id is -1 while the partition has no leader. */
@@ -164,7 +165,7 @@ bool share_heartbeat_go_on(struct client_share *share, bool may_leave);
 
 /* ---- share_peer.c ---- */
 
-/* Finds or makes it. NULL: out of memory, and a turn follows after a while. */
+/* Finds or makes it. */
 struct share_peer *share_peer_to(struct client_share *share, int32_t node_id);
 
 /* Returns the epoch for a request in the open session, and counts it. */
@@ -196,7 +197,7 @@ void share_run_clear(struct share_run *run);
 /* Replaces the run by the acquired records and some behind them. Outside the monitor. */
 enum error share_fetched_decode(struct share_fetched *part);
 
-/* Gives the acquired offsets to share_delivery_add. OUT_OF_MEMORY: the other locks time out. */
-enum error share_fetched_deliver(struct client_share *share, struct share_fetched *part);
+/* Gives the acquired offsets to share_delivery_add. */
+void share_fetched_deliver(struct client_share *share, struct share_fetched *part);
 
 #endif

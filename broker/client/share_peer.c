@@ -27,11 +27,7 @@ struct share_peer *share_peer_to(struct client_share *share, int32_t node_id)
     list_each(struct share_peer, peer, &share->state->peers, link)
         if (peer->node_id == node_id)
             return peer;
-    struct share_peer *peer = memory_allocate(sizeof *peer);
-    if (peer == NULL) {
-        share_await_memory(share, NULL);
-        return NULL;
-    }
+    struct share_peer *peer = memory_new(sizeof *peer);
     peer->share = share;
     peer->node_id = node_id;
     list_push(&share->state->peers, &peer->link);

@@ -129,7 +129,7 @@ enum error share_fetched_decode(struct share_fetched *part)
 
 /* ---- delivering ---- */
 
-/* The record at `offset`, or else a gap up to the next record or to `last`. NULL: out of memory. */
+/* The record at `offset`, or else a gap up to the next record or to `last`. */
 static struct client_delivery *delivery_at(struct share_run *run, int64_t offset, int64_t last)
 {
     while (!list_empty(&run->records) && delivery_of(run->records.next)->offset < offset)
@@ -137,16 +137,14 @@ static struct client_delivery *delivery_at(struct share_run *run, int64_t offset
     int64_t next = list_empty(&run->records) ? INT64_MAX : delivery_of(run->records.next)->offset;
     if (next == offset)
         return delivery_of(list_take(&run->records));
-    struct client_delivery *gap = memory_allocate(sizeof *gap);
-    if (gap != NULL) {
-        gap->offset = offset;
-        gap->last_offset = next <= last ? next - 1 : last;
-        gap->outcome = CLIENT_GAP;
-    }
+    struct client_delivery *gap = memory_new(sizeof *gap);
+    gap->offset = offset;
+    gap->last_offset = next <= last ? next - 1 : last;
+    gap->outcome = CLIENT_GAP;
     return gap;
 }
 
-enum error share_fetched_deliver(struct client_share *share, struct share_fetched *part)
+void share_fetched_deliver(struct client_share *share, struct share_fetched *part)
 {
     const struct share_fetching *fetching = &share->state->fetching;
     struct client_route route = share_route(share, part->run.partition);
@@ -155,8 +153,6 @@ enum error share_fetched_deliver(struct client_share *share, struct share_fetche
         part->run.from = range->last_offset + 1;
         for (int64_t offset = range->first_offset; offset <= range->last_offset;) {
             struct client_delivery *delivery = delivery_at(&part->run, offset, range->last_offset);
-            if (delivery == NULL)
-                return ERROR_OUT_OF_MEMORY;
             offset = delivery->last_offset + 1;
             delivery->partition = part->run.partition;
             delivery->count = range->delivery_count;
@@ -168,5 +164,4 @@ enum error share_fetched_deliver(struct client_share *share, struct share_fetche
             share_delivery_add(share, delivery);
         }
     }
-    return ERROR_NONE;
 }

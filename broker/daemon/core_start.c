@@ -105,7 +105,7 @@ static struct memory_room room_look(void *context)
     return room_of_own_node(&((struct core *)context)->broker);
 }
 
-static enum error heartbeat_make(struct core *core)
+static void heartbeat_make(struct core *core)
 {
     const struct config_set *config = core->options.config;
     core->events = (struct heartbeat_events){.lease = lease_changed,
@@ -138,7 +138,7 @@ static enum error heartbeat_make(struct core *core)
     };
     core->lease.held = lease_held;
     partition_table_lease_source(core->broker.partitions, &core->lease);
-    return heartbeat_new(&options, &core->heartbeat);
+    core->heartbeat = heartbeat_new(&options);
 }
 
 /* ---- registering ---- */
@@ -347,7 +347,7 @@ static enum error partitions_open_await(struct core *core)
     if (error == ERROR_NONE && options->caller != NULL)
         error = core_join_replication(core);
     if (error == ERROR_NONE && options->caller != NULL)
-        error = heartbeat_make(core);
+        heartbeat_make(core);
     return error;
 }
 

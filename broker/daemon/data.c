@@ -130,10 +130,7 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
     }
     if (error == ERROR_NONE) {
         data.storage = file_cache_new(data.disk, syncfs_is_trusted(data.lock));
-        if (data.storage == NULL)
-            error = failure_at(failure, ERROR_OUT_OF_MEMORY, "open %s", settings->data_directory);
-        else
-            descriptors_lend(file_cache_recall, data.storage);
+        descriptors_lend(file_cache_recall, data.storage);
     }
     if (error == ERROR_NONE)
         error = journal_lock(settings, &data, failure);

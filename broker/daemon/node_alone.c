@@ -225,9 +225,9 @@ static enum error asking_begin(struct node *node)
     };
     alone->looked.control = &node->control;
     monitor_enter(node->control.monitor);
-    error = strangers_start(&options, &alone->strangers);
+    alone->strangers = strangers_start(&options);
     monitor_leave(node->control.monitor);
-    return error;
+    return ERROR_NONE;
 }
 
 static void start_as_new(struct node *node)

@@ -315,7 +315,7 @@ static bool lacks_lease(void *context)
            !partition_table_is_leased(core->broker.partitions);
 }
 
-static enum error sightings_make(struct node *node)
+static void sightings_make(struct node *node)
 {
     struct node_cluster *cluster = &node->cluster;
     const struct cluster_settings *settings = &node->settings->cluster;
@@ -342,7 +342,7 @@ static enum error sightings_make(struct node *node)
         .context = node,
     };
     cluster->formation.lineage = lineage_encode(&cluster->founding.lineage, cluster->lineage_bytes);
-    return sightings_new(&options, &cluster->sightings);
+    cluster->sightings = sightings_new(&options);
 }
 
 /* ---- of one that is not yet ---- */
@@ -356,7 +356,7 @@ static void bootstrap_done(void *context, enum error error, const struct failure
     bootstrap_stop(cluster->bootstrap);
     cluster->bootstrap = NULL;
     if (error == ERROR_NONE)
-        error = sightings_make(node);
+        sightings_make(node);
     search_ended(node, error, &reason);
 }
 
@@ -407,9 +407,11 @@ static enum error search(struct node *node, bool is_member)
     monitor_enter(node->control.monitor);
     node_cluster_stop_finding(node);
     node->cluster_found = (struct control_event){.control = &node->control};
-    enum error error = is_member ? sightings_make(node) : bootstrap_begin(node);
-    if (error == ERROR_NONE && is_member)
+    enum error error = is_member ? ERROR_NONE : bootstrap_begin(node);
+    if (is_member) {
+        sightings_make(node);
         sightings_start(cluster->sightings);
+    }
     monitor_leave(node->control.monitor);
     if (error != ERROR_NONE)
         return error;

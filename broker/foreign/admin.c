@@ -49,14 +49,9 @@ struct change {
     uint64_t order;
 };
 
-/* NULL: the exchange has ended. */
 static struct change *change_begin(struct exchange *exchange, struct slice name)
 {
-    struct change *change = arena_allocate(&exchange->arena, sizeof *change);
-    if (change == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return NULL;
-    }
+    struct change *change = arena_new(&exchange->arena, sizeof *change);
     change->exchange = exchange;
     change->name = name;
     change->pause_ms = PAUSE_FIRST_MS;
@@ -238,8 +233,6 @@ static void create_start(struct exchange *exchange)
     const struct create_topics_request *asked = exchange->asked->body;
     ASSERT(asked->topics_count == 1);
     struct change *change = change_begin(exchange, asked->topics->name);
-    if (change == NULL)
-        return;
     change->body.create = *asked;
     change->body.create.timeout_ms = broker_timeout_ms(exchange, asked->timeout_ms);
     change->body.create.topics = &change->topic;
@@ -273,11 +266,7 @@ static void delete_refuse(struct change *change)
 {
     struct exchange *exchange = change->exchange;
     struct delete_topics_response *response = exchange_response(exchange, NULL);
-    if (response == NULL || (response->responses = arena_allocate(
-                                 &exchange->asked->arena, sizeof *response->responses)) == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    response->responses = arena_new(&exchange->asked->arena, sizeof *response->responses);
     response->responses_count = 1;
     response->responses->name = change->name;
     response->responses->error_code = error_to_kafka(ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -310,8 +299,6 @@ static void delete_start(struct exchange *exchange)
     const struct delete_topics_request *asked = exchange->asked->body;
     ASSERT(asked->topic_names_count == 1);
     struct change *change = change_begin(exchange, asked->topic_names[0]);
-    if (change == NULL)
-        return;
     change->body.delete = *asked;
     change->body.delete.timeout_ms = broker_timeout_ms(exchange, asked->timeout_ms);
     if (is_replaced(change))
@@ -352,8 +339,6 @@ static void grow_start(struct exchange *exchange)
     const struct create_partitions_request *asked = exchange->asked->body;
     ASSERT(asked->topics_count == 1);
     struct change *change = change_begin(exchange, asked->topics->name);
-    if (change == NULL)
-        return;
     change->body.grow = *asked;
     change->body.grow.timeout_ms = broker_timeout_ms(exchange, asked->timeout_ms);
     change->partition_count = (uint32_t)asked->topics->count;
@@ -422,11 +407,7 @@ static void alter_answer(struct change *change, struct call *sent, int16_t code,
 {
     struct exchange *exchange = change->exchange;
     struct incremental_alter_configs_response *response = exchange_response(exchange, sent);
-    if (response == NULL || (response->responses = arena_allocate(
-                                 &exchange->asked->arena, sizeof *response->responses)) == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    response->responses = arena_new(&exchange->asked->arena, sizeof *response->responses);
     response->responses_count = 1;
     response->responses->error_code = code;
     response->responses->error_message = message;
@@ -544,8 +525,6 @@ static void alter_start(struct exchange *exchange)
     const struct incremental_alter_configs_request *asked = exchange->asked->body;
     ASSERT(asked->resources_count == 1 && asked->resources->configs_count > 0);
     struct change *change = change_begin(exchange, asked->resources->resource_name);
-    if (change == NULL)
-        return;
     change->described.resource_type = asked->resources->resource_type;
     change->described.resource_name = change->name;
     change->describe.resources = &change->described;

@@ -302,9 +302,7 @@ static enum error broker_init(struct foreign_cluster *cluster)
 enum error foreign_open(const struct foreign_options *options, struct foreign_cluster **ret_cluster)
 {
     ASSERT(options->bootstrap_count > 0);
-    struct foreign_cluster *cluster = memory_allocate(sizeof *cluster);
-    if (cluster == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct foreign_cluster *cluster = memory_new(sizeof *cluster);
     cluster->options = *options;
     cluster->foreign.backend = backend;
     cluster->foreign.backend.lanes = &cluster->foreign.lanes;
@@ -323,10 +321,10 @@ enum error foreign_open(const struct foreign_options *options, struct foreign_cl
         error = prefix_make(cluster);
     if (error == ERROR_NONE)
         error = nodes_init(cluster);
-    if (error == ERROR_NONE && (cluster->watches = watches_new(&cluster->broker)) == NULL)
-        error = ERROR_OUT_OF_MEMORY;
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        cluster->watches = watches_new(&cluster->broker);
         error = refresh_start(&cluster->broker, &cluster->start);
+    }
     if (error != ERROR_NONE) {
         foreign_free(cluster);
         return error;

@@ -108,9 +108,7 @@ void exchange_pass(struct exchange *exchange, struct call *sent)
 void *exchange_response(struct exchange *exchange, struct call *sent)
 {
     struct call *asked = exchange->asked;
-    void *response = arena_allocate(&asked->arena, asked->api->response.size);
-    if (response == NULL)
-        return NULL;
+    void *response = arena_take_fixed(&asked->arena, asked->api->response.size);
     asked->api->response.init(response);
     if (!running_of(exchange)->has_ended) {
         running_of(exchange)->kept = sent;
@@ -314,9 +312,7 @@ static enum error running_new(struct foreign_cluster *cluster, struct call *call
     struct foreign_node *node = node_for(cluster, call, translation);
     if (node == NULL)
         return ERROR_LEADER_NOT_AVAILABLE;
-    struct running *running = memory_allocate(sizeof *running);
-    if (running == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct running *running = memory_new(sizeof *running);
     running->exchange = (struct exchange){
         .cluster = cluster, .broker = &cluster->broker, .asked = call, .lane = call->lane};
     arena_init(&running->exchange.arena, EXCHANGE_ARENA_BYTES_MAX);

@@ -67,7 +67,7 @@ void exchange_send_to(struct exchange *exchange, int32_t node_id, enum api_key k
 void exchange_pass(struct exchange *exchange, struct call *sent);
 
 /* Makes the client's response, with its defaults, in asked->arena. With `sent`, which may be NULL,
- * it may point into that call's response and frame. NULL: out of memory. */
+ * it may point into that call's response and frame. */
 void *exchange_response(struct exchange *exchange, struct call *sent);
 
 /* With NONE after exchange_response; otherwise an error of struct call. Requests that are under way

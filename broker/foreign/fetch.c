@@ -54,11 +54,7 @@ static void answer_without_records(struct fetching *fetching, enum error error)
     struct {
         struct fetch_response_fetchable_topic_response topic;
         struct fetch_response_partition_data data;
-    } *parts = arena_allocate(&exchange->asked->arena, sizeof *parts);
-    if (response == NULL || parts == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    } *parts = arena_new(&exchange->asked->arena, sizeof *parts);
     fetch_response_fetchable_topic_response_init(&parts->topic);
     fetch_response_partition_data_init(&parts->data);
     parts->data.partition_index = fetching->watch.partition;
@@ -125,12 +121,11 @@ static void fetch_start(struct exchange *exchange)
     }
     ASSERT(body->topics_count == 1 && body->topics[0].partitions_count == 1);
     const struct fetch_request_fetch_partition *asked = &body->topics[0].partitions[0];
-    struct fetching *fetching = exchange->state =
-        arena_allocate(&exchange->arena, sizeof *fetching);
+    struct fetching *fetching = exchange->state = arena_new(&exchange->arena, sizeof *fetching);
     const struct catalog_topic *topic =
         catalog_topic_find_id(exchange->broker->catalog, &body->topics[0].topic_id);
     struct slice name = arena_copy(&exchange->arena, slice_of(topic == NULL ? "" : topic->name));
-    if (fetching == NULL || slice_is_null(name)) {
+    if (slice_is_null(name)) {
         exchange->state = NULL;
         exchange_end(exchange, ERROR_OUT_OF_MEMORY);
         return;

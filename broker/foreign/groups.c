@@ -255,11 +255,7 @@ static void start_offsets_refuse(struct exchange *exchange, enum error error)
 {
     struct describe_share_group_offsets_response *answer = exchange_response(exchange, NULL);
     struct describe_share_group_offsets_response_group *group =
-        arena_allocate(&exchange->asked->arena, sizeof *group);
-    if (answer == NULL || group == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+        arena_new(&exchange->asked->arena, sizeof *group);
     group->error_code = error_to_kafka(error);
     answer->groups = group;
     answer->groups_count = 1;
@@ -287,10 +283,10 @@ static void start_offsets_type_known(struct exchange *exchange, struct call *sen
 static void start_offsets_describe(struct exchange *exchange)
 {
     const struct describe_share_group_offsets_request *asked = exchange->asked->body;
-    struct share_group_describe_request *body = arena_allocate(&exchange->arena, sizeof *body);
+    struct share_group_describe_request *body = arena_new(&exchange->arena, sizeof *body);
     int16_t version = exchange_version(exchange, API_SHARE_GROUP_DESCRIBE, SHARE_GROUP_VERSION);
-    if (body == NULL || asked->groups_count != 1) {
-        exchange_end(exchange, body == NULL ? ERROR_OUT_OF_MEMORY : ERROR_UNSUPPORTED_VERSION);
+    if (asked->groups_count != 1) {
+        exchange_end(exchange, ERROR_UNSUPPORTED_VERSION);
     } else if (version < 0 || common_version(exchange) < 0) {
         start_offsets_refuse(exchange, ERROR_GROUP_ID_NOT_FOUND);
     } else {
@@ -314,9 +310,8 @@ struct founder {
 static void founding_end(struct exchange *exchange, enum error error)
 {
     struct alter_share_group_offsets_response *answer = exchange_response(exchange, NULL);
-    if (answer != NULL)
-        answer->error_code = error_to_kafka(error);
-    exchange_end(exchange, answer == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+    answer->error_code = error_to_kafka(error);
+    exchange_end(exchange, ERROR_NONE);
 }
 
 /* The group is there whatever the answer says, and a member without heartbeats expires. */
@@ -366,11 +361,7 @@ static void start_offsets_alter(struct exchange *exchange)
         send_as(exchange, asked, exchange_pass);
         return;
     }
-    struct founder *founder = exchange->state = arena_allocate(&exchange->arena, sizeof *founder);
-    if (founder == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct founder *founder = exchange->state = arena_new(&exchange->arena, sizeof *founder);
     struct uuid id = uuid_random(exchange->broker->executor);
     uuid_to_text(&id, founder->id);
     founder->topic = SLICE_EMPTY;

@@ -115,9 +115,7 @@ enum error node_learn(struct foreign_cluster *cluster, int32_t id, struct slice 
     if (node == NULL) {
         if (!room_make(cluster))
             return ERROR_TOO_LARGE;
-        node = memory_allocate(sizeof *node);
-        if (node == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        node = memory_new(sizeof *node);
         node_init(cluster, node, id);
         HASH_ADD(hh, cluster->nodes, id, sizeof node->id, node);
         if (node->hh.tbl == NULL) {

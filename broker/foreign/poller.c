@@ -361,9 +361,7 @@ struct poller *poller_find(struct watches *watches, int32_t node_id, bool read_u
 
 struct poller *poller_new(struct watches *watches, int32_t node_id, bool read_uncommitted)
 {
-    struct poller *poller = memory_allocate(sizeof *poller);
-    if (poller == NULL)
-        return NULL;
+    struct poller *poller = memory_new(sizeof *poller);
     poller->watches = watches;
     poller->node_id = node_id;
     poller->read_uncommitted = read_uncommitted;

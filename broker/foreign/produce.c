@@ -37,14 +37,8 @@ static void produce_refuse(struct exchange *exchange, enum error error, struct s
     const struct produce_request *body = exchange->asked->body;
     struct arena *arena = &exchange->asked->arena;
     struct produce_response *response = exchange_response(exchange, NULL);
-    struct produce_response_topic_produce_response *topic =
-        response == NULL ? NULL : arena_allocate(arena, sizeof *topic);
-    struct produce_response_partition_produce_response *answer =
-        topic == NULL ? NULL : arena_allocate(arena, sizeof *answer);
-    if (answer == NULL) {
-        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct produce_response_topic_produce_response *topic = arena_new(arena, sizeof *topic);
+    struct produce_response_partition_produce_response *answer = arena_new(arena, sizeof *answer);
     produce_response_partition_produce_response_init(answer);
     answer->index = body->topic_data->partition_data->index;
     answer->error_code = error_to_kafka(error);
@@ -148,10 +142,9 @@ static void produce_start(struct exchange *exchange)
         produce_refuse(exchange, ERROR_UNKNOWN_TOPIC_ID, SLICE_NULL);
         return;
     }
-    struct producing *producing = exchange->state =
-        arena_allocate(&exchange->arena, sizeof *producing);
+    struct producing *producing = exchange->state = arena_new(&exchange->arena, sizeof *producing);
     struct slice name = arena_copy(&exchange->arena, slice_of(topic->name));
-    if (producing == NULL || slice_is_null(name)) {
+    if (slice_is_null(name)) {
         exchange_end(exchange, ERROR_OUT_OF_MEMORY);
         return;
     }
@@ -205,9 +198,8 @@ static void init_start(struct exchange *exchange)
         return;
     }
     struct init_producer_id_response *response = exchange_response(exchange, NULL);
-    if (response != NULL)
-        response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
-    exchange_end(exchange, response == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+    response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
+    exchange_end(exchange, ERROR_NONE);
 }
 
 /* Without its generation, a member that has lost a partition would commit records that another

@@ -89,9 +89,7 @@ enum error refresh_start(struct broker *broker, struct foreign_refresh *refresh)
 {
     struct foreign_cluster *cluster = cluster_of(broker);
     ASSERT(refresh->state == NULL);
-    struct foreign_refreshing *refreshing = memory_allocate(sizeof *refreshing);
-    if (refreshing == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct foreign_refreshing *refreshing = memory_new(sizeof *refreshing);
     refresh->state = refreshing;
     refreshing->cluster = cluster;
     refreshing->refresh = refresh;

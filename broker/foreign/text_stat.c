@@ -159,14 +159,11 @@ static void count_ended(struct exchange *exchange)
         exchange_end(exchange, ERROR_NONE);
 }
 
-/* NULL: out of memory. */
 static struct last_records *count_new(struct exchange *exchange, const struct slot *slot,
                                       uint32_t index)
 {
     const struct stating *stat = exchange->state;
-    struct last_records *last = arena_allocate(&exchange->arena, sizeof *last);
-    if (last == NULL)
-        return NULL;
+    struct last_records *last = arena_new(&exchange->arena, sizeof *last);
     fetch_one_init(&last->fetch, slot->topic_id, slot->name, slot->asked->partition_index,
                    LAST_BYTES_MAX, stat->body->read_uncommitted);
     last->wanted = slot->asked->places[index].value;
@@ -198,10 +195,6 @@ static void counts_start(struct exchange *exchange)
             if (!is_countable(stat, slot, k))
                 continue;
             struct last_records *last = count_new(exchange, slot, k);
-            if (last == NULL) {
-                exchange_end(exchange, ERROR_OUT_OF_MEMORY);
-                return;
-            }
             stat->pending++;
             last_records_start(exchange, last);
         }
@@ -326,15 +319,14 @@ void text_stat_translate(struct exchange *exchange)
 {
     const struct text_stat_request *body = exchange->asked->body;
     struct text_stat_response *response = exchange_response(exchange, NULL);
-    struct stating *stat = exchange->state = arena_allocate(&exchange->arena, sizeof *stat);
+    struct stating *stat = exchange->state = arena_new(&exchange->arena, sizeof *stat);
     int16_t version = exchange_version(exchange, API_LIST_OFFSETS, LIST_OFFSETS_NEWEST);
-    bool is_made = response != NULL && stat != NULL;
-    if (!is_made || body->sync) { /* No request of Kafka's waits for a broker's disk. */
-        exchange_end(exchange, is_made ? ERROR_NONE : ERROR_OUT_OF_MEMORY);
+    if (body->sync) { /* No request of Kafka's waits for a broker's disk. */
+        exchange_end(exchange, ERROR_NONE);
         return;
     }
     stat->body = body;
-    is_made = slots_make(exchange, stat, response);
+    bool is_made = slots_make(exchange, stat, response);
     /* The newest time costs the broker a read of its disk, so only `.info` gets it. */
     enum question last =
         body->with_replicas && version >= LIST_OFFSETS_NEWEST ? ASK_NEWEST : ASK_LOG_END;

@@ -46,15 +46,11 @@ static struct tail *tail_get(struct watches *watches, int32_t node_id,
     struct poller *poller = poller_find(watches, node_id, watch->read_uncommitted);
     if (poller == NULL)
         poller = poller_new(watches, node_id, watch->read_uncommitted);
-    if (poller == NULL)
-        return NULL;
     struct tail *tail = tail_find(poller, watch->topic_id, watch->partition);
     if (tail != NULL)
         return tail;
     poller_schedule(poller);
-    tail = memory_allocate(sizeof *tail);
-    if (tail == NULL)
-        return NULL;
+    tail = memory_new(sizeof *tail);
     *tail = (struct tail){
         .key = {watch->topic_id, watch->partition}, .poller = poller, .offset = watch->offset};
     list_init(&tail->watchings);
@@ -75,10 +71,9 @@ enum error watches_add(struct watches *watches, struct foreign_watch *watch)
     bool exists =
         leader_find(watches, client_to_leader(watch->topic_id, watch->partition), &node_id);
     struct tail *tail = exists ? tail_get(watches, node_id, watch) : NULL;
-    struct foreign_watching *watching =
-        exists && tail == NULL ? NULL : memory_allocate(sizeof *watching);
-    if (watching == NULL)
+    if (exists && tail == NULL)
         return ERROR_OUT_OF_MEMORY;
+    struct foreign_watching *watching = memory_new(sizeof *watching);
     *watching = (struct foreign_watching){.task.run = watching_due,
                                           .watch = watch,
                                           .tail = tail,
@@ -123,9 +118,7 @@ bool watches_know_end(struct watches *watches, const struct foreign_watch *watch
 
 struct watches *watches_new(struct broker *broker)
 {
-    struct watches *watches = memory_allocate(sizeof *watches);
-    if (watches == NULL)
-        return NULL;
+    struct watches *watches = memory_new(sizeof *watches);
     watches->broker = broker;
     watches->watcher.applied = catalog_applied;
     list_init(&watches->pollers);

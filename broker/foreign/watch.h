@@ -9,7 +9,7 @@
 
 struct watches;
 
-/* It uses the broker's executor, catalog, caller and `foreign`. NULL: out of memory. */
+/* It uses the broker's executor, catalog, caller and `foreign`. */
 struct watches *watches_new(struct broker *broker);
 
 /* As watch_start and watch_stop of struct foreign_ops. */

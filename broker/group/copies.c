@@ -209,11 +209,7 @@ static void commit_all(struct group_coordinator *coordinator, struct group_copy 
         for (size_t bytes = 0; end < count && bytes < BATCH_BYTES; end++)
             bytes += RECORD_BYTES + copy->group_id.size + offsets[end].topic.size +
                      offsets[end].metadata.size;
-        struct copy_commit *part = arena_allocate(copy->arena, sizeof *part);
-        if (part == NULL) {
-            copy->error = ERROR_OUT_OF_MEMORY;
-            return;
-        }
+        struct copy_commit *part = arena_new(copy->arena, sizeof *part);
         part->copy = copy;
         part->commit = (struct group_commit){.is_copy = true,
                                              .group_id = copy->group_id,

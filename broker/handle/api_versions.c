@@ -118,12 +118,10 @@ void handle_api_versions(struct request *request)
     struct api_versions_response *response = request_response(request);
     uint32_t count = 0;
     each_advertised(body, count_one, &count);
-    if (response != NULL)
-        response->api_keys =
-            arena_allocate_array(&request->arena, count, sizeof *response->api_keys);
+    response->api_keys = arena_allocate_array(&request->arena, count, sizeof *response->api_keys);
     enum error error = check_request(request);
     /* A starting node closes the connection. A refusal would end the client's other ones too. */
-    if (response == NULL || response->api_keys == NULL || error == ERROR_PENDING) {
+    if (response->api_keys == NULL || error == ERROR_PENDING) {
         request_fail(request);
         return;
     }

@@ -62,15 +62,15 @@ void proposal_start(struct broker *broker, const struct catalog_command *command
     /* Such a node cannot apply the command, so a client would only wait for its timeout. */
     bool is_gone = timeout_ms >= 0 && verdict_of(broker->cluster_view, broker->node_id).cause ==
                                           VERDICT_DIRECTORY_GONE;
-    struct proposal_flight *flight = is_gone ? NULL : memory_allocate(sizeof *flight);
     list_init(&proposal->task.link);
-    if (flight == NULL) {
-        proposal->outcome = (struct catalog_outcome){
-            .error = is_gone ? ERROR_STORAGE : ERROR_OUT_OF_MEMORY, .producer_id_first = -1};
+    if (is_gone) {
+        proposal->outcome =
+            (struct catalog_outcome){.error = ERROR_STORAGE, .producer_id_first = -1};
         proposal->task.run = refused;
         executor_post(broker->executor, &proposal->task);
         return;
     }
+    struct proposal_flight *flight = memory_new(sizeof *flight);
     if (broker->proposals.next == NULL)
         list_init(&broker->proposals);
     list_push(&broker->proposals, &flight->link);

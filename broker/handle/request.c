@@ -225,7 +225,9 @@ void handle_start(struct request *request)
     request->busy_ns -= began_ns;
     bool waits = (request->handler_state == NULL && catch_up_is_due(request)) ||
                  catch_up_holds_earlier(request);
-    if (!waits || !catch_up_start(request))
+    if (waits)
+        catch_up_start(request);
+    else
         row->start(request);
     broker->handling = before;
     if (began_ns != 0 && !request->completed)

@@ -88,8 +88,7 @@ void request_init(struct request *request, struct broker *broker, const struct a
 /* Drops the response if it was not taken, arena and frame. Any thread. */
 void request_done(struct request *request);
 
-/* Zeroed struct of the API's response size from the arena; NULL when out of memory (complete with
- * close_connection then). */
+/* The response with its defaults. The first call makes it in the arena. */
 void *request_response(struct request *request);
 
 /* The handler is finished: posts `done`. */

@@ -31,9 +31,8 @@ void request_done(struct request *request)
 void *request_response(struct request *request)
 {
     if (request->response == NULL) {
-        request->response = arena_allocate(&request->arena, request->api->response.size);
-        if (request->response != NULL)
-            request->api->response.init(request->response);
+        request->response = arena_take_fixed(&request->arena, request->api->response.size);
+        request->api->response.init(request->response);
     }
     return request->response;
 }
@@ -79,10 +78,6 @@ void request_fail(struct request *request)
 void request_refuse_stranger(struct request *request, size_t error_code_at)
 {
     uint8_t *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     int16_t code = error_to_kafka(ERROR_CLUSTER_AUTHORIZATION_FAILED);
     memcpy(response + error_code_at, &code, sizeof code);
     request->close_after = true;

@@ -121,13 +121,8 @@ static void turn_due(struct timer *timer)
 void request_walk_start(struct request_walk plan)
 {
     ASSERT(plan.item_cost > 0);
-    struct request_walk *walk = arena_allocate(&plan.request->arena, sizeof *walk);
+    struct request_walk *walk = arena_new(&plan.request->arena, sizeof *walk);
     request_hold(plan.request);
-    if (walk == NULL) {
-        plan.has_failed = true;
-        walk_end(&plan);
-        return;
-    }
     *walk = plan;
     walk->timer.fire = turn_due;
     walk->request->handler_state = walk;

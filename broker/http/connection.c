@@ -321,8 +321,8 @@ void http_connection_accept(struct evconnlistener *listener, evutil_socket_t des
     (void)listener;
     if (server->connection_count == limits->connections || !http_room_takes_connection(server))
         close_oldest(server);
-    struct http_connection *connection = memory_allocate(sizeof *connection);
-    struct bufferevent *socket = connection == NULL ? NULL : socket_new(server);
+    struct http_connection *connection = memory_new(sizeof *connection);
+    struct bufferevent *socket = socket_new(server);
     if (socket == NULL) {
         (void)close(descriptor);
         memory_free(connection);

@@ -49,9 +49,7 @@ static const EVP_MD *member_find(const char *list, struct slice *ret_value)
 static bool digest_start(struct http_reader *reader, const char *header, const EVP_MD *algorithm,
                          struct slice value)
 {
-    struct http_digest *digest = reader->digest = memory_allocate(sizeof *digest);
-    if (digest == NULL)
-        return http_reader_refuse(reader, 503, "out of memory");
+    struct http_digest *digest = reader->digest = memory_new(sizeof *digest);
     digest->header = header;
     if (value.size > 2 && value.data[0] == ':' && value.data[value.size - 1] == ':')
         value = slice_from(value.data + 1, value.size - 2);

@@ -69,8 +69,8 @@ static bool body_unpack(struct http_reader *reader, struct slice bytes)
 {
     uint8_t piece[UNPACK_BYTES];
     if (reader->unpacker == NULL) {
-        reader->unpacker = memory_allocate(sizeof *reader->unpacker);
-        if (reader->unpacker == NULL || inflateInit2(reader->unpacker, GZIP_OR_ZLIB) != Z_OK)
+        reader->unpacker = memory_new(sizeof *reader->unpacker);
+        if (inflateInit2(reader->unpacker, GZIP_OR_ZLIB) != Z_OK)
             return lacks_memory(reader);
     }
     z_stream *stream = reader->unpacker;

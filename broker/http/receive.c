@@ -5,12 +5,10 @@
 
 enum { ROOM_WAIT_SECONDS = 5, ROOM_LOOK_MS = 25 };
 
-static bool call_begin(struct http_connection *connection)
+static void call_begin(struct http_connection *connection)
 {
     struct http_server *server = connection->server;
-    struct http_call *call = memory_allocate(sizeof *call);
-    if (call == NULL)
-        return false;
+    struct http_call *call = memory_new(sizeof *call);
     call->server = server;
     call->connection = connection;
     call->began_ns = http_now_ns();
@@ -25,7 +23,6 @@ static bool call_begin(struct http_connection *connection)
     if (connection->phase == HTTP_IDLE)
         http_connection_enter(connection, HTTP_RECEIVING,
                               server->options.limits.request_seconds * 1000);
-    return true;
 }
 
 static void continue_send(struct http_connection *connection)
@@ -134,9 +131,9 @@ void http_connection_receive(struct http_connection *connection)
     while (connection->phase == HTTP_IDLE || connection->phase == HTTP_RECEIVING) {
         if (connection->call == NULL && evbuffer_get_length(input) == 0)
             break;
-        if (connection->call == NULL && !call_begin(connection))
-            http_connection_close_soon(connection);
-        else if (!piece_read(connection, input))
+        if (connection->call == NULL)
+            call_begin(connection);
+        if (!piece_read(connection, input))
             break;
     }
     http_connection_pace_input(connection);

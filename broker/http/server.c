@@ -208,11 +208,7 @@ enum error http_server_open(const struct http_server_options *options,
                             struct http_server **ret_server)
 {
     ASSERT(options->service_count <= HTTP_SERVICES_MAX);
-    struct http_server *server = memory_allocate(sizeof *server);
-    if (server == NULL) {
-        (void)close(options->listener);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct http_server *server = memory_new(sizeof *server);
     server->options = *options;
     server->counts = http_counts_of(options->api);
     if (options->limits.connections == 0)

@@ -145,9 +145,7 @@ enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanab
                             const struct log_cleaning_options *options,
                             struct log_cleaning **ret_cleaning)
 {
-    struct log_cleaning *cleaning = memory_allocate(sizeof *cleaning);
-    if (cleaning == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct log_cleaning *cleaning = memory_new(sizeof *cleaning);
     cleaning->options = *options;
     cleaning->config = log->config;
     cleaning->storage = log->storage;

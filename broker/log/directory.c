@@ -278,9 +278,7 @@ enum error log_directory_open(struct storage *storage, struct storage *journal_d
                               const char *lost_journal, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure)
 {
-    struct log_directory *directory = memory_allocate(sizeof *directory);
-    if (directory == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "open the data directory");
+    struct log_directory *directory = memory_new(sizeof *directory);
     directory->storage = storage;
     directory->journal_disk = journal_disk;
     directory->kept.storage = journal_disk != NULL ? journal_disk : storage;

@@ -374,9 +374,7 @@ static void log_free(struct log *log)
 /* NULL: out of memory. */
 static struct log *log_new(const struct log_open_options *options)
 {
-    struct log *log = memory_allocate(sizeof *log);
-    if (log == NULL)
-        return NULL;
+    struct log *log = memory_new(sizeof *log);
     log->storage = options->storage;
     log->executor = options->executor;
     log->opened_ns = executor_monotonic_ns(options->executor);

@@ -171,8 +171,8 @@ static void list_begin(struct log *log, struct log_write *write)
         jumps = jumps || write->batches[i]->header.base_offset != end;
         end = batch_last_offset(&write->batches[i]->header) + 1;
     }
-    if ((jumps || log->list_is_stale) &&
-        (write->list = memory_allocate(sizeof *write->list)) != NULL) {
+    if (jumps || log->list_is_stale) {
+        write->list = memory_new(sizeof *write->list);
         log->has_jumps = log->has_jumps || jumps;
         log_list_begin(log, jumps, write->list);
     }
@@ -220,9 +220,7 @@ enum error log_write_begin_trim(struct log *log, struct log_trim *trim,
                                 struct log_write **ret_write)
 {
     ASSERT(log->write == NULL);
-    struct log_write *write = memory_allocate(sizeof *write);
-    if (write == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct log_write *write = memory_new(sizeof *write);
     write->log = log;
     write->trim = trim;
     write->rolls = trim->rolls;

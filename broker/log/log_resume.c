@@ -87,8 +87,8 @@ void log_resume_begin(struct log *log, struct log_sync *sync)
     /* If the list of segments is lost, only this point proves that the earlier ones were synced. */
     if (!has_grown_soundly(log, log->resume.follows_roll ? 0 : step_bytes(log)))
         return;
-    struct resume_point *point = memory_allocate(sizeof *point);
-    if (point == NULL || resume_point_make(log, point) != ERROR_NONE) {
+    struct resume_point *point = memory_new(sizeof *point);
+    if (resume_point_make(log, point) != ERROR_NONE) {
         memory_free(point);
         return;
     }

@@ -323,18 +323,14 @@ static void move_begin(struct log *log, struct log_trim *trim, int64_t local_sta
 static enum error trim_new(struct log *log, bool rolls, struct log_write **ret_write,
                            struct log_trim **ret_trim)
 {
-    struct log_trim *trim = memory_allocate(sizeof *trim);
-    struct tier_move *move = log->tier == NULL ? NULL : memory_allocate(sizeof *move);
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (trim != NULL && (move != NULL || log->tier == NULL)) {
-        trim->place = (struct file_place){log->storage, log->directory, 0};
-        trim->rolls = rolls;
-        trim->move = move;
-        error = log_write_begin_trim(log, trim, ret_write);
-    }
+    struct log_trim *trim = memory_new(sizeof *trim);
+    trim->place = (struct file_place){log->storage, log->directory, 0};
+    trim->rolls = rolls;
+    trim->move = log->tier == NULL ? NULL : memory_new(sizeof *trim->move);
+    enum error error = log_write_begin_trim(log, trim, ret_write);
     if (error != ERROR_NONE) {
+        memory_free(trim->move);
         memory_free(trim);
-        memory_free(move);
         return error;
     }
     *ret_trim = trim;

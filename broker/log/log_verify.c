@@ -39,8 +39,6 @@ enum error log_indexes_mend(struct log *log, struct segment *segment)
     if (error != ERROR_NONE || !segment_index_has_failed(segment))
         return error;
     struct segment *made = segment_new(&segment->place, 0);
-    if (made == NULL)
-        return ERROR_OUT_OF_MEMORY;
     log->cuts++; /* A look-up may be reading the indexes. */
     log_resume_outdate(log, segment);
     /* Until the new ones are whole, reads go through the segment from its start. */

@@ -288,9 +288,7 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
 {
     ASSERT(!log_lookup_is_waiting(lookup));
     if (lookup->questions == NULL) {
-        lookup->questions = memory_allocate(sizeof *lookup->questions);
-        if (lookup->questions == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        lookup->questions = memory_new(sizeof *lookup->questions);
         list_init(&lookup->questions->open);
     }
     struct log_questions *questions = lookup->questions;
@@ -371,7 +369,8 @@ static struct list *checks_share(struct log_questions *questions, bool is_urgent
                                               .is_urgent = is_urgent};
         struct running_check *other = shared_checks_find(asked->segment, &asked->check);
         if (other == NULL || questions->shared_waits == SHARED_WAITS_MAX) {
-            asked->is_sharing = shared_check_begin(asked->segment, &asked->check);
+            shared_check_begin(asked->segment, &asked->check);
+            asked->is_sharing = true;
             continue;
         }
         awaited = &other->waiters;

@@ -275,13 +275,8 @@ static enum error batches_read(struct piece_file *file, const struct log_piece *
 
 static struct piece_file *file_new(void)
 {
-    struct piece_file *file = memory_allocate(sizeof *file);
+    struct piece_file *file = memory_new(sizeof *file);
     struct segment *segment = segment_new(&(struct file_place){.directory = ""}, 0);
-    if (file == NULL || segment == NULL) {
-        memory_free(file);
-        segment_unref(segment);
-        return NULL;
-    }
     segment->offsets.loaded = segment->times.loaded = segment->lines.loaded = true;
     segment->largest_timestamp_known = true;
     segment->is_piece = true;
@@ -308,8 +303,8 @@ static enum error payload_read(const struct log_piece *piece, struct slice paylo
         return error;
     struct piece_file *file = file_new();
     struct log_aborted *sorted = memory_allocate_array(parts.aborted_count + 1, sizeof *sorted);
-    error = file == NULL || sorted == NULL ? ERROR_OUT_OF_MEMORY
-                                           : aborted_read(&parts, &file->segment->aborted, sorted);
+    error = sorted == NULL ? ERROR_OUT_OF_MEMORY
+                           : aborted_read(&parts, &file->segment->aborted, sorted);
     if (error == ERROR_NONE)
         error = batches_read(file, piece, payload.data, &parts, sorted);
     memory_free(sorted);

@@ -136,9 +136,7 @@ enum error log_cut_begin(struct log *log, const struct log_cut_options *options,
     size_t bytes = options->bytes < PIECE_BATCH_BYTES_MAX ? options->bytes : PIECE_BATCH_BYTES_MAX;
     if (first.size > PIECE_BATCH_BYTES_MAX)
         return ERROR_TOO_LARGE;
-    struct log_cut *cut = memory_allocate(sizeof *cut);
-    if (cut == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct log_cut *cut = memory_new(sizeof *cut);
     cut->options = *options;
     cut->options.end_offset = end;
     arena_init(&cut->arena, CUT_ARENA_BYTES);
@@ -159,9 +157,7 @@ enum error log_cut_begin_gap(const struct log *log, const struct log_cut_options
                              int32_t epoch, struct log_cut **ret_cut)
 {
     ASSERT(options->base_offset < options->end_offset);
-    struct log_cut *cut = memory_allocate(sizeof *cut);
-    if (cut == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct log_cut *cut = memory_new(sizeof *cut);
     cut->options = *options;
     cut->size = BATCH_HEADER_BYTES;
     cut->gap_epoch = epoch;

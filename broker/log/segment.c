@@ -22,9 +22,7 @@ static void segment_check(const struct segment *segment)
 
 struct segment *segment_new(const struct file_place *place, int64_t now_ms)
 {
-    struct segment *segment = memory_allocate(sizeof *segment);
-    if (segment == NULL)
-        return NULL;
+    struct segment *segment = memory_new(sizeof *segment);
     atomic_init(&segment->references, 1);
     segment->place = *place;
     segment->next_offset = place->base_offset;
@@ -71,8 +69,6 @@ enum error segment_create(const struct file_place *place, int64_t now_ms,
                           struct segment **ret_segment)
 {
     struct segment *segment = segment_new(place, now_ms);
-    if (segment == NULL)
-        return ERROR_OUT_OF_MEMORY;
     enum error error = files_create(segment, LOG_SUFFIX, "");
     if (error == ERROR_NONE)
         *ret_segment = segment;
@@ -83,8 +79,6 @@ enum error segment_create_cleaned(const struct file_place *place, int64_t now_ms
                                   struct segment **ret_segment)
 {
     struct segment *segment = segment_new(place, now_ms);
-    if (segment == NULL)
-        return ERROR_OUT_OF_MEMORY;
     segment->offsets.suffix = OFFSET_INDEX_SUFFIX CLEANED_SUFFIX;
     segment->times.suffix = TIME_INDEX_SUFFIX CLEANED_SUFFIX;
     segment->lines.suffix = LINE_INDEX_SUFFIX CLEANED_SUFFIX;
@@ -99,8 +93,6 @@ enum error segment_open_as(const struct file_place *place, const char *suffix, i
                            struct segment **ret_segment)
 {
     struct segment *segment = segment_new(place, now_ms);
-    if (segment == NULL)
-        return ERROR_OUT_OF_MEMORY;
     enum error error = log_file_open(segment, suffix, STORAGE_WRITE);
     if (error == ERROR_NONE)
         error = storage_size(segment->file, &segment->size_bytes);

@@ -119,7 +119,7 @@ static inline enum error segment_suspect(struct segment *segment, uint64_t posit
     return ERROR_CORRUPT_MESSAGE;
 }
 
-/* Without files. NULL: out of memory. */
+/* Without files. */
 struct segment *segment_new(const struct file_place *place, int64_t now_ms);
 
 /* Makes the four files, replacing what is there under these names. */

@@ -28,10 +28,8 @@ static void dropped_reclaim(struct log_tier *tier)
 enum error log_tier_reserve(struct log *log, uint32_t more)
 {
     if (log->tier == NULL)
-        log->tier = memory_allocate(sizeof *log->tier);
+        log->tier = memory_new(sizeof *log->tier);
     struct log_tier *tier = log->tier;
-    if (tier == NULL)
-        return ERROR_OUT_OF_MEMORY;
     if (more > TIER_PIECES_MAX - tier->count)
         return ERROR_TOO_LARGE;
     if (tier->capacity - tier->count >= more)

@@ -77,9 +77,7 @@ static enum error source_choose(const struct login *login, struct kerberos *kerb
 
 enum error kerberos_prepare(struct login *login, struct failure *failure)
 {
-    struct kerberos *kerberos = memory_allocate(sizeof *kerberos);
-    if (kerberos == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "SASL");
+    struct kerberos *kerberos = memory_new(sizeof *kerberos);
     login->kerberos = kerberos;
     (void)pthread_mutex_init(&kerberos->mutex, NULL);
     enum error error = source_choose(login, kerberos, failure);

@@ -23,9 +23,7 @@ struct login *login_new(void)
 
 struct login *login_new_in(const char *directory)
 {
-    struct login *login = memory_allocate(sizeof *login);
-    if (login == NULL)
-        return NULL;
+    struct login *login = memory_new(sizeof *login);
     (void)pthread_mutex_init(&login->mutex, NULL);
     if (directory == NULL)
         return login;

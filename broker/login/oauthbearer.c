@@ -159,9 +159,7 @@ static enum error source_choose(const struct login *login, struct oauthbearer *o
 
 enum error oauthbearer_prepare(struct login *login, struct failure *failure)
 {
-    struct oauthbearer *oauth = memory_allocate(sizeof *oauth);
-    if (oauth == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "SASL");
+    struct oauthbearer *oauth = memory_new(sizeof *oauth);
     login->oauthbearer = oauth;
     (void)pthread_mutex_init(&oauth->fetching, NULL);
     (void)pthread_mutex_init(&oauth->mutex, NULL);

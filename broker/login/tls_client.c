@@ -276,9 +276,7 @@ static enum error providers_load(struct tls_client *client, struct failure *fail
 enum error tls_client_new(const struct login *login, struct tls_client **ret_client,
                           struct failure *failure)
 {
-    struct tls_client *client = memory_allocate(sizeof *client);
-    if (client == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "TLS");
+    struct tls_client *client = memory_new(sizeof *client);
     client->login = login;
     (void)pthread_mutex_init(&client->mutex, NULL);
     (void)files_changed(client);

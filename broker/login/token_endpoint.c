@@ -146,9 +146,7 @@ static enum error endpoint_prepare(struct token_endpoint *endpoint, struct failu
 enum error token_endpoint_new(const struct login *login, struct token_endpoint **ret_endpoint,
                               struct failure *failure)
 {
-    struct token_endpoint *endpoint = memory_allocate(sizeof *endpoint);
-    if (endpoint == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, URL_KEY);
+    struct token_endpoint *endpoint = memory_new(sizeof *endpoint);
     endpoint->login = login;
     arena_init(&endpoint->arena, ADDRESS_BYTES_MAX);
     enum error error = endpoint_prepare(endpoint, failure);

@@ -182,9 +182,7 @@ static struct source *source_find(struct mirrors *mirrors, const char *client)
 
 static struct source *source_add(struct mirrors *mirrors, const char *client)
 {
-    struct source *source = memory_allocate(sizeof *source);
-    if (source == NULL)
-        return NULL;
+    struct source *source = memory_new(sizeof *source);
     source->mirrors = mirrors;
     source->unused_timer.fire = unused;
     source->drain_timer.fire = drain_step;
@@ -200,8 +198,8 @@ enum error mirror_source_take(struct mirrors *mirrors, const char *client, const
     if (mirrors->is_stopped)
         return failure_at(failure, ERROR_CLOSING, "connect");
     struct source *source = source_find(mirrors, client);
-    if (source == NULL && (source = source_add(mirrors, client)) == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "connect");
+    if (source == NULL)
+        source = source_add(mirrors, client);
     struct executor *executor = executor_of(source);
     if (source->state != READY)
         executor_timer_start(executor, &source->unused_timer, UNUSED_MS);

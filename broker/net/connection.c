@@ -295,11 +295,10 @@ static void frames_settle(struct connection *connection, enum frames_result resu
 struct peer_door *connection_door(struct connection *connection)
 {
     if (connection->door == NULL) {
-        connection->door = memory_allocate(sizeof *connection->door);
+        connection->door = memory_new(sizeof *connection->door);
         connection->door_ms = loop_now_ms(connection->loop);
         struct address peer = {.size = sizeof peer.storage};
-        if (connection->door != NULL &&
-            getpeername(connection->descriptor, (struct sockaddr *)&peer.storage, &peer.size) == 0)
+        if (getpeername(connection->descriptor, (struct sockaddr *)&peer.storage, &peer.size) == 0)
             connection->door->source_port = address_port(&peer);
     }
     return connection->door;
@@ -495,40 +494,34 @@ static void login_revoked(void *loop)
     loop_post_revoked(loop);
 }
 
-/* False without memory. */
-static bool login_make(struct io_loop *loop, struct connection *connection,
+static void login_make(struct io_loop *loop, struct connection *connection,
                        const struct net_listener *listener)
 {
     if (!listener_protocol_has_sasl(listener->protocol))
-        return true;
-    connection->login = memory_allocate(sizeof *connection->login);
-    if (connection->login == NULL)
-        return false;
+        return;
+    connection->login = memory_new(sizeof *connection->login);
     connection->login->encrypted = listener_protocol_has_tls(listener->protocol);
     connection->login->oauth = listener->oauth;
     connection->login->gssapi = listener->gssapi;
     connection->login->revoked = login_revoked;
     connection->login->context = loop;
-    return true;
 }
 
 void connection_open(struct io_loop *loop, struct accepted *accepted)
 {
-    struct connection *connection = memory_allocate(sizeof *connection);
+    struct connection *connection = memory_new(sizeof *connection);
     struct tls_context *tls = accepted->listener->tls;
-    if (connection != NULL && tls != NULL)
+    if (tls != NULL)
         connection->tls = tls_session_new(tls, accepted->descriptor);
-    if (connection == NULL || (tls != NULL && connection->tls == NULL) ||
-        !login_make(loop, connection, accepted->listener) ||
+    if ((tls != NULL && connection->tls == NULL) ||
+
         uv_poll_init(&loop->uv, &connection->poll, accepted->descriptor) != 0) {
-        if (connection != NULL) {
-            tls_session_free(connection->tls);
-            login_release(connection->login);
-        }
+        tls_session_free(connection->tls);
         memory_free(connection);
         accepted_refuse(accepted);
         return;
     }
+    login_make(loop, connection, accepted->listener);
     connection->greeting = tls != NULL;
     connection->loop = loop;
     connection->listener = accepted->listener;

@@ -338,9 +338,7 @@ bool exchange_encode_on_pool(struct exchange *exchange)
     if (exchange->is_encoded || arena->used_bytes < HUGE_BYTES ||
         connection_peer(exchange->connection) != PEER_CLIENT)
         return false;
-    struct encoding *encoding = arena_allocate(arena, sizeof *encoding);
-    if (encoding == NULL)
-        return false;
+    struct encoding *encoding = arena_new(arena, sizeof *encoding);
     *encoding = (struct encoding){{.work.run = encoding_run, .back = encoding_back}, exchange};
     budget_count_request(exchange);
     loop_errand_start(exchange->loop, WORK_REQUEST, &encoding->errand);

@@ -73,9 +73,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
                     struct failure *failure)
 {
     limits_check(&options->limits);
-    struct net *net = memory_allocate(sizeof *net);
-    if (net == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "open the port");
+    struct net *net = memory_new(sizeof *net);
     net->monitor = options->monitor;
     net->broker = options->broker;
     net->handler = options->handler;

@@ -56,9 +56,7 @@ static enum error peer_count(struct peer **at, const uint8_t key[16], uint32_t l
     if (limit == 0)
         return ERROR_POLICY_VIOLATION;
     if (*at == NULL) {
-        struct peer *peer = memory_allocate(sizeof *peer);
-        if (peer == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        struct peer *peer = memory_new(sizeof *peer);
         memcpy(peer->key, key, sizeof peer->key);
         *at = peer;
     }

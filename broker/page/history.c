@@ -128,12 +128,12 @@ static struct series *admit(struct page_history *history, int64_t key, uint32_t 
     uint32_t kind = history_kind_of(key);
     struct share *share = &history->shares[kind];
     bool has_room = share->count < shares[kind] && value >= share->admits_from;
-    struct series *series = has_room ? memory_allocate(sizeof *series) : NULL;
-    if (series == NULL) {
+    if (!has_room) {
         share->refused++;
         share->largest_refused = value > share->largest_refused ? value : share->largest_refused;
         return NULL;
     }
+    struct series *series = memory_new(sizeof *series);
     series->key = key;
     for (uint32_t i = 0; i < HISTORY_POINTS; i++)
         series->points[i] = absent_point(history, kind, i);

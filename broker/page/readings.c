@@ -19,9 +19,7 @@ static enum error assignment_decode(struct arena *arena, struct picture_member *
     int16_t version = read_int16(&reader);
     if (version < 0)
         return ERROR_NONE;
-    struct consumer_protocol_assignment *assigned = arena_allocate(arena, sizeof *assigned);
-    if (assigned == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct consumer_protocol_assignment *assigned = arena_new(arena, sizeof *assigned);
     enum error error = consumer_protocol_assignment_decode(
         &reader, version > ASSIGNMENT_VERSION_MAX ? ASSIGNMENT_VERSION_MAX : version, arena,
         assigned);

@@ -116,8 +116,8 @@ const struct http_table page_routes = {routes, sizeof routes / sizeof *routes};
 enum error page_site_open(struct monitor *monitor, struct broker *broker,
                           struct page_site **ret_site)
 {
-    struct page_site *site = memory_allocate(sizeof *site);
-    if (site == NULL || sampler_open(monitor, broker, &site->sampler) != ERROR_NONE) {
+    struct page_site *site = memory_new(sizeof *site);
+    if (sampler_open(monitor, broker, &site->sampler) != ERROR_NONE) {
         memory_free(site);
         return ERROR_OUT_OF_MEMORY;
     }

@@ -323,9 +323,7 @@ static void publish(struct sampler *sampler, struct page_history *history)
 enum error sampler_open(struct monitor *monitor, struct broker *broker,
                         struct sampler **ret_sampler)
 {
-    struct sampler *sampler = memory_allocate(sizeof *sampler);
-    if (sampler == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct sampler *sampler = memory_new(sizeof *sampler);
     *sampler = (struct sampler){.monitor = monitor,
                                 .broker = broker,
                                 .history = history_new(),

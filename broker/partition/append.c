@@ -83,12 +83,7 @@ static void append_finished(struct task *task)
         append_answer(append);
         return;
     }
-    struct start_restore *restore = memory_allocate(sizeof *restore);
-    if (restore == NULL) {
-        append->error = ERROR_OUT_OF_MEMORY;
-        append_answer(append);
-        return;
-    }
+    struct start_restore *restore = memory_new(sizeof *restore);
     restore->append = append;
     restore->deletion.offset = append->end_offset;
     restore->deletion.done = start_restored;

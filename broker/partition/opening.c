@@ -471,10 +471,8 @@ enum error opening_begin(struct partition *partition)
 {
     struct partition_table *table = partition->table;
     if (partition->sync == NULL)
-        partition->sync = memory_allocate(sizeof *partition->sync);
-    struct opening *opening = partition->sync == NULL ? NULL : memory_allocate(sizeof *opening);
-    if (opening == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        partition->sync = memory_new(sizeof *partition->sync);
+    struct opening *opening = memory_new(sizeof *opening);
     opening->partition = partition_ref(partition);
     opening->reopening = reopening_holds(partition) ? partition->repair.reopening : NULL;
     log_directory_name(partition->topic->directory, partition->index, opening->directory);

@@ -99,13 +99,10 @@ static struct grant *grant_find(const struct partition *partition)
     return NULL;
 }
 
-/* NULL: out of memory. */
 static struct grant *grant_new(struct partition *partition)
 {
     struct preallocation *all = &partition->table->preallocation;
-    struct grant *grant = memory_allocate(sizeof *grant);
-    if (grant == NULL)
-        return NULL;
+    struct grant *grant = memory_new(sizeof *grant);
     *grant = (struct grant){.partition = partition_ref(partition), .is_used = true};
     list_push(&all->grants, &grant->link);
     if (all->count++ == 0)
@@ -128,10 +125,8 @@ void preallocation_note_sync(struct partition *partition, bool is_journaled)
         executor_monotonic_ms(table->options.executor) < table->preallocation.paused_until_ms)
         return;
     uint64_t bytes = step_bytes(table);
-    if (bytes > 0 && grant == NULL)
-        grant = grant_new(partition);
-    if (bytes > 0 && grant != NULL)
-        step_ask(grant, bytes);
+    if (bytes > 0)
+        step_ask(grant != NULL ? grant : grant_new(partition), bytes);
     else
         pause_steps(table);
 }

@@ -185,9 +185,7 @@ enum error purge_admit(struct partition_replica_append *append,
             log_purges_note(partition->log, after);
         return ERROR_NONE;
     }
-    struct purge_wait *wait = memory_allocate(sizeof *wait);
-    if (wait == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct purge_wait *wait = memory_new(sizeof *wait);
     *wait = (struct purge_wait){.append = append, .done = done, .purges = after};
     if (retreats)
         return retreat_begin(wait, purged);

@@ -233,9 +233,7 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
     /* Every client sends it again. A mount takes STORAGE from a lone replica for a broken disk. */
     if (!has_room(partition, append))
         return ERROR_REQUEST_TIMED_OUT;
-    struct queued_batch *batch = memory_allocate(sizeof *batch);
-    if (batch == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct queued_batch *batch = memory_new(sizeof *batch);
     batch->facts = append->facts;
     enum error error = bytes_hold(append, batch);
     int64_t base_offset =

@@ -121,14 +121,13 @@ static struct inspection *inspection_of(struct log_loan *loan)
     return container_of(loan, struct inspection, loan);
 }
 
-/* NULL: another is under way, or there is no memory. */
+/* NULL: another is under way. */
 static struct inspection *inspection_begin(struct partition *partition,
                                            const struct log_loan_kind *kind)
 {
-    struct inspection *inspection =
-        partition->inspecting ? NULL : memory_allocate(sizeof *inspection);
-    if (inspection == NULL)
+    if (partition->inspecting)
         return NULL;
+    struct inspection *inspection = memory_new(sizeof *inspection);
     partition->inspecting = true;
     inspection->partition = partition_ref(partition);
     inspection->damage = partition->damage;

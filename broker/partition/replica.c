@@ -318,11 +318,7 @@ static void replica_append_restarted(struct partition_truncation *truncation)
 
 static void replica_append_restart(struct partition_replica_append *append)
 {
-    struct partition_truncation *truncation = memory_allocate(sizeof *truncation);
-    if (truncation == NULL) {
-        replica_append_go_on(append, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct partition_truncation *truncation = memory_new(sizeof *truncation);
     truncation->done = replica_append_restarted;
     truncation->context = append;
     truncation_restart(append->partition, append->leader_epoch,

@@ -163,9 +163,7 @@ enum error rewinds_check(struct partition *partition)
         return ERROR_NONE;
     if (partition->table->closing)
         return ERROR_CLOSING;
-    struct checking *checking = memory_allocate(sizeof *checking);
-    if (checking == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct checking *checking = memory_new(sizeof *checking);
     checking->due = *noted;
     checking->due.count = count;
     partition->rewind_check.runs = true;

@@ -76,9 +76,7 @@ void sharing_adopt(struct partition *partition)
     if (partition->sharing.is_adopting || partition->table->closing ||
         highest_start(partition) <= loan_position(partition).log_start_offset)
         return;
-    struct start_adoption *adoption = memory_allocate(sizeof *adoption);
-    if (adoption == NULL)
-        return;
+    struct start_adoption *adoption = memory_new(sizeof *adoption);
     adoption->offset = highest_start(partition);
     adoption->wall_clock_ms = executor_expiry_clock_ms(partition->table->options.executor);
     partition->sharing.is_adopting = true;

@@ -329,17 +329,14 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
     return ERROR_NONE;
 }
 
-static enum error aside_prepare(struct partition_truncation *truncation)
+static void aside_prepare(struct partition_truncation *truncation)
 {
     struct partition *partition = truncation->partition;
     if ((truncation->kind != &cut && truncation->kind != &recut) || truncation->is_set_aside ||
         !comparison_keeps(partition, truncation->offset))
-        return ERROR_NONE;
-    truncation->aside = memory_allocate(sizeof *truncation->aside);
-    if (truncation->aside == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return;
+    truncation->aside = memory_new(sizeof *truncation->aside);
     truncation->aside->wall_clock_ms = executor_wall_clock_ms(partition->table->options.executor);
-    return ERROR_NONE;
 }
 
 static enum error log_await(struct partition_truncation *truncation)
@@ -391,7 +388,7 @@ static void truncation_attempt(struct task *task)
     if (error == ERROR_NONE && truncation->kind == &forget)
         error = checkpoint_raise_start(partition, truncation->offset);
     if (error == ERROR_NONE && !partition->checkpoint_owed)
-        error = aside_prepare(truncation);
+        aside_prepare(truncation);
     if (error != ERROR_NONE) {
         truncation_end(truncation, error);
     } else if (partition->checkpoint_owed) {

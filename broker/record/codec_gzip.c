@@ -43,9 +43,7 @@ static enum error gzip_decoder_ready(struct codec_context *context)
 {
     if (context->gzip_decoder != NULL)
         return inflateReset(context->gzip_decoder) == Z_OK ? ERROR_NONE : ERROR_MALFORMED;
-    z_stream *stream = memory_allocate(sizeof *stream);
-    if (stream == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    z_stream *stream = memory_new(sizeof *stream);
     stream->zalloc = gzip_allocate;
     stream->zfree = gzip_free;
     int result = inflateInit2(stream, GZIP_WINDOW_BITS);

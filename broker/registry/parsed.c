@@ -335,15 +335,10 @@ static void loading_done(struct work *work)
     memory_free(loading);
 }
 
-static bool loading_start(struct registry *registry, struct stored_schema *schema)
+static void loading_start(struct registry *registry, struct stored_schema *schema)
 {
-    struct loading *loading = memory_allocate(sizeof *loading);
-    struct cached *waiting = memory_allocate(sizeof *waiting);
-    if (loading == NULL || waiting == NULL) {
-        memory_free(loading);
-        memory_free(waiting);
-        return false;
-    }
+    struct loading *loading = memory_new(sizeof *loading);
+    struct cached *waiting = memory_new(sizeof *waiting);
     loading->work = (struct work){.run = loading_run, .done = loading_done};
     loading->registry = registry;
     loading->waiting = waiting;
@@ -352,7 +347,6 @@ static bool loading_start(struct registry *registry, struct stored_schema *schem
     list_init(&waiting->loads);
     schema->cached = waiting;
     executor_work(registry->broker->executor, &loading->work);
-    return true;
 }
 
 static void load_known(struct registry_load *load, struct stored_schema *schema)
@@ -363,10 +357,11 @@ static void load_known(struct registry_load *load, struct stored_schema *schema)
     if (cached != NULL)
         load_finish(load, schema_refuse(&load->problem, cached->error, "%s", cached->reason),
                     cached->schema);
-    else if (schema->cached != NULL || loading_start(load->registry, schema))
+    else {
+        if (schema->cached == NULL)
+            loading_start(load->registry, schema);
         list_push(&schema->cached->loads, &load->wait.link);
-    else
-        load_finish(load, ERROR_OUT_OF_MEMORY, NULL);
+    }
 }
 
 static const struct registry_schema *load_find(const struct registry_load *load)

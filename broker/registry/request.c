@@ -237,9 +237,7 @@ static void change_run(struct procedure *self)
 
 static struct change *change_new(struct registry *registry)
 {
-    struct change *change = memory_allocate(sizeof *change);
-    if (change == NULL)
-        return NULL;
+    struct change *change = memory_new(sizeof *change);
     change->registry = registry;
     change->begun_ms = executor_monotonic_ms(registry->broker->executor);
     change->deadline_ms = change->begun_ms + CHANGE_MS_MAX;
@@ -313,12 +311,8 @@ static void request_start(struct registry *registry, struct registry_request *re
         return;
     }
     struct change *change = change_new(registry);
-    request->code = change == NULL ? CODE_STORE_FAILED : 0;
-    request->error = change == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    if (change == NULL) {
-        request_answer(request);
-        return;
-    }
+    request->code = 0;
+    request->error = ERROR_NONE;
     change->request = request;
     change->id = request->id;
     change->version = request->version;

@@ -161,8 +161,8 @@ static bool heritage_take(struct heritage **place, const struct schema_record *r
         heritage_free(place);
     if (record->is_tombstone || (*place == NULL && record->extra.size + record->key.size == 0))
         return true;
-    if (*place == NULL && (*place = memory_allocate(sizeof **place)) == NULL)
-        return false;
+    if (*place == NULL)
+        *place = memory_new(sizeof **place);
     struct heritage *heritage = *place;
     text_done(&heritage->extra);
     if (record->extra.size > 0)
@@ -210,13 +210,11 @@ static bool version_add(struct registry *registry, struct stored_subject *subjec
                         const struct schema_record *record)
 {
     struct registry_subject *shown = &subject->shown;
-    struct stored_version *version =
-        versions_reserve(subject) ? memory_allocate(sizeof *version) : NULL;
-    struct stored_schema *schema = version == NULL ? NULL : schema_enter(registry, record);
-    if (schema == NULL) {
-        memory_free(version);
+    struct stored_schema *schema =
+        versions_reserve(subject) ? schema_enter(registry, record) : NULL;
+    if (schema == NULL)
         return false;
-    }
+    struct stored_version *version = memory_new(sizeof *version);
     version->shown = (struct registry_version){.subject = shown,
                                                .schema = &schema->shown,
                                                .number = record->version,

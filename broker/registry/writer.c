@@ -304,10 +304,10 @@ static bool topic_fill(struct create_topics_request *body, struct arena *arena)
     static const char *const settings[][2] = {{"cleanup.policy", "compact"},
                                               {"max.message.bytes", "16777216"}};
     enum { COUNT = sizeof settings / sizeof settings[0] };
-    struct create_topics_request_creatable_topic *topic = arena_allocate(arena, sizeof *topic);
+    struct create_topics_request_creatable_topic *topic = arena_new(arena, sizeof *topic);
     struct create_topics_request_creatable_topic_config *configs =
         arena_allocate_array(arena, COUNT, sizeof *configs);
-    if (topic == NULL || configs == NULL)
+    if (configs == NULL)
         return false;
     for (size_t i = 0; i < COUNT; i++) {
         create_topics_request_creatable_topic_config_init(&configs[i]);

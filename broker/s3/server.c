@@ -417,9 +417,7 @@ static enum error customer_key_read(struct server *server, struct failure *failu
 enum error server_store_new(const struct config_set *config, struct store **ret_store,
                             struct failure *failure)
 {
-    struct server *server = memory_allocate(sizeof *server);
-    if (server == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct server *server = memory_new(sizeof *server);
     server->store = (struct store){
         .perform = server_perform, .session_free = server_session_free, .free = server_free};
     (void)pthread_mutex_init(&server->credentials.mutex, NULL);

@@ -276,11 +276,7 @@ static void workers_start(struct bucket *bucket, struct bucket_request *request)
         bucket_complete(request, ERROR_TOO_LARGE);
         return;
     }
-    struct queued_job *queued = memory_allocate(sizeof *queued);
-    if (queued == NULL) {
-        bucket_complete(request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct queued_job *queued = memory_new(sizeof *queued);
     struct bucket_request *copy = &queued->job.request;
     *copy = *request;
     copy->is_running = copy->is_truncated = false;
@@ -320,14 +316,12 @@ enum error workers_new(struct store *store, struct monitor *monitor, const char 
     size_t size = strlen(url);
     while (size > 1 && url[size - 1] == '/')
         size--;
-    struct workers *workers = memory_allocate(sizeof *workers);
     char *copy = memory_copy_text(url, size);
-    if (workers == NULL || copy == NULL) {
-        memory_free(workers);
-        memory_free(copy);
+    if (copy == NULL) {
         store->free(store);
         return ERROR_OUT_OF_MEMORY;
     }
+    struct workers *workers = memory_new(sizeof *workers);
     workers->bucket =
         (struct bucket){.ops = &ops, .executor = monitor_executor(monitor), .url = copy};
     workers->store = store;

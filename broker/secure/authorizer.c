@@ -71,14 +71,11 @@ struct authorizer {
     bool denies_any_group;
 };
 
-enum error authorizer_new(struct authorizer **ret_authorizer)
+struct authorizer *authorizer_new(void)
 {
-    struct authorizer *authorizer = memory_allocate(sizeof *authorizer);
-    if (authorizer == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct authorizer *authorizer = memory_new(sizeof *authorizer);
     arena_init(&authorizer->arena, RULES_BYTES_MAX);
-    *ret_authorizer = authorizer;
-    return ERROR_NONE;
+    return authorizer;
 }
 
 void authorizer_free(struct authorizer *authorizer)

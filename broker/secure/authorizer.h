@@ -20,7 +20,7 @@
 
 struct authorizer;
 
-enum error authorizer_new(struct authorizer **ret_authorizer);
+struct authorizer *authorizer_new(void);
 void authorizer_free(struct authorizer *authorizer);
 
 /* Rules in any order, each pattern's together or not; then authorizer_sort, before the first

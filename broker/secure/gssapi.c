@@ -64,9 +64,7 @@ static enum error credential_acquire(struct gssapi *gssapi, int replays, struct 
 enum error gssapi_open(const struct config_set *config, const char *listener, const char *host,
                        int replays, struct gssapi **ret_gssapi, struct failure *failure)
 {
-    struct gssapi *gssapi = memory_allocate(sizeof *gssapi);
-    if (gssapi == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct gssapi *gssapi = memory_new(sizeof *gssapi);
     (void)pthread_mutex_init(&gssapi->mutex, NULL);
     enum error error = kerberos_rules_parse(
         config_listener_value(config, listener, KERBEROS_RULES_KEY), &gssapi->rules, failure);
@@ -105,9 +103,8 @@ const struct keytab *gssapi_keytab(const struct gssapi *gssapi)
 
 struct gssapi_session *gssapi_session_new(struct gssapi *gssapi)
 {
-    struct gssapi_session *session = memory_allocate(sizeof *session);
-    if (session != NULL)
-        session->gssapi = gssapi;
+    struct gssapi_session *session = memory_new(sizeof *session);
+    session->gssapi = gssapi;
     return session;
 }
 

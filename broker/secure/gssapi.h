@@ -25,7 +25,6 @@ void gssapi_close(struct gssapi *gssapi);
 
 const struct keytab *gssapi_keytab(const struct gssapi *gssapi);
 
-/* NULL without memory. */
 struct gssapi_session *gssapi_session_new(struct gssapi *gssapi);
 
 /* Accepts NULL. */

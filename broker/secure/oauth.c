@@ -335,10 +335,8 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
 
 static struct oauth *oauth_new(const char *listener, oauth_told *told)
 {
-    struct oauth *oauth = memory_allocate(sizeof *oauth);
+    struct oauth *oauth = memory_new(sizeof *oauth);
     pthread_condattr_t attributes;
-    if (oauth == NULL)
-        return NULL;
     oauth->listener = listener;
     oauth->told = told;
     (void)pthread_mutex_init(&oauth->mutex, NULL);
@@ -354,8 +352,6 @@ enum error oauth_open(const struct config_set *config, const char *listener, con
                       struct failure *failure)
 {
     struct oauth *oauth = oauth_new(listener, told);
-    if (oauth == NULL)
-        return ERROR_OUT_OF_MEMORY;
     oauth->get = get;
     enum error error = settings_read(oauth, config, failure);
     oauth->saved = (struct saved_keys){

@@ -101,9 +101,7 @@ static enum error parse_all(struct principal_rules *rules, const char *at, struc
 enum error principal_rules_parse(const char *text, struct principal_rules **ret_rules,
                                  struct failure *failure)
 {
-    struct principal_rules *rules = memory_allocate(sizeof *rules);
-    if (rules == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct principal_rules *rules = memory_new(sizeof *rules);
     enum error error = rewriter_init(&rules->rewriter);
     if (error == ERROR_NONE)
         error = parse_all(rules, text, failure);

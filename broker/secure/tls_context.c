@@ -264,9 +264,7 @@ static enum error load(struct tls_context *context, struct failure *failure)
 enum error tls_context_new(const struct tls_settings *settings, struct tls_context **ret_context,
                            struct failure *failure)
 {
-    struct tls_context *context = memory_allocate(sizeof *context);
-    if (context == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct tls_context *context = memory_new(sizeof *context);
     context->settings = *settings;
     (void)files_changed(context);
     (void)pthread_mutex_init(&context->mutex, NULL);

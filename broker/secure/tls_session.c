@@ -50,9 +50,7 @@ static bool client_socket_set(SSL *ssl, int descriptor)
 
 struct tls_session *tls_session_new(struct tls_context *context, int descriptor)
 {
-    struct tls_session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return NULL;
+    struct tls_session *session = memory_new(sizeof *session);
     session->context = context;
     session->descriptor = descriptor;
     session->key_records_max = TLS_KEY_RECORDS_MAX;
@@ -72,9 +70,7 @@ struct tls_session *tls_session_new_for_node(enum peer_side side, const struct p
                                              const uint8_t secret[PEER_SECRET_BYTES],
                                              struct tls_context *certificates, int descriptor)
 {
-    struct tls_session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return NULL;
+    struct tls_session *session = memory_new(sizeof *session);
     session->descriptor = descriptor;
     session->key_records_max = TLS_KEY_RECORDS_MAX;
     memcpy(session->keys.secret, secret, PEER_SECRET_BYTES);
@@ -100,8 +96,8 @@ struct tls_session *tls_session_new_for_node(enum peer_side side, const struct p
 
 struct tls_session *tls_session_new_for_client(SSL *ssl, int descriptor)
 {
-    struct tls_session *session = memory_allocate(sizeof *session);
-    if (session == NULL || SSL_set_fd(ssl, descriptor) != 1) {
+    struct tls_session *session = memory_new(sizeof *session);
+    if (SSL_set_fd(ssl, descriptor) != 1) {
         ERR_clear_error();
         SSL_free(ssl);
         memory_free(session);

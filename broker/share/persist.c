@@ -306,12 +306,12 @@ static bool epoch_ends_add(struct persist_call *call, const struct share_partiti
 /* NULL: out of memory. */
 static void *read_body(struct persist_call *call)
 {
-    struct read_share_group_state_request *body = arena_allocate(&call->arena, sizeof *body);
+    struct read_share_group_state_request *body = arena_new(&call->arena, sizeof *body);
     struct read_share_group_state_request_read_state_data *topics =
         arena_allocate_array(&call->arena, call->count, sizeof *topics);
     struct read_share_group_state_request_partition_data *parts =
         arena_allocate_array(&call->arena, call->count, sizeof *parts);
-    if (body == NULL || topics == NULL || parts == NULL)
+    if (topics == NULL || parts == NULL)
         return NULL;
     body->group_id = call->slots[0].share->key.group_id;
     body->topics = topics;
@@ -378,12 +378,12 @@ static bool write_part(struct persist_call *call, struct persist_slot *slot,
 /* NULL: out of memory. */
 static void *write_body(struct persist_call *call)
 {
-    struct write_share_group_state_request *body = arena_allocate(&call->arena, sizeof *body);
+    struct write_share_group_state_request *body = arena_new(&call->arena, sizeof *body);
     struct write_share_group_state_request_write_state_data *topics =
         arena_allocate_array(&call->arena, call->count, sizeof *topics);
     struct write_share_group_state_request_partition_data *parts =
         arena_allocate_array(&call->arena, call->count, sizeof *parts);
-    if (body == NULL || topics == NULL || parts == NULL)
+    if (topics == NULL || parts == NULL)
         return NULL;
     body->group_id = call->slots[0].share->key.group_id;
     body->topics = topics;

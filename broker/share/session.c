@@ -106,9 +106,7 @@ enum error share_session_add(struct share_session *session, const struct share_p
     if (HASH_COUNT(session->entries) >= SHARE_ENTRIES_MAX ||
         !has_room(session->leader, ENTRY_BYTES))
         return ERROR_SHARE_SESSION_LIMIT_REACHED;
-    entry = memory_allocate(sizeof *entry);
-    if (entry == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    entry = memory_new(sizeof *entry);
     entry->session = session;
     entry->place = *place;
     HASH_ADD(hh, session->entries, place, sizeof *place, entry);

@@ -79,9 +79,7 @@ enum error state_batch_add(struct state_store *store, struct slice key, struct s
         if (has_room(store, last, batch_builder_record_size_max(key, value)))
             return batch_builder_append_next(&last->log.builder, now_ms, key, value);
     }
-    struct state_batch *batch = memory_allocate(sizeof *batch);
-    if (batch == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct state_batch *batch = memory_new(sizeof *batch);
     state_log_write_init(&batch->log);
     enum error error = batch_builder_append_next(&batch->log.builder, now_ms, key, value);
     if (error != ERROR_NONE) {

@@ -68,9 +68,7 @@ static bool cut_start(struct state_store *store, struct partition *partition)
         (void)partition_sync(partition); /* A failed sync is reported, and ends the leadership. */
         return false;
     }
-    struct state_cut *cut = memory_allocate(sizeof *cut);
-    if (cut == NULL)
-        return false;
+    struct state_cut *cut = memory_new(sizeof *cut);
     *cut = (struct state_cut){.deletion = {.offset = store->cut_offset, .done = cut_done},
                               .coordinator = store->coordinator,
                               .shard = store->shard};

@@ -96,9 +96,9 @@ static void name_add(struct table_layout *layout, struct column *column, enum na
 static struct column *column_add(struct table_layout *layout, struct column *parent,
                                  struct slice name, enum column_kind kind)
 {
-    struct layout_column *whole = arena_allocate(&layout->arena, sizeof *whole);
+    struct layout_column *whole = arena_new(&layout->arena, sizeof *whole);
     name = arena_copy(&layout->arena, name);
-    if (parent == NULL || whole == NULL || slice_is_null(name)) {
+    if (parent == NULL || slice_is_null(name)) {
         layout->failed = true;
         return NULL;
     }
@@ -441,9 +441,7 @@ static void columns_add(struct table_layout *layout, struct table_schemas keys,
 enum error table_layout_new(struct table_schemas keys, struct table_schemas values,
                             enum table_types types, struct table_layout **ret_layout)
 {
-    struct table_layout *layout = memory_allocate(sizeof *layout);
-    if (layout == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct table_layout *layout = memory_new(sizeof *layout);
     atomic_init(&layout->holds, 1);
     arena_init(&layout->arena, SIZE_MAX / 2); /* The limits on columns and names bound it. */
     layout->root.column = (struct column){.name = slice_of("record"), .type.kind = COLUMN_STRUCT};

@@ -50,9 +50,7 @@ static const struct {
 
 struct proposal *proposal_new(const struct schema *earlier, const struct table_layout *layout)
 {
-    struct proposal *proposal = memory_allocate(sizeof *proposal);
-    if (proposal == NULL)
-        return NULL;
+    struct proposal *proposal = memory_new(sizeof *proposal);
     if (earlier != NULL && layout != NULL && schema_format_of(earlier) == SCHEMA_JSON) {
         const struct jvalue *root = ((const struct json_schema *)earlier)->root->json;
         if (jvalue_get(root, "properties") != NULL || jvalue_get(root, "items") != NULL)

@@ -11,7 +11,7 @@ struct proposal;
 
 /* `earlier` is the subject's latest schema, and `layout` has the columns of all its versions. Both
  * may be NULL, and must outlive the proposal. If `earlier` is a JSON Schema, the proposal only adds
- * to it, so that the registry accepts it as the next version. Returns NULL if memory is refused. */
+ * to it, so that the registry accepts it as the next version. */
 struct proposal *proposal_new(const struct schema *earlier, const struct table_layout *layout);
 void proposal_free(struct proposal *proposal); /* Accepts NULL. */
 

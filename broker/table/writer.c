@@ -64,9 +64,7 @@ static struct binding *binding_add(const struct table_layout *layout, struct sid
 {
     if (side->bindings_size > BINDINGS_BYTES_MAX)
         bindings_clear(side);
-    struct binding *binding = memory_allocate(sizeof *binding);
-    if (binding == NULL)
-        return NULL;
+    struct binding *binding = memory_new(sizeof *binding);
     if (shapes_init(&binding->shapes, schema) == ERROR_NONE)
         HASH_ADD_PTR(side->bindings, shapes.schema, binding);
     if (binding->hh.tbl == NULL) {
@@ -285,8 +283,8 @@ enum error table_writer_finish(struct table_writer *writer)
 enum error table_writer_new(struct table_layout *layout, table_sink sink, void *context,
                             struct table_writer **ret_writer)
 {
-    struct table_writer *writer = memory_allocate(sizeof *writer);
-    if (writer == NULL || !cells_init(&writer->filling.cells, layout->column_count)) {
+    struct table_writer *writer = memory_new(sizeof *writer);
+    if (!cells_init(&writer->filling.cells, layout->column_count)) {
         memory_free(writer);
         return ERROR_OUT_OF_MEMORY;
     }

@@ -172,8 +172,6 @@ static enum error lane_find(struct peer_node *node, const struct call *call, str
     if (count >= PEER_LANES_MAX)
         link_free(spare);
     struct link *link = link_new(node, call->channel);
-    if (link == NULL)
-        return ERROR_OUT_OF_MEMORY;
     link->lane = call->lane;
     link->unused.fire = unused_fired;
     peers_timer_start(node->peers, &link->unused, node->peers->options.client.lane_idle_ms);

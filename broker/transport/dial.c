@@ -276,10 +276,6 @@ static void dial_greet(struct dial *dial)
                                       .is_name_gone = dial->found.is_gone,
                                       .has_next_address = dial->address_next < dial->address_count};
     dial->greeter = greeter_start(dial->peers, &greeting, greeted, dial);
-    if (dial->greeter == NULL) {
-        dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
-        return;
-    }
     dial->state = DIAL_GREET;
     attempt_end(dial, true);
     peers_timer_stop(dial->peers, &dial->deadline);
@@ -376,9 +372,7 @@ static int attempt_start(struct dial *dial, const union host_address *host)
     if (connect(dial->descriptor, (const struct sockaddr *)&address, size) != 0 &&
         errno != EINPROGRESS)
         return errno;
-    struct attempt *attempt = memory_allocate(sizeof *attempt);
-    if (attempt == NULL)
-        return ENOMEM;
+    struct attempt *attempt = memory_new(sizeof *attempt);
     if (uv_poll_init(&dial->peers->uv, &attempt->poll, dial->descriptor) != 0) {
         memory_free(attempt);
         return ENOMEM;
@@ -533,9 +527,7 @@ static void begin_fired(struct timer *timer)
 
 struct dial *dial_start(struct peers *peers, const struct dial_options *options)
 {
-    struct dial *dial = memory_allocate(sizeof *dial);
-    if (dial == NULL)
-        return NULL;
+    struct dial *dial = memory_new(sizeof *dial);
     dial->peers = peers;
     dial->options = *options;
     dial->descriptor = -1;

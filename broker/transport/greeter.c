@@ -60,9 +60,7 @@ struct greeter *greeter_start(struct peers *peers, const struct greeting *greeti
                               void (*done)(void *context, const struct greeting *greeting),
                               void *context)
 {
-    struct greeter *greeter = memory_allocate(sizeof *greeter);
-    if (greeter == NULL)
-        return NULL;
+    struct greeter *greeter = memory_new(sizeof *greeter);
     greeter->peers = peers;
     greeter->done = done;
     greeter->context = context;

@@ -31,9 +31,7 @@ struct outbound *outbound_new(struct peers *peers, struct call *call)
         peers->spare_count--;
         outbound = container_of(spare, struct outbound, link);
     } else {
-        outbound = memory_allocate(sizeof *outbound);
-        if (outbound == NULL)
-            return NULL;
+        outbound = memory_new(sizeof *outbound);
     }
     *outbound = (struct outbound){
         .call = call,
@@ -224,8 +222,6 @@ static void retry_fired(struct timer *timer)
     if (peers_are_clients(peers))
         client_node_located(node, host, options.port, link);
     link->dial = dial_start(peers, &options);
-    if (link->dial == NULL)
-        link_not_reached(link, ERROR_OUT_OF_MEMORY, error_text(ERROR_OUT_OF_MEMORY), false);
 }
 
 static void link_dial(struct link *link)
@@ -271,10 +267,6 @@ void link_log_in_again(struct link *link)
                                       .tls = link->stream->tls,
                                       .sasl_version = link->outcome.sasl_version};
     struct greeter *greeter = greeter_start(link->peers, &greeting, logged_in_again, link);
-    if (greeter == NULL) {
-        link_renew(link, false);
-        return;
-    }
     stream_release(link->stream);
     link->stream = NULL;
     link_idle(link);
@@ -492,9 +484,7 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
 
 struct link *link_new(struct peer_node *node, enum call_channel channel)
 {
-    struct link *link = memory_allocate(sizeof *link);
-    if (link == NULL)
-        return NULL;
+    struct link *link = memory_new(sizeof *link);
     link->node = node;
     link->peers = node->peers;
     link->channel = channel;

@@ -16,9 +16,7 @@ struct peer_node *peer_node_find(struct peers *peers, int32_t node_id, const cha
         if (node_id >= 0 || (node->port == port && strcmp(node->host, host) == 0))
             return node;
     }
-    struct peer_node *node = memory_allocate(sizeof *node);
-    if (node == NULL)
-        return NULL;
+    struct peer_node *node = memory_new(sizeof *node);
     node->peers = peers;
     node->node_id = node_id;
     list_init(&node->lanes);
@@ -41,8 +39,6 @@ enum error peer_node_link(struct peer_node *node, const struct call *call, struc
     struct link **shared = &node->links[channel];
     if (*shared == NULL)
         *shared = link_new(node, channel);
-    if (*shared == NULL)
-        return ERROR_OUT_OF_MEMORY;
     *ret_link = *shared;
     return is_client ? client_link_find(node, call, ret_link) : ERROR_NONE;
 }

@@ -128,12 +128,12 @@ static void call_take(struct peers *peers, struct call *call)
     }
     struct peer_node *node = peer_node_find(peers, call->node_id, call->host, call->port);
     struct link *link = NULL;
-    enum error error = node == NULL ? ERROR_OUT_OF_MEMORY : peer_node_link(node, call, &link);
-    struct outbound *outbound = error == ERROR_NONE ? outbound_new(peers, call) : NULL;
-    if (outbound == NULL) {
-        peers_call_end(peers, call, error == ERROR_NONE ? ERROR_OUT_OF_MEMORY : error);
+    enum error error = peer_node_link(node, call, &link);
+    if (error != ERROR_NONE) {
+        peers_call_end(peers, call, error);
         return;
     }
+    struct outbound *outbound = outbound_new(peers, call);
     (void)pthread_mutex_lock(&peers->mutex);
     call->implementation = outbound;
     (void)pthread_mutex_unlock(&peers->mutex);
@@ -148,8 +148,7 @@ static void connect_done(void *context, enum error error, int descriptor, struct
     (void)refused;
     ASSERT(tls == NULL); /* Raft's sockets are relayed. */
     struct peer_node *node = peer_node_find(peers, connect->node_id, connect->host, connect->port);
-    if (node != NULL)
-        peer_node_tell(node, reason);
+    peer_node_tell(node, reason);
     list_remove(&connect->link);
     connect->dial = NULL;
     connect->done(connect, error, descriptor);
@@ -184,28 +183,24 @@ static void connect_take(struct peers *peers, struct peer_connect *connect)
         error = ERROR_CLOSING;
     else if (connect_is_cancelled(peers, connect))
         error = ERROR_INTERRUPTED;
-    if (error == ERROR_NONE) {
-        connect_locate(peers, connect);
-        struct dial_options options = {
-            .host = connect->host,
-            .port = connect->port,
-            .node_id = connect->node_id,
-            .purpose = PEER_RAFT,
-            .address = connect->address,
-            .done = connect_done,
-            .context = connect,
-        };
-        const struct peer_node *node =
-            peer_node_find(peers, connect->node_id, connect->host, connect->port);
-        if (node != NULL)
-            options.first_address = node->first_address;
-        connect->dial = dial_start(peers, &options);
-        error = connect->dial == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    }
-    if (error == ERROR_NONE)
-        list_push(&peers->dialing, &connect->link);
-    else
+    if (error != ERROR_NONE) {
         connect->done(connect, error, -1);
+        return;
+    }
+    connect_locate(peers, connect);
+    struct dial_options options = {
+        .host = connect->host,
+        .port = connect->port,
+        .node_id = connect->node_id,
+        .purpose = PEER_RAFT,
+        .address = connect->address,
+        .done = connect_done,
+        .context = connect,
+    };
+    options.first_address =
+        peer_node_find(peers, connect->node_id, connect->host, connect->port)->first_address;
+    connect->dial = dial_start(peers, &options);
+    list_push(&peers->dialing, &connect->link);
 }
 
 /* Those that were cancelled while they were dialled; all of them when closing. */
@@ -419,9 +414,9 @@ static void peers_init(struct peers *peers, const struct peers_options *options)
 
 enum error peers_new(const struct peers_options *options, struct peers **ret_peers)
 {
-    struct peers *peers = memory_allocate(sizeof *peers);
+    struct peers *peers = memory_new(sizeof *peers);
     uint8_t *scratch = memory_allocate_raw(PEER_SCRATCH_BYTES);
-    if (peers == NULL || scratch == NULL)
+    if (scratch == NULL)
         goto failed;
     peers_init(peers, options);
     peers->scratch = scratch;

@@ -204,7 +204,7 @@ static inline bool peers_are_clients(const struct peers *peers)
 
 /* ---- node.c ---- */
 
-/* `host` and `port` count for id -1 only. NULL: out of memory. */
+/* `host` and `port` count for id -1 only. */
 struct peer_node *peer_node_find(struct peers *peers, int32_t node_id, const char *host,
                                  uint16_t port);
 void peer_node_free(struct peer_node *node);
@@ -224,7 +224,6 @@ void peer_node_tell(struct peer_node *node, const char *reason);
 
 /* ---- link.c ---- */
 
-/* OUT_OF_MEMORY: NULL. */
 struct link *link_new(struct peer_node *node, enum call_channel channel);
 /* Ends every call with CLOSING; afterwards the link is nobody's. */
 void link_free(struct link *link);
@@ -338,7 +337,6 @@ struct dial_options {
     struct dial_outcome *ret_outcome; /* Set before a `done` without an error. May be NULL. */
 };
 
-/* NULL when out of memory. */
 struct dial *dial_start(struct peers *peers, const struct dial_options *options);
 
 /* Words for a call whose time is up before the dial's. */
@@ -354,8 +352,8 @@ void dials_deliver(struct peers *peers);
 
 struct greeter;
 
-/* Takes over the greeting's socket and TLS session, unless it returns NULL for lack of memory.
- * `done` gets them back, never from inside this call. */
+/* Takes over the greeting's socket and TLS session. `done` gets them back, never from inside this
+ * call. */
 struct greeter *greeter_start(struct peers *peers, const struct greeting *greeting,
                               void (*done)(void *context, const struct greeting *greeting),
                               void *context);

@@ -534,8 +534,8 @@ static void stream_event(uv_poll_t *poll, int status, int events)
 enum error stream_new(struct link *link, int descriptor, struct tls_session *tls,
                       struct stream **ret_stream)
 {
-    struct stream *stream = memory_allocate(sizeof *stream);
-    if (stream == NULL || uv_poll_init(&link->peers->uv, &stream->poll, descriptor) != 0) {
+    struct stream *stream = memory_new(sizeof *stream);
+    if (uv_poll_init(&link->peers->uv, &stream->poll, descriptor) != 0) {
         memory_free(stream);
         tls_session_free(tls);
         (void)close(descriptor);

@@ -78,11 +78,7 @@ void web_status_serve(struct web_status *status, struct web_call *call,
         web_refuse(call, 403, "health, nodes and plots need DESCRIBE on the cluster");
         return;
     }
-    struct job *job = memory_allocate(sizeof *job);
-    if (job == NULL) {
-        web_refuse(call, 503, "out of memory");
-        return;
-    }
+    struct job *job = memory_new(sizeof *job);
     *job = (struct job){.work = {.run = job_run, .done = job_done},
                         .status = status,
                         .call = call,

@@ -293,11 +293,7 @@ static struct open_call *call_new(struct web *web, const struct http_request *ht
                                   struct http_response *response)
 {
     const struct web_listener *listener = &web->options.listener;
-    struct open_call *open = memory_allocate(sizeof *open);
-    if (open == NULL) {
-        http_response_refuse(response, 503, "out of memory");
-        return NULL;
-    }
+    struct open_call *open = memory_new(sizeof *open);
     open->web = web;
     open->call = (struct web_call){.http = http, .response = response};
     open->login = (struct web_login){
@@ -341,11 +337,11 @@ static bool guards_pass(const struct http_request *http, struct http_response *r
 static void take(void *context, const struct http_request *http, struct http_response *response)
 {
     struct web *web = context;
-    struct open_call *open = guards_pass(http, response) ? call_new(web, http, response) : NULL;
-    if (open == NULL) {
+    if (!guards_pass(http, response)) {
         http_server_answer(response);
         return;
     }
+    struct open_call *open = call_new(web, http, response);
     enum error error = identify(open);
     monitor_enter(web->options.listener.monitor);
     begin(open, error);
@@ -377,9 +373,9 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
     static const char *const headers[] = {"Content-Security-Policy",
                                           "sandbox; default-src 'none'; frame-ancestors 'none'",
                                           "Cross-Origin-Resource-Policy", "same-origin", NULL};
-    struct web *web = memory_allocate(sizeof *web);
-    if (web == NULL || web_logins_new(&web->options.listener, "FilesLogin", login_refused,
-                                      &web->logins) != ERROR_NONE) {
+    struct web *web = memory_new(sizeof *web);
+    if (web_logins_new(&web->options.listener, "FilesLogin", login_refused, &web->logins) !=
+        ERROR_NONE) {
         (void)close(options->listener.socket);
         memory_free(web);
         return ERROR_OUT_OF_MEMORY;

@@ -24,11 +24,11 @@ static bool topic_convert(const struct offset_fetch_response_topic *told, struct
 bool old_offsets_convert(struct offset_fetch_response *response, struct slice group_id,
                          struct arena *arena)
 {
-    struct offset_fetch_response_group *group = arena_allocate(arena, sizeof *group);
+    struct offset_fetch_response_group *group = arena_new(arena, sizeof *group);
     struct offset_fetch_response_topics *topics =
         arena_allocate_array(arena, response->topics_count, sizeof *topics);
     struct slice id = arena_copy(arena, group_id);
-    bool is_made = group != NULL && topics != NULL && !slice_is_null(id);
+    bool is_made = topics != NULL && !slice_is_null(id);
     for (uint32_t i = 0; is_made && i < response->topics_count; i++)
         is_made = topic_convert(&response->topics[i], arena, &topics[i]);
     if (!is_made)

@@ -188,10 +188,9 @@ static struct command *command_find(struct files_door *door, uint64_t connection
 static void command_begin(struct files_door *door, struct request *request)
 {
     const char *reason = "";
-    struct command *command = memory_allocate(sizeof *command);
-    enum error error = command == NULL ? ERROR_OUT_OF_MEMORY
-                                       : door_admit(door, &front_end, &request->requester,
-                                                    &command->session, &reason);
+    struct command *command = memory_new(sizeof *command);
+    enum error error =
+        door_admit(door, &front_end, &request->requester, &command->session, &reason);
     if (error != ERROR_NONE) {
         memory_free(command);
         files_refuse(request, error_to_errno(error), reason);

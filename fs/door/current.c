@@ -98,8 +98,6 @@ static void catch_up_call(struct session *session)
 {
     struct node_op *op = node_op_new(session->tree, session_as_request(session),
                                      session->tree->root, "open", op_reply_status);
-    if (op == NULL)
-        return;
     op->must_be_current = is_strict(session);
     node_op_run(op, NEED_SEE, catch_up_start);
 }

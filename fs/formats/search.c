@@ -31,8 +31,8 @@ struct search {
 
 struct search *search_new(void)
 {
-    struct search *search = memory_allocate(sizeof *search);
-    return search == NULL ? NULL : search_ref(search);
+    struct search *search = memory_new(sizeof *search);
+    return search_ref(search);
 }
 
 struct search *search_ref(struct search *search)

@@ -15,8 +15,7 @@ enum { SEARCH_CONDITIONS_MAX = 8, SEARCH_CONDITION_BYTES_MAX = 4096 };
 
 struct search;
 
-/* Returns a search that every record meets, or NULL when out of memory. These five functions are
- * for one thread at a time. */
+/* Returns a search that every record meets. These five functions are for one thread at a time. */
 struct search *search_new(void);
 struct search *search_ref(struct search *search);
 void search_unref(struct search *search); /* Accepts NULL. */

@@ -20,8 +20,6 @@ static struct kept *kept_open_ledger(const struct mount_settings *settings, int 
         return kept;
     if (kept != NULL)
         kept_free(kept);
-    else if (error == ERROR_NONE)
-        ledger_free(ledger);
     else if (ledger_file >= 0)
         (void)close(ledger_file);
     return NULL;

@@ -276,9 +276,7 @@ static void mounter_run(int socket, const void *context)
 
 enum error mounter_new(struct mounter **ret_mounter, struct failure *failure)
 {
-    struct mounter *mounter = memory_allocate(sizeof *mounter);
-    if (mounter == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the process that mounts");
+    struct mounter *mounter = memory_new(sizeof *mounter);
     enum error error =
         companion_start(&mounter->process, "topicfs-mounter", mounter_run, NULL, failure);
     if (error != ERROR_NONE)

@@ -78,13 +78,11 @@ static bool reply_stat(struct op *op)
                             op->inside);
 }
 
-/* An op that is answered with the attributes. NULL: it was answered already. */
+/* An op that is answered with the attributes. */
 static struct node_op *stat_op_new(fuse_req_t request, struct inode *inode,
                                    struct fuse_file_info *info, const char *verb)
 {
     struct node_op *op = node_op_new(tree_of(request), request, inode, verb, reply_stat);
-    if (op == NULL)
-        return NULL;
     op->op.sized = inode;
     op->file = info == NULL ? NULL : file_of(op->op.tree, info);
     op->thread = fuse_req_ctx(request)->pid;
@@ -119,8 +117,6 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
     monitor_leave(tree->monitor);
     if (must_wait) {
         struct node_op *op = stat_op_new(request, inode, info, NULL);
-        if (op == NULL)
-            return;
         op->process = holder;
         _Static_assert(sizeof op->program >= WRITER_TEXT_BYTES, "it holds the description");
         if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
@@ -235,8 +231,6 @@ static void ops_setattr(fuse_req_t request, fuse_ino_t number, struct stat *want
         return;
     }
     struct node_op *op = stat_op_new(request, inode, info, verb);
-    if (op == NULL)
-        return;
     op->number = (uint64_t)wanted->st_size;
     op->truncated = call_stat;
     node_op_run(op, NEED_WRITE, inode->class->file->truncate);

@@ -77,8 +77,6 @@ static void ops_getxattr(fuse_req_t request, fuse_ino_t number, const char *name
     struct inode *inode = inode_of(tree, number);
     if (inode_ops_of(inode)->getxattr != NULL) {
         struct node_op *op = node_op_new(tree, request, inode, NULL, reply_asked);
-        if (op == NULL)
-            return;
         (void)snprintf(op->name, sizeof op->name, "%s", name);
         op->number = room;
         node_op_run(op, NEED_SEE, inode_ops_of(inode)->getxattr);

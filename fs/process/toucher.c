@@ -240,11 +240,10 @@ static bool threads_meet(struct toucher *toucher)
 
 enum error toucher_new(struct toucher **ret_toucher, struct failure *failure)
 {
-    struct toucher *toucher = memory_allocate(sizeof *toucher);
-    if (toucher != NULL)
-        toucher->lanes = mmap(NULL, THREADS * sizeof(struct lane), PROT_READ | PROT_WRITE,
-                              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (toucher == NULL || toucher->lanes == MAP_FAILED) {
+    struct toucher *toucher = memory_new(sizeof *toucher);
+    toucher->lanes = mmap(NULL, THREADS * sizeof(struct lane), PROT_READ | PROT_WRITE,
+                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (toucher->lanes == MAP_FAILED) {
         memory_free(toucher);
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the process for inotify");
     }

@@ -101,9 +101,7 @@ static struct settings_query *query_provide(struct tree *tree, const struct cata
         query_free(query);
     while (appending->settings_queries != NULL && query_is_over(appending->settings_queries))
         query_free(appending->settings_queries); /* The oldest, perhaps of a deleted topic. */
-    query = memory_allocate(sizeof *query);
-    if (query == NULL)
-        return NULL;
+    query = memory_new(sizeof *query);
     int64_t wait_ms = tree->options.write_timeout_ms / 4;
     query->topic_id = topic->id;
     query->tree = tree;

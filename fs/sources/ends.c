@@ -142,9 +142,9 @@ static void asking_start(struct tree *tree, struct list *watches, uint32_t most)
     uint32_t count = 0;
     for (struct list *link = watches->next; link != watches && count < most; link = link->next)
         count++;
-    struct asking *asking = count == 0 ? NULL : memory_allocate(sizeof *asking);
-    if (asking == NULL)
+    if (count == 0)
         return;
+    struct asking *asking = memory_new(sizeof *asking);
     if (client_stats_init(&asking->stats, tree->broker, SLICE_NULL, count) != ERROR_NONE) {
         client_stats_done(&asking->stats);
         memory_free(asking);

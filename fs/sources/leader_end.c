@@ -37,9 +37,9 @@ static void answered(void *context)
 void leader_end_ask(struct source_find *find)
 {
     const struct source *source = find->source;
-    struct leader_end *end = find->leader_end != NULL ? NULL : memory_allocate(sizeof *end);
-    if (end == NULL)
+    if (find->leader_end != NULL)
         return;
+    struct leader_end *end = memory_new(sizeof *end);
     if (client_stats_init(&end->stats, source->tree->broker, SLICE_NULL, 1) != ERROR_NONE) {
         end_free(end);
         return;

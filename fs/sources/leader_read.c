@@ -50,9 +50,7 @@ static void fetch_release(struct fetch *fetch)
 
 static struct fetch *fetch_new(struct source_cursor *cursor)
 {
-    struct fetch *fetch = memory_allocate(sizeof *fetch);
-    if (fetch == NULL)
-        return NULL;
+    struct fetch *fetch = memory_new(sizeof *fetch);
     fetch->source = cursor->source;
     fetch->cursor = cursor;
     fetch->references = 1;

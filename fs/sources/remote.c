@@ -85,9 +85,7 @@ static struct remote_topic *topic_get(struct tree *tree, const struct uuid *topi
     if (known == NULL)
         return NULL;
     if (topic == NULL) {
-        topic = memory_allocate(sizeof *topic);
-        if (topic == NULL)
-            return NULL;
+        topic = memory_new(sizeof *topic);
         topic->id = *topic_id;
         list_push(&tree->sources->remotes.topics, &topic->link);
     }
@@ -450,11 +448,10 @@ static void look_ask(struct timer *timer)
 {
     struct remote_look *look = container_of(timer, struct remote_look, start);
     list_remove(&look->joined);
-    struct remote_call *call = memory_allocate(sizeof *call);
-    look->error = call == NULL ? ERROR_OUT_OF_MEMORY : call_init_for(call, look);
+    struct remote_call *call = memory_new(sizeof *call);
+    look->error = call_init_for(call, look);
     if (look->error != ERROR_NONE) {
-        if (call != NULL)
-            call_free(call);
+        call_free(call);
         look->done(look);
         return;
     }

@@ -150,9 +150,9 @@ static bool replica_measure(struct tree *tree, struct source *source, struct par
     tree_leave_replicas(tree);
     known = remote_find(tree, &source->topic_id, source->index); /* It may have moved. */
     if (source->measuring == NULL)
-        source->measuring = memory_allocate(sizeof *source->measuring);
+        source->measuring = memory_new(sizeof *source->measuring);
     struct measuring *measuring = source->measuring;
-    if (measuring == NULL || log_lookup_is_waiting(&measuring->lookup))
+    if (log_lookup_is_waiting(&measuring->lookup))
         return false;
     measuring->source = source;
     bool found = shift_find(tree, known, partition, &measuring->lookup, &source->shift);

@@ -22,8 +22,6 @@ struct node_op *call_on_name(struct tree *tree, struct fuse_req *request, struct
         return NULL;
     }
     struct node_op *op = node_op_new(tree, request, directory, verb, reply);
-    if (op == NULL)
-        return NULL;
     memcpy(op->name, name, size + 1);
     op->op.name = op->name;
     return op;

@@ -35,9 +35,7 @@ uint64_t kernel_number(uint64_t life, const void *address)
 
 struct kept *kept_new(struct ledger *ledger)
 {
-    struct kept *kept = memory_allocate(sizeof *kept);
-    if (kept == NULL)
-        return NULL;
+    struct kept *kept = memory_new(sizeof *kept);
     kept->ledger = ledger;
     kept->life = ledger_life(ledger) & 0x7fff; /* The highest bit is the kernel's. */
     kept->life += kept->life == 0;

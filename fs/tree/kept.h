@@ -31,7 +31,7 @@ enum { KERNEL_NUMBER_LIFE_SHIFT = 48 /* Addresses of programs are below. */ };
 /* The number of this life; 0 when nothing is kept. */
 uint64_t kernel_number(uint64_t life, const void *address);
 
-/* `ledger` is taken over. NULL: out of memory. */
+/* `ledger` is taken over. */
 struct kept *kept_new(struct ledger *ledger);
 /* Accepts NULL. */
 void kept_free(struct kept *kept);

@@ -194,9 +194,7 @@ static void write_drop(struct ledger *ledger, struct ledger_key key)
 /* NULL: out of memory. */
 static struct place *place_add(struct ledger *ledger, struct ledger_key key)
 {
-    struct place *place = memory_allocate(sizeof *place);
-    if (place == NULL)
-        return NULL;
+    struct place *place = memory_new(sizeof *place);
     place->key = key;
     HASH_ADD(hh, ledger->places, key, sizeof place->key, place);
     if (place->hh.tbl == NULL) {
@@ -306,9 +304,7 @@ static void left_drop(struct ledger *ledger, struct left *left)
 /* NULL: out of memory. */
 static struct left *left_add(struct ledger *ledger, struct ledger_key key)
 {
-    struct left *left = memory_allocate(sizeof *left);
-    if (left == NULL)
-        return NULL;
+    struct left *left = memory_new(sizeof *left);
     left->key = key;
     HASH_ADD(hh, ledger->left, key, sizeof left->key, left);
     if (left->hh.tbl != NULL)
@@ -446,14 +442,10 @@ enum error ledger_new(int file, struct ledger **ret_ledger)
 {
     pthread_mutexattr_t recursive;
     bool is_made = file < 0;
-    struct ledger *ledger = memory_allocate(sizeof *ledger);
-    enum error error = ledger == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    if (error == ERROR_NONE && is_made)
-        error = memory_make(&file);
-    if (error != ERROR_NONE) {
-        memory_free(ledger);
+    enum error error = is_made ? memory_make(&file) : ERROR_NONE;
+    if (error != ERROR_NONE)
         return error;
-    }
+    struct ledger *ledger = memory_new(sizeof *ledger);
     (void)pthread_mutexattr_init(&recursive); /* None of these can fail on Linux. */
     (void)pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);
     (void)pthread_mutex_init(&ledger->lock, &recursive);

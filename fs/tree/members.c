@@ -100,9 +100,7 @@ static const struct slice *user_with(struct member *member, struct slice groups)
     list_each(const struct user_text, known, &member->texts, link)
         if (slice_equals(user_split(known->user).groups, groups))
             return &known->user;
-    struct user_text *made = memory_allocate(sizeof *made);
-    if (made == NULL)
-        return NULL;
+    struct user_text *made = memory_new(sizeof *made);
     text_add(&made->text, "%s%c%c%u%c%c%.*s", member->principal->name, '\0', USER_UID_TAG,
              (unsigned)member->uid, '\0', USER_GROUPS_TAG, SLICE_PRINT(groups));
     if (made->text.failed) {
@@ -143,9 +141,7 @@ static struct member *member_get(struct members *members, struct principal *name
     list_each(struct member, known, &members->all, link)
         if (known->uid == uid && known->principal->named == named)
             return known;
-    struct member *member = memory_allocate(sizeof *member);
-    if (member == NULL)
-        return NULL;
+    struct member *member = memory_new(sizeof *member);
     list_init(&member->texts);
     member->uid = uid;
     member->principal = memory_allocate(sizeof *member->principal + strlen(named->name) + 1);
@@ -252,9 +248,7 @@ enum error members_new(const struct members_options *options, struct principal *
 {
     const char *prefix = options->prefix == NULL ? "" : options->prefix;
     pthread_condattr_t clock; /* None of its calls can fail on Linux. */
-    struct members *members = memory_allocate(sizeof *members);
-    if (members == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct members *members = memory_new(sizeof *members);
     (void)pthread_condattr_init(&clock);
     (void)pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
     (void)pthread_cond_init(&members->changed, &clock);

@@ -349,12 +349,7 @@ static void node_op_cancel(struct op *op)
 struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
                             const char *verb, bool (*reply)(struct op *op))
 {
-    struct node_op *op = memory_allocate(sizeof *op);
-    if (op == NULL) {
-        if (fuse != NULL)
-            (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
-        return NULL;
-    }
+    struct node_op *op = memory_new(sizeof *op);
     op_begin(&op->op, tree, fuse, inode, verb);
     op->op.reply = reply;
     op->op.cancel = node_op_cancel;

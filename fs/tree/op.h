@@ -153,7 +153,7 @@ struct node_op {
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
 };
 
-/* Zeroed, begun; NULL when out of memory (then ENOMEM was answered). `fuse` may be NULL. */
+/* Zeroed and begun. `fuse` may be NULL. */
 struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
                             const char *verb, bool (*reply)(struct op *op));
 

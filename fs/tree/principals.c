@@ -339,9 +339,7 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
 {
     static const char nobody[] = "User:ANONYMOUS", unnamed[] = PRINCIPAL_UNNAMED "unknown";
     const char *path = file.path;
-    struct principals *principals = memory_allocate(sizeof *principals);
-    if (principals == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "find users");
+    struct principals *principals = memory_new(sizeof *principals);
     conditions_init(principals);
     list_init(&principals->all);
     list_init(&principals->accounts);

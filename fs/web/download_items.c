@@ -19,9 +19,7 @@ bool download_prepare_events(struct transfer *transfer, struct slice id)
                                "events need a view in JSON: follow .json, .parsed or .decoded");
     if (inode->index < 0 && topic != NULL && topic->partition_count > NEXT_OFFSETS_MAX)
         return transfer_reject(transfer, 400, EVENTS_WIDTH_REASON);
-    struct events *events = transfer->events = memory_allocate(sizeof *events);
-    if (events == NULL)
-        return transfer_reject(transfer, 503, error_text(ERROR_OUT_OF_MEMORY));
+    struct events *events = transfer->events = memory_new(sizeof *events);
     events->topic_id = inode->topic_id;
     events->partition = inode->index;
     if (id.size > 0 && (!events_parse_id(id, events) || events->partition != inode->index))

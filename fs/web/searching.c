@@ -76,7 +76,7 @@ bool searching_prepare(struct transfer *transfer)
     if (reason != NULL)
         return transfer_reject(transfer, 400, reason);
     struct search *search = transfer->session.search = search_new();
-    enum error error = search == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    enum error error = ERROR_NONE;
     for (size_t i = 0; i < http->parameter_count && error == ERROR_NONE; i++) {
         enum search_kind kind = kind_of(http->parameters[i].name);
         if (kind != SEARCH_KINDS)

@@ -217,10 +217,8 @@ struct transfer *transfer_new(struct files_door *door, struct web_call *call)
         .evict = transfer_evict,
     };
     const char *reason = "";
-    struct transfer *transfer = memory_allocate(sizeof *transfer);
-    enum error error = transfer == NULL ? ERROR_OUT_OF_MEMORY
-                                        : door_admit(door, &front_end, &call->requester,
-                                                     &transfer->session, &reason);
+    struct transfer *transfer = memory_new(sizeof *transfer);
+    enum error error = door_admit(door, &front_end, &call->requester, &transfer->session, &reason);
     if (error != ERROR_NONE) {
         memory_free(transfer);
         web_refuse(call, status_of(error_to_errno(error)), "%s",

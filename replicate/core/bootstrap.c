@@ -383,13 +383,10 @@ enum error bootstrap_new(const struct bootstrap_options *options, struct foundin
                          struct bootstrap **ret_bootstrap)
 {
     ASSERT(options->address_count > 0 && options->address_count <= FOUNDING_MEMBERS_MAX);
-    struct bootstrap *bootstrap = memory_allocate(sizeof *bootstrap);
     struct bootstrap_peer *peers = memory_allocate_array(options->address_count, sizeof *peers);
-    if (bootstrap == NULL || peers == NULL) {
-        memory_free(peers);
-        memory_free(bootstrap);
+    if (peers == NULL)
         return ERROR_OUT_OF_MEMORY;
-    }
+    struct bootstrap *bootstrap = memory_new(sizeof *bootstrap);
     bootstrap->options = *options;
     memcpy(bootstrap->addresses, options->addresses,
            options->address_count * sizeof *options->addresses);

@@ -28,15 +28,13 @@ static void decided(struct catalog_proposal *proposal)
     memory_free(decision);
 }
 
-enum error controller_decide(struct controller *controller, const struct catalog_command *command,
-                             int32_t node_id,
-                             void (*done)(struct controller *controller, int32_t node_id,
-                                          const struct catalog_outcome *outcome))
+void controller_decide(struct controller *controller, const struct catalog_command *command,
+                       int32_t node_id,
+                       void (*done)(struct controller *controller, int32_t node_id,
+                                    const struct catalog_outcome *outcome))
 {
     ASSERT(!controller->stopped);
-    struct decision *decision = memory_allocate(sizeof *decision);
-    if (decision == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct decision *decision = memory_new(sizeof *decision);
     decision->controller = controller;
     decision->node_id = node_id;
     decision->done = done;
@@ -44,7 +42,6 @@ enum error controller_decide(struct controller *controller, const struct catalog
     controller->under_way++;
     catalog_propose_through(controller->options.catalog, controller->options.local, command,
                             &decision->proposal);
-    return ERROR_NONE;
 }
 
 /* ---- leadership ---- */

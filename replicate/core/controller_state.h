@@ -102,11 +102,10 @@ struct decision {
                  const struct catalog_outcome *outcome);
 };
 
-/* OUT_OF_MEMORY: nothing was proposed, and `done` does not come. */
-enum error controller_decide(struct controller *controller, const struct catalog_command *command,
-                             int32_t node_id,
-                             void (*done)(struct controller *controller, int32_t node_id,
-                                          const struct catalog_outcome *outcome));
+void controller_decide(struct controller *controller, const struct catalog_command *command,
+                       int32_t node_id,
+                       void (*done)(struct controller *controller, int32_t node_id,
+                                    const struct catalog_outcome *outcome));
 
 int64_t controller_now_ms(const struct controller *controller);
 

@@ -65,7 +65,8 @@ static void decided(struct controller *controller, int32_t node_id,
 
 static void decide(struct controller *controller, const struct catalog_command *command)
 {
-    controller->defaulting = controller_decide(controller, command, -1, decided) == ERROR_NONE;
+    controller->defaulting = true;
+    controller_decide(controller, command, -1, decided);
 }
 
 static void set_mark(struct controller *controller, int16_t level)

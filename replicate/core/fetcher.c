@@ -201,9 +201,7 @@ static struct fetcher *fetcher_find(struct fetchers *fetchers, int32_t node_id)
 
 static struct fetcher *fetcher_make(struct fetchers *fetchers, int32_t node_id)
 {
-    struct fetcher *fetcher = memory_allocate(sizeof *fetcher);
-    if (fetcher == NULL)
-        return NULL;
+    struct fetcher *fetcher = memory_new(sizeof *fetcher);
     fetcher->fetchers = fetchers;
     fetcher->node_id = node_id;
     fetcher->node_epoch = -1;
@@ -212,10 +210,6 @@ static struct fetcher *fetcher_make(struct fetchers *fetchers, int32_t node_id)
     list_init(&fetcher->held);
     list_init(&fetcher->lanes);
     fetcher->first = fetch_lane_find(fetcher, 0);
-    if (fetcher->first == NULL) {
-        memory_free(fetcher);
-        return NULL;
-    }
     list_push(&fetchers->list, &fetcher->link);
     return fetcher;
 }
@@ -232,9 +226,7 @@ static void fetcher_free(struct fetcher *fetcher)
 
 static bool fetched_add(struct fetcher *fetcher, struct partition *partition, int32_t leader_epoch)
 {
-    struct fetched *fetched = memory_allocate(sizeof *fetched);
-    if (fetched == NULL)
-        return false;
+    struct fetched *fetched = memory_new(sizeof *fetched);
     fetched->key.topic_id = partition_topic_id(partition);
     fetched->key.index = partition_index(partition);
     if (!partition_map_add(&fetcher->by_key, &fetched->key)) {
@@ -268,8 +260,7 @@ static enum error follow(struct partition_feed *feed, struct partition *partitio
     struct fetcher *fetcher = fetcher_find(fetchers, leader);
     if (fetcher == NULL)
         fetcher = fetcher_make(fetchers, leader);
-    return fetcher != NULL && fetched_add(fetcher, partition, leader_epoch) ? ERROR_NONE
-                                                                            : ERROR_OUT_OF_MEMORY;
+    return fetched_add(fetcher, partition, leader_epoch) ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }
 
 static void fetched_remove(struct fetched *fetched)
@@ -307,9 +298,7 @@ static void unfollow(struct partition_feed *feed, struct partition *partition)
 
 enum error fetchers_new(const struct fetchers_options *options, struct fetchers **ret_fetchers)
 {
-    struct fetchers *fetchers = memory_allocate(sizeof *fetchers);
-    if (fetchers == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct fetchers *fetchers = memory_new(sizeof *fetchers);
     fetchers->options = *options;
     fetchers->feed = (struct partition_feed){.follow = follow, .unfollow = unfollow};
     list_init(&fetchers->list);

@@ -42,9 +42,7 @@ struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number)
     list_each(struct fetch_lane, other, &fetcher->lanes, link)
         if (other->number == number)
             return other;
-    struct fetch_lane *lane = memory_allocate(sizeof *lane);
-    if (lane == NULL)
-        return NULL;
+    struct fetch_lane *lane = memory_new(sizeof *lane);
     lane->fetcher = fetcher;
     lane->number = number;
     lane->task.run = lane_woken;
@@ -181,7 +179,7 @@ struct fetch_lane *fetched_next_lane(struct fetched *fetched)
         fetched->next_lane = fetch_lane_find(fetcher, 1 + (int32_t)(turn % (uint32_t)allowed));
         fetched->layout = spread->layout;
     }
-    return fetched->next_lane != NULL ? fetched->next_lane : fetched->lane;
+    return fetched->next_lane;
 }
 
 /* ---- all lanes of a leader ---- */

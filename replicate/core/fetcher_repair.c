@@ -45,9 +45,7 @@ static enum error read_start(struct partition_peers *peers, struct peer_read *re
 {
     struct fetchers *fetchers = container_of(peers, struct fetchers, peers);
     const struct fetchers_options *options = &fetchers->options;
-    struct repair_call *own = memory_allocate(sizeof *own);
-    if (own == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct repair_call *own = memory_new(sizeof *own);
     own->read = read;
     replica_fetch_request_init(&own->body);
     own->body.node_id = options->node_id;

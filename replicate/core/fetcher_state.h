@@ -223,7 +223,7 @@ void fetcher_restart(struct fetcher *fetcher, bool pause);
 
 /* ---- fetcher_lanes.c ---- */
 
-/* Makes the lane if it is new. NULL: out of memory. */
+/* Makes the lane if it is new. */
 struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number);
 /* Posts the task that considers the next request. */
 void fetch_lane_wake(struct fetch_lane *lane);

@@ -133,12 +133,10 @@ static void move_note(void *context, const struct leader_move *found)
     struct move *move;
     HASH_FIND(hh, handovers->moves, &found->partition, sizeof found->partition, move);
     if (move == NULL) {
-        move = memory_allocate(sizeof *move);
-        if (move != NULL) {
-            move->now = *found;
-            HASH_ADD(hh, handovers->moves, now.partition, sizeof found->partition, move);
-        }
-        if (move == NULL || move->hh.tbl == NULL) {
+        move = memory_new(sizeof *move);
+        move->now = *found;
+        HASH_ADD(hh, handovers->moves, now.partition, sizeof found->partition, move);
+        if (move->hh.tbl == NULL) {
             memory_free(move);
             handovers->lacks_memory = true;
             return;
@@ -226,15 +224,12 @@ static void poll_answered(struct call *call)
     polls_ended(handovers);
 }
 
-/* NULL: out of memory. */
 static struct poll *poll_of(struct handovers *handovers, int32_t node_id)
 {
     list_each(struct poll, known, &handovers->polls, link)
         if (known->call.node_id == node_id)
             return known;
-    struct poll *poll = memory_allocate(sizeof *poll);
-    if (poll == NULL)
-        return NULL;
+    struct poll *poll = memory_new(sizeof *poll);
     poll->handovers = handovers;
     hand_over_request_init(&poll->request);
     poll->request.moves = NULL;
@@ -255,7 +250,7 @@ static void poll_add(struct handovers *handovers, int32_t node_id, const struct 
                      enum handover_step step)
 {
     struct poll *poll = poll_of(handovers, node_id);
-    if (poll == NULL || !poll_reserve(poll)) {
+    if (!poll_reserve(poll)) {
         handovers->lacks_memory = true;
         return;
     }
@@ -389,9 +384,7 @@ static void move_found(void *context, const struct leader_move *move)
 /* PENDING: the command waits for its round. */
 static enum error delay(struct handovers *handovers, struct catalog_proposal *proposal)
 {
-    struct delayed *delayed = memory_allocate(sizeof *delayed);
-    if (delayed == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct delayed *delayed = memory_new(sizeof *delayed);
     delayed->handovers = handovers;
     delayed->proposal = proposal;
     list_init(&delayed->link);

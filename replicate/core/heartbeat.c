@@ -470,11 +470,9 @@ void heartbeat_shutdown(struct heartbeat *heartbeat, int64_t timeout_ms,
 
 /* ---- life ---- */
 
-enum error heartbeat_new(const struct heartbeat_options *options, struct heartbeat **ret_heartbeat)
+struct heartbeat *heartbeat_new(const struct heartbeat_options *options)
 {
-    struct heartbeat *heartbeat = memory_allocate(sizeof *heartbeat);
-    if (heartbeat == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct heartbeat *heartbeat = memory_new(sizeof *heartbeat);
     heartbeat->options = *options;
     heartbeat->epoch = -1;
     heartbeat->fenced = true;
@@ -491,8 +489,7 @@ enum error heartbeat_new(const struct heartbeat_options *options, struct heartbe
     list_init(&heartbeat->shutdown_task.link);
     heartbeat->quorum_watcher.changed = quorum_changed;
     quorum_watch(options->quorum, &heartbeat->quorum_watcher);
-    *ret_heartbeat = heartbeat;
-    return ERROR_NONE;
+    return heartbeat;
 }
 
 void heartbeat_start(struct heartbeat *heartbeat, int64_t epoch)

@@ -58,7 +58,7 @@ struct heartbeat_options {
 };
 
 /* Without a lease, and fenced, until the first answer. */
-enum error heartbeat_new(const struct heartbeat_options *options, struct heartbeat **ret_heartbeat);
+struct heartbeat *heartbeat_new(const struct heartbeat_options *options);
 
 /* This node is registered under `epoch` (the outcome's index): begins, or goes on with the new
  * epoch. At once one heartbeat. */

@@ -191,9 +191,7 @@ static enum error change_isr(struct partition_quorum *quorum, struct partition *
 {
     struct isr_changes *changes = of(quorum);
     ASSERT(isr_count > 0 && isr_count <= CATALOG_REPLICAS_MAX);
-    struct isr_change *change = memory_allocate(sizeof *change);
-    if (change == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct isr_change *change = memory_new(sizeof *change);
     struct catalog_isr_change *asked = &change->asked;
     asked->partition.topic_id = partition_topic_id(partition);
     asked->partition.index = partition_index(partition);
@@ -257,9 +255,7 @@ static enum error replica_propose(struct isr_changes *changes, struct partition 
                                   enum catalog_command_kind kind, bool sound,
                                   void (*ended)(struct partition *partition, enum error error))
 {
-    struct replica_command *own = memory_allocate(sizeof *own);
-    if (own == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct replica_command *own = memory_new(sizeof *own);
     *own = (struct replica_command){.proposal.done = replica_answered,
                                     .changes = changes,
                                     .partition = partition_ref(partition),

@@ -104,13 +104,10 @@ static void register_as(struct controller *controller, struct membership_join *j
     snprintf(command.node.host, sizeof command.node.host, "%s", join->host);
     snprintf(command.node.rack, sizeof command.node.rack, "%s", join->rack);
     controller->joining = true;
-    if (controller_decide(controller, &command, node_id, registered) != ERROR_NONE) {
-        controller->joining = false;
-        answer(controller, join, ERROR_OUT_OF_MEMORY);
-    }
+    controller_decide(controller, &command, node_id, registered);
 }
 
-static void take_id(struct controller *controller, struct membership_join *join);
+static void take_id(struct controller *controller);
 
 static void id_taken(struct controller *controller, int32_t node_id,
                      const struct catalog_outcome *outcome)
@@ -123,20 +120,17 @@ static void id_taken(struct controller *controller, int32_t node_id,
         answer(controller, join,
                outcome->error != ERROR_NONE ? outcome->error : ERROR_NOT_CONTROLLER);
     else if (controller_has_member(controller, outcome->node_id_taken))
-        take_id(controller, join); /* A founder's, who has not registered yet. */
+        take_id(controller); /* A founder's, who has not registered yet. */
     else
         register_as(controller, join, outcome->node_id_taken);
     next_join(controller);
 }
 
-static void take_id(struct controller *controller, struct membership_join *join)
+static void take_id(struct controller *controller)
 {
     struct catalog_command command = {.kind = CATALOG_NODE_ID_TAKE};
     controller->joining = true;
-    if (controller_decide(controller, &command, -1, id_taken) != ERROR_NONE) {
-        controller->joining = false;
-        answer(controller, join, ERROR_OUT_OF_MEMORY);
-    }
+    controller_decide(controller, &command, -1, id_taken);
 }
 
 /* ---- one after the other ---- */
@@ -155,15 +149,12 @@ static void drained(struct controller *controller, int32_t node_id,
 
 /* The joining node listens where this one did: it will not come back, and what it held goes to
  * others. upkeep.c unregisters it once it is empty. */
-static void give_up(struct controller *controller, struct membership_join *join, int32_t node_id)
+static void give_up(struct controller *controller, int32_t node_id)
 {
     struct catalog_command command = {
         .kind = CATALOG_NODE_DRAIN, .node_id = node_id, .draining = true};
     controller->joining = true;
-    if (controller_decide(controller, &command, node_id, drained) != ERROR_NONE) {
-        controller->joining = false;
-        answer(controller, join, ERROR_OUT_OF_MEMORY);
-    }
+    controller_decide(controller, &command, node_id, drained);
 }
 
 /* A node whose disk was lost comes back at its old address sooner than its old self is fenced. */
@@ -277,13 +268,13 @@ static void take_in(struct controller *controller, struct membership_join *join)
                  QUORUM_MEMBERS_MAX);
         answer(controller, join, ERROR_INVALID_REQUEST);
     } else if (look.dead_there != NULL) {
-        give_up(controller, join, look.dead_there->id);
+        give_up(controller, look.dead_there->id);
     } else if (holder != NULL) {
         take_over(controller, join);
     } else if (join->wanted_node_id >= 0) {
         register_as(controller, join, join->wanted_node_id);
     } else {
-        take_id(controller, join);
+        take_id(controller);
     }
 }
 

@@ -22,7 +22,8 @@ void level_keep(struct controller *controller)
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of(catalog_level_feature),
                                       .feature_level = CATALOG_LEVEL_NEWEST};
-    controller->levelling = controller_decide(controller, &command, -1, levelled) == ERROR_NONE;
+    controller->levelling = true;
+    controller_decide(controller, &command, -1, levelled);
 }
 
 /* upkeep.c registers such a founder after a session. */

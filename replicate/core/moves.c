@@ -97,11 +97,11 @@ static void move_start(struct move_plan *plan, const struct balance_move *move)
         .assignment_count = 1,
     };
     if (!partition_read(plan, move->partition, &now) ||
-        now.partition_epoch != move->partition_epoch ||
-        controller_decide(controller, &command, -1, moved) != ERROR_NONE) {
+        now.partition_epoch != move->partition_epoch) {
         controller->plan_again = true;
         return;
     }
+    controller_decide(controller, &command, -1, moved);
     controller->moving++;
     running_add(plan, move->partition);
 }

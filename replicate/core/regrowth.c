@@ -32,7 +32,8 @@ void regrowth_keep(struct controller *controller)
         return;
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = survivors_spent_note(controller->options.catalog)};
-    if (!slice_is_null(command.feature))
-        controller->regrowing =
-            controller_decide(controller, &command, -1, note_removed) == ERROR_NONE;
+    if (!slice_is_null(command.feature)) {
+        controller->regrowing = true;
+        controller_decide(controller, &command, -1, note_removed);
+    }
 }

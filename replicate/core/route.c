@@ -354,11 +354,7 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
         refuse(route, proposal, ERROR_REQUEST_TIMED_OUT);
         return;
     }
-    struct routed *routed = memory_allocate(sizeof *routed);
-    if (routed == NULL) {
-        refuse(route, proposal, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct routed *routed = memory_new(sizeof *routed);
     routed->route = route;
     routed->proposal = proposal;
     routed->bytes = proposal->bytes;

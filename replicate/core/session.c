@@ -27,9 +27,7 @@ struct session *session_find(const struct controller *controller, int32_t node_i
 
 static struct session *session_make(struct controller *controller, int32_t node_id)
 {
-    struct session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return NULL;
+    struct session *session = memory_new(sizeof *session);
     session->node_id = node_id;
     session->epoch = session->echoed_ms = -1;
     HASH_ADD_INT(controller->sessions, node_id, session);
@@ -123,9 +121,9 @@ static void propose_fence(struct controller *controller, struct session *session
                                       .fenced = fenced};
     if (session->deciding)
         return;
-    session->deciding =
-        controller_decide(controller, &command, session->node_id, fence_decided) == ERROR_NONE;
-    session->fencing = session->deciding && fenced;
+    session->deciding = true;
+    controller_decide(controller, &command, session->node_id, fence_decided);
+    session->fencing = fenced;
 }
 
 static void shutdown_decided(struct controller *controller, int32_t node_id,
@@ -145,8 +143,8 @@ static void propose_shutdown(struct controller *controller, struct session *sess
         .kind = CATALOG_NODE_SHUTDOWN, .node_id = session->node_id, .node_epoch = session->epoch};
     if (session->deciding)
         return;
-    session->deciding =
-        controller_decide(controller, &command, session->node_id, shutdown_decided) == ERROR_NONE;
+    session->deciding = true;
+    controller_decide(controller, &command, session->node_id, shutdown_decided);
 }
 
 /* ---- keeping step with the catalog ---- */

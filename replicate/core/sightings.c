@@ -424,12 +424,11 @@ static void quorum_changed(struct quorum_watcher *watcher)
 
 /* ---- life ---- */
 
-enum error sightings_new(const struct sightings_options *options, struct sightings **ret_sightings)
+struct sightings *sightings_new(const struct sightings_options *options)
 {
     ASSERT(options->address_count <= FOUNDING_MEMBERS_MAX);
-    struct sightings *sightings = memory_allocate(sizeof *sightings);
-    if (sightings == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    /* Large, but a node has only one. */
+    struct sightings *sightings = memory_take_fixed(sizeof *sightings);
     sightings->options = *options;
     sightings->options.addresses = NULL;
     sightings->list_hash = bootstrap_list_hash(options->addresses, options->address_count);
@@ -447,8 +446,7 @@ enum error sightings_new(const struct sightings_options *options, struct sightin
     sightings->looked_task.run = looked_told;
     list_init(&sightings->looked_task.link);
     list_init(&sightings->quorum_watcher.link);
-    *ret_sightings = sightings;
-    return ERROR_NONE;
+    return sightings;
 }
 
 void sightings_start(struct sightings *sightings)

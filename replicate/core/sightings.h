@@ -57,7 +57,7 @@ struct sightings_options {
 
 enum { SIGHTINGS_TIMEOUT_MS = 1000, SIGHTINGS_RETRY_MS = 4000, SIGHTINGS_INTERVAL_MS = 1000 };
 
-enum error sightings_new(const struct sightings_options *options, struct sightings **ret_sightings);
+struct sightings *sightings_new(const struct sightings_options *options);
 
 /* Looks for the first time; `looked` comes. */
 void sightings_start(struct sightings *sightings);

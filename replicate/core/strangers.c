@@ -74,13 +74,10 @@ static void round_begin(struct timer *timer)
     executor_timer_start(options->executor, timer, STRANGERS_INTERVAL_MS);
 }
 
-enum error strangers_start(const struct strangers_options *options,
-                           struct strangers **ret_strangers)
+struct strangers *strangers_start(const struct strangers_options *options)
 {
     ASSERT(options->address_count <= FOUNDING_MEMBERS_MAX);
-    struct strangers *strangers = memory_allocate(sizeof *strangers);
-    if (strangers == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct strangers *strangers = memory_new(sizeof *strangers);
     strangers->options = *options;
     for (uint32_t i = 0; i < options->address_count; i++) {
         strangers->places[i].strangers = strangers;
@@ -97,8 +94,7 @@ enum error strangers_start(const struct strangers_options *options,
         .address = slice_of(strangers->own_address)};
     strangers->timer.fire = round_begin;
     executor_timer_start(options->executor, &strangers->timer, 0);
-    *ret_strangers = strangers;
-    return ERROR_NONE;
+    return strangers;
 }
 
 void strangers_stop(struct strangers *strangers)

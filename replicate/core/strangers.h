@@ -29,8 +29,7 @@ struct strangers_options {
     void *context;
 };
 
-enum error strangers_start(const struct strangers_options *options,
-                           struct strangers **ret_strangers);
+struct strangers *strangers_start(const struct strangers_options *options);
 
 /* Calls nobody back any more, and frees itself when the last call has ended. Accepts NULL. */
 void strangers_stop(struct strangers *strangers);

@@ -133,8 +133,8 @@ static void keep_founder(struct controller *controller, const struct founding_me
         .node_id = founder->node_id,
     };
     snprintf(command.node.host, sizeof command.node.host, "%s", founder->host);
-    session->deciding =
-        controller_decide(controller, &command, founder->node_id, founder_decided) == ERROR_NONE;
+    session->deciding = true;
+    controller_decide(controller, &command, founder->node_id, founder_decided);
 }
 
 static void keep_founders(struct controller *controller)
@@ -158,9 +158,10 @@ static void gone_decided(struct controller *controller, int32_t node_id,
 static void decide_about(struct controller *controller, struct session *session,
                          const struct catalog_command *command)
 {
-    if (!session->deciding)
-        session->deciding =
-            controller_decide(controller, command, session->node_id, gone_decided) == ERROR_NONE;
+    if (!session->deciding) {
+        session->deciding = true;
+        controller_decide(controller, command, session->node_id, gone_decided);
+    }
 }
 
 static void tell_drained(struct controller *controller, struct session *session)
@@ -227,8 +228,10 @@ static void keep_online(struct controller *controller)
                                       .unclean = true,
                                       .partitions = partitions,
                                       .partition_count = count};
-    if (count > 0)
-        controller->electing = controller_decide(controller, &command, -1, elected) == ERROR_NONE;
+    if (count > 0) {
+        controller->electing = true;
+        controller_decide(controller, &command, -1, elected);
+    }
     memory_free(partitions);
 }
 
@@ -266,8 +269,10 @@ static void keep_leaders(struct controller *controller)
     uint32_t count = balance_plan_leaders(controller->options.catalog, partitions, LEADERS_AT_ONCE);
     struct catalog_command command = {
         .kind = CATALOG_ELECT_LEADERS, .partitions = partitions, .partition_count = count};
-    if (count > 0)
-        controller->electing = controller_decide(controller, &command, -1, elected) == ERROR_NONE;
+    if (count > 0) {
+        controller->electing = true;
+        controller_decide(controller, &command, -1, elected);
+    }
     memory_free(partitions);
     int64_t interval_s = config_node_number(config, "leader.imbalance.check.interval.seconds");
     if (interval_s > INT32_MAX)

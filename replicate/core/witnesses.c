@@ -105,14 +105,11 @@ static void ask(struct timer *timer)
     }
 }
 
-/* NULL: out of memory. The node then confirms nothing. */
 static struct witness *witness_get(struct witnesses *witnesses, int32_t node_id)
 {
     struct witness *witness = witness_find(witnesses, node_id);
     if (witness == NULL) {
-        witness = memory_allocate(sizeof *witness);
-        if (witness == NULL)
-            return NULL;
+        witness = memory_new(sizeof *witness);
         witness->witnesses = witnesses;
         witness->node_id = node_id;
         list_push(&witnesses->voters, &witness->link);
@@ -123,8 +120,6 @@ static struct witness *witness_get(struct witnesses *witnesses, int32_t node_id)
 static void witness_add(struct witnesses *witnesses, int32_t node_id)
 {
     struct witness *witness = witness_get(witnesses, node_id);
-    if (witness == NULL)
-        return;
     witness->is_voter = true;
     witness->has_answered = false;
     /* A controller counts on a voter until it has a reason not to. */
@@ -169,8 +164,7 @@ bool witnesses_note_loss(struct witnesses *witnesses, int32_t controller_id, int
         doubt_begin(witnesses, controller_id);
     witnesses->lost_ms = now_ms(witnesses);
     struct witness *lost = witness_get(witnesses, node_id);
-    if (lost != NULL)
-        lost->is_missed = true;
+    lost->is_missed = true;
     witness_withdraw(lost);
     return true;
 }

@@ -80,8 +80,8 @@ static void told(struct raft_io_send *request, int status)
 
 static void message_send(struct engine *engine, const struct raft_message *message)
 {
-    struct raft_io_send *request = memory_allocate(sizeof *request);
-    if (request != NULL && engine->guard.io.send(engine->io, request, message, told) != 0)
+    struct raft_io_send *request = memory_new(sizeof *request);
+    if (engine->guard.io.send(engine->io, request, message, told) != 0)
         memory_free(request);
 }
 

@@ -203,11 +203,9 @@ static void log_start(struct disk *disk)
 
 static struct log_job *log_job_new(enum log_job_kind kind, uint64_t index)
 {
-    struct log_job *job = memory_allocate(sizeof *job);
-    if (job != NULL) {
-        job->kind = kind;
-        job->index = index;
-    }
+    struct log_job *job = memory_new(sizeof *job);
+    job->kind = kind;
+    job->index = index;
     return job;
 }
 
@@ -215,8 +213,6 @@ int disk_append(struct disk *disk, struct raft_io_append *request, const struct 
                 unsigned count)
 {
     struct log_job *job = log_job_new(LOG_APPEND, 0);
-    if (job == NULL)
-        return RAFT_NOMEM;
     job->append = request;
     job->run = (struct raft_log_run){entries, count};
     list_push(&disk->log_jobs, &job->link);
@@ -230,8 +226,6 @@ int disk_truncate(struct disk *disk, uint64_t index)
     if (index >= disk->next_index)
         return 0;
     struct log_job *job = log_job_new(LOG_TRUNCATE, index);
-    if (job == NULL)
-        return RAFT_NOMEM;
     list_push(&disk->log_jobs, &job->link);
     disk->next_index = index;
     return 0;
@@ -239,11 +233,8 @@ int disk_truncate(struct disk *disk, uint64_t index)
 
 void disk_space_look(struct disk *disk)
 {
-    struct log_job *job = NULL;
     if (!disk->log_lane.busy && list_empty(&disk->log_jobs))
-        job = log_job_new(LOG_SPACE, 0); /* Without memory: another time. */
-    if (job != NULL)
-        list_push(&disk->log_jobs, &job->link);
+        list_push(&disk->log_jobs, &log_job_new(LOG_SPACE, 0)->link);
 }
 
 /* ---- snapshots ---- */
@@ -301,11 +292,11 @@ static int members_copy(const struct raft_configuration *from, struct raft_confi
 int disk_snapshot_put(struct disk *disk, struct raft_io_snapshot_put *request,
                       const struct raft_snapshot *snapshot, unsigned trailing)
 {
-    struct snapshot_job *job = memory_allocate(sizeof *job);
+    struct snapshot_job *job = memory_new(sizeof *job);
     uint64_t first = snapshot->index < trailing ? 1 : snapshot->index - trailing + 1;
     struct log_job *trim = log_job_new(trailing == 0 ? LOG_RESTART : LOG_TRIM, first);
     struct raft_configuration members = {.n = 0};
-    if (job == NULL || trim == NULL || members_copy(&snapshot->configuration, &members) != 0) {
+    if (members_copy(&snapshot->configuration, &members) != 0) {
         raft_configuration_close(&members);
         memory_free(trim);
         memory_free(job);
@@ -321,9 +312,7 @@ int disk_snapshot_put(struct disk *disk, struct raft_io_snapshot_put *request,
 
 int disk_snapshot_get(struct disk *disk, struct raft_io_snapshot_get *request)
 {
-    struct snapshot_job *job = memory_allocate(sizeof *job);
-    if (job == NULL)
-        return RAFT_NOMEM;
+    struct snapshot_job *job = memory_new(sizeof *job);
     job->get = request;
     list_push(&disk->snapshot_jobs, &job->link);
     return 0;

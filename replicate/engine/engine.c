@@ -93,9 +93,7 @@ static void submission_done(struct raft_apply *apply, int status, void *result)
 /* Hands one proposal to libraft. */
 static enum error submission_start(struct engine *engine, struct catalog_proposal *proposal)
 {
-    struct submission *submission = memory_allocate(sizeof *submission);
-    if (submission == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct submission *submission = memory_new(sizeof *submission);
     submission->engine = engine;
     submission->proposal = proposal;
     submission->term = raft_current_term(&engine->raft);
@@ -370,11 +368,9 @@ enum error engine_new(const struct engine_options *options, struct engine_host *
                       struct engine **ret_engine)
 {
     ASSERT(options->node_id > 0);
-    struct engine *engine = memory_allocate(sizeof *engine);
-    if (engine == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    engine->raft_transfer = memory_allocate(sizeof *engine->raft_transfer);
-    if (engine->raft_transfer == NULL || pthread_mutex_init(&engine->state_lock, NULL) != 0) {
+    struct engine *engine = memory_new(sizeof *engine);
+    engine->raft_transfer = memory_new(sizeof *engine->raft_transfer);
+    if (pthread_mutex_init(&engine->state_lock, NULL) != 0) {
         memory_free(engine->raft_transfer);
         memory_free(engine);
         return ERROR_OUT_OF_MEMORY;

@@ -134,15 +134,13 @@ static int io_send(struct raft_io *raft, struct raft_io_send *request,
                    const struct raft_message *message, raft_io_send_cb cb)
 {
     struct engine_io *io = io_of(raft);
-    struct sent *sent = memory_allocate(sizeof *sent);
     struct letter *letter = NULL;
     uint8_t bytes[OLD_DISK_NOTE_BYTES_MAX];
     struct slice note = slice_from(bytes, old_disk_note_write(engine_of(raft), message, bytes));
-    if (sent == NULL || (io->options.carrier != NULL && message->server_address != NULL &&
-                         letter_new(message, note, &letter) != ERROR_NONE)) {
-        memory_free(sent);
+    if (io->options.carrier != NULL && message->server_address != NULL &&
+        letter_new(message, note, &letter) != ERROR_NONE)
         return RAFT_NOMEM;
-    }
+    struct sent *sent = memory_new(sizeof *sent);
     request->cb = cb;
     sent->request = request;
     list_push(&io->sent, &sent->link);
@@ -344,9 +342,7 @@ static const struct raft_io raft_io = {
 enum error engine_io_new(const struct engine_io_options *options, struct engine_io **ret_io,
                          struct failure *failure)
 {
-    struct engine_io *io = memory_allocate(sizeof *io);
-    if (io == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "open the metadata log");
+    struct engine_io *io = memory_new(sizeof *io);
     io->options = *options;
     io->raft = raft_io;
     io->raft.impl = io;

@@ -96,13 +96,11 @@ static void change_begin(struct quorum *seam, struct quorum_change *asked)
 {
     struct engine_quorum *quorum = of(seam);
     list_init(&asked->task.link);
-    struct change *change = memory_allocate(sizeof *change);
-    if (change == NULL || quorum->engine == NULL) {
-        enum error error = change == NULL ? ERROR_OUT_OF_MEMORY : ERROR_CLOSING;
-        memory_free(change);
-        change_end(quorum, asked, error);
+    if (quorum->engine == NULL) {
+        change_end(quorum, asked, ERROR_CLOSING);
         return;
     }
+    struct change *change = memory_new(sizeof *change);
     uint64_t id = asked->node_id < 0 ? 0 : engine_id_of_node(asked->node_id);
     change->asked = asked;
     change->quorum = quorum;

@@ -87,9 +87,7 @@ static enum error handles_open(struct engine_uv *host, uv_loop_t *loop)
 
 static enum error host_new(const struct engine_options *options, struct engine_uv **ret_host)
 {
-    struct engine_uv *host = memory_allocate(sizeof *host);
-    if (host == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct engine_uv *host = memory_new(sizeof *host);
     host->host =
         (struct engine_host){.wake = host_wake, .release = host_release, .free = host_free};
     enum error error = engine_new(options, &host->host, &host->engine);

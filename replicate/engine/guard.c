@@ -195,9 +195,7 @@ static int snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *request
                         raft_io_snapshot_get_cb got)
 {
     struct engine *engine = engine_of(io);
-    struct snapshot_read *read = memory_allocate(sizeof *read);
-    if (read == NULL)
-        return RAFT_NOMEM;
+    struct snapshot_read *read = memory_new(sizeof *read);
     read->engine = engine;
     read->request = request;
     read->got = got;

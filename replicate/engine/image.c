@@ -46,12 +46,11 @@ int image_send(struct engine *engine, uint64_t id, const char *address)
     int status = image_encode(engine, &message.install_snapshot);
     if (status != 0)
         return status;
-    struct raft_io_send *request = memory_allocate(sizeof *request);
-    status = RAFT_NOMEM;
+    struct raft_io_send *request = memory_new(sizeof *request);
     /* Members that were changed since belong to no snapshot of before. */
     if (message.install_snapshot.conf_index > message.install_snapshot.last_index)
         status = RAFT_CANTCHANGE;
-    else if (request != NULL)
+    else
         status = engine->guard.io.send(engine->io, request, &message, sent);
     if (status != 0)
         memory_free(request);

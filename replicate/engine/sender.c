@@ -90,11 +90,7 @@ static void letters_write(struct sender *sender)
         if (link == NULL)
             return;
         struct letter *letter = container_of(link, struct letter, link);
-        struct writing *writing = memory_allocate(sizeof *writing);
-        if (writing == NULL) { /* As if the network had lost it. */
-            letter_free(letter);
-            continue;
-        }
+        struct writing *writing = memory_new(sizeof *writing);
         writing->sender = sender;
         writing->letter = letter;
         uv_buf_t bytes = uv_buf_init((char *)letter->bytes, (unsigned)letter->size);
@@ -159,8 +155,8 @@ static void end_seen(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
 
 static bool tcp_open(struct sender *sender, int descriptor)
 {
-    uv_tcp_t *tcp = memory_allocate(sizeof *tcp);
-    if (tcp == NULL || uv_tcp_init(sender->loop, tcp) != 0) {
+    uv_tcp_t *tcp = memory_new(sizeof *tcp);
+    if (uv_tcp_init(sender->loop, tcp) != 0) {
         memory_free(tcp);
         (void)close(descriptor);
         return false;

@@ -123,13 +123,8 @@ static bool address_split(const char *address, char ret_host[PEER_HOST_BYTES], u
 static void connect_start(struct sender *sender)
 {
     struct engine_transport *transport = sender->context;
-    struct connecting *connecting = memory_allocate(sizeof *connecting);
+    struct connecting *connecting = memory_new(sizeof *connecting);
     ASSERT(!transport->closing);
-    if (connecting == NULL) {
-        sender_connected(sender, -1);
-        (void)uv_timer_start(&transport->retry, retry_fired, CONNECT_RETRY_MS, 0);
-        return;
-    }
     connecting->transport = transport;
     connecting->sender = sender;
     list_init(&connecting->finished_link);
@@ -171,13 +166,10 @@ static struct sender *sender_to(struct engine_transport *transport, const struct
     list_each(struct sender, sender, &transport->senders, link)
         if (sender->to == letter->to)
             return sender;
-    struct sender *sender = memory_allocate(sizeof *sender);
     char *address = memory_copy_text(letter->address, strlen(letter->address));
-    if (sender == NULL || address == NULL) {
-        memory_free(sender);
-        memory_free(address);
+    if (address == NULL)
         return NULL;
-    }
+    struct sender *sender = memory_new(sizeof *sender);
     sender->loop = transport->loop;
     sender->connect = connect_start;
     sender->closed = sender_closed;
@@ -216,11 +208,7 @@ static void arrival_drop(struct arrival *arrival)
 void transport_accept(void *context, int descriptor, int32_t node_id, const char *address)
 {
     struct engine_transport *transport = context;
-    struct arrival *arrival = memory_allocate(sizeof *arrival);
-    if (arrival == NULL) {
-        (void)close(descriptor); /* The other node tries again. */
-        return;
-    }
+    struct arrival *arrival = memory_new(sizeof *arrival);
     arrival->descriptor = descriptor;
     arrival->node_id = node_id;
     (void)snprintf(arrival->address, sizeof arrival->address, "%s", address);

@@ -73,9 +73,7 @@ static enum error exchange(struct proof *proof, const char *silence, struct slic
 static enum error begin(const struct node_prover *prover, struct proof *proof)
 {
     const struct peer_doorkeeper *keeper = prover->keeper;
-    struct proof_state *state = proof->state = memory_allocate(sizeof *state);
-    if (state == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct proof_state *state = proof->state = memory_new(sizeof *state);
     monitor_enter(prover->monitor);
     hello_init(&state->hello, keeper->token, &keeper->identity, proof->node_id, proof->purpose,
                proof->own_address);

@@ -497,16 +497,6 @@ TEST(the_clocks_are_the_systems)
     assert_in_range(executor_wall_clock_ms(executor), wall_ms - 1, wall_ms + 60000);
 }
 
-TEST(a_refused_allocation_is_reported)
-{
-    struct monitor *other;
-    memory_fault_arm(0);
-    enum error error = monitor_new(1, NULL, NULL, &other);
-    memory_fault_arm(-1);
-    assert_int_equal(error, ERROR_OUT_OF_MEMORY);
-    monitor_free(NULL);
-}
-
 static int deferred_runs;
 
 static void deferred_run(struct task *task)

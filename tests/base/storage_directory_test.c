@@ -242,12 +242,6 @@ TEST(a_refused_allocation_is_reported)
         memory_fault_arm(-1);
         assert_int_equal(error, ERROR_OUT_OF_MEMORY);
     }
-    struct storage_file *file;
-    memory_fault_arm(0);
-    enum error error = storage_open(storage, "a", STORAGE_WRITE | STORAGE_CREATE, &file);
-    memory_fault_arm(-1);
-    assert_int_equal(error, ERROR_OUT_OF_MEMORY);
-    assert_int_equal(storage_remove(storage, "a"), ERROR_NOT_FOUND);
 }
 
 TEST(space_is_that_of_the_disk)

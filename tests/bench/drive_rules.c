@@ -48,9 +48,7 @@ static struct buffer *groups_make(long count, long rules)
 
 static struct authorizer *rules_make(long count, bool are_for_groups)
 {
-    struct authorizer *authorizer;
-    if (authorizer_new(&authorizer) != ERROR_NONE)
-        fail("make an authorizer");
+    struct authorizer *authorizer = authorizer_new();
     for (long i = 0; i < count; i++) {
         struct question about = question_of(i / RULES_EACH, i);
         struct acl_pattern pattern = {ACL_TOPIC, ACL_LITERAL, slice_of(i == 0 ? "*" : about.topic)};

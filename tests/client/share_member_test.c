@@ -65,7 +65,7 @@ static void ended(struct client_share *share)
     owner_of(share)->has_ended = true;
 }
 
-static enum error owner_start(struct owner *owner, struct share_rig *rig, const char *id)
+static void owner_start(struct owner *owner, struct share_rig *rig, const char *id)
 {
     *owner = (struct owner){.rig = rig,
                             .share = {.broker = &rig->f->broker,
@@ -78,7 +78,7 @@ static enum error owner_start(struct owner *owner, struct share_rig *rig, const 
                                       .holds_up = holds_up,
                                       .failed = failed,
                                       .ended = ended}};
-    return client_share_start(&owner->share, slice_of(id));
+    client_share_start(&owner->share, slice_of(id));
 }
 
 /* Lets time pass, and compares what has happened since the last call. */
@@ -110,7 +110,7 @@ static void owner_end(struct owner *owner, bool leaves, const char *expected)
 static void begin(struct owner *owner, struct share_rig *rig)
 {
     fixture_append(rig->f, "orders", 0, 10, -1);
-    assert_int_equal(owner_start(owner, rig, "me"), ERROR_NONE);
+    owner_start(owner, rig, "me");
     want(owner, 3);
     expect_after(owner, SOON_MS, "0x1 1x1 2x1");
 }
@@ -145,7 +145,7 @@ TEST(a_fetch_that_nobody_waits_for_acquires_nothing)
     struct share_rig *rig = *state;
     struct owner owner;
     struct member other = other_member(rig, 1);
-    assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+    owner_start(&owner, rig, "");
     want(&owner, 1);
     expect_after(&owner, SOON_MS, "");
     want(&owner, 0);
@@ -264,7 +264,7 @@ TEST(the_next_program_goes_on_with_the_records)
     expect_after(&owner, SOON_MS, "1=NONE");
     owner_end(&owner, false, "0=CLOSING 2=CLOSING");
     rig_new_leader(*state);
-    assert_int_equal(owner_start(&owner, *state, "me"), ERROR_NONE);
+    owner_start(&owner, *state, "me");
     owner.held[owner.count++] = client_share_adopt(&owner.share, 0, 0, CLIENT_RENEW);
     assert_non_null(client_share_adopt(&owner.share, 0, 1, CLIENT_ACCEPT));
     assert_non_null(client_share_adopt(&owner.share, 0, 2, CLIENT_REJECT));
@@ -282,7 +282,7 @@ TEST(a_fetch_does_not_overtake_the_release_of_a_spare_record)
     struct share_rig *rig = *state;
     struct owner owner;
     fixture_append(rig->f, "orders", 0, 3, -1);
-    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    owner_start(&owner, rig, "me");
     want(&owner, 1);
     expect_after(&owner, SOON_MS, "0x1");
     rig_new_leader(rig);
@@ -304,7 +304,7 @@ TEST(a_named_delay_holds_although_the_lock_was_lost)
     struct share_rig *rig = *state;
     struct owner owner;
     fixture_append(rig->f, "orders", 0, 1, -1);
-    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    owner_start(&owner, rig, "me");
     want(&owner, 2);
     expect_after(&owner, SOON_MS, "0x1");
     want(&owner, 0);
@@ -326,7 +326,7 @@ TEST(a_named_delay_holds_whenever_the_leader_changes)
     for (int steps = 0; !was_answered; steps++) {
         struct owner owner;
         fixture_append(rig->f, "orders", 0, 1, -1);
-        assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+        owner_start(&owner, rig, "");
         want(&owner, 1);
         rig_run_for(rig, SOON_MS);
         assert_int_equal(owner.count, 1);
@@ -369,7 +369,7 @@ TEST(a_full_group_still_gives_records)
     struct owner first, second;
     fixture_set(rig->f, "group.share.max.size", "1");
     begin(&first, rig);
-    assert_int_equal(owner_start(&second, rig, ""), ERROR_NONE);
+    owner_start(&second, rig, "");
     want(&second, 1);
     expect_after(&second, SOON_MS, "3x1");
     owner_end(&second, true, "3=NONE");
@@ -415,7 +415,7 @@ TEST(records_of_a_session_that_fails_during_their_decoding_are_not_sure)
     struct owner owner;
     struct share_rig *rig = *state;
     fixture_append(rig->f, "orders", 0, 1, -1);
-    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    owner_start(&owner, rig, "me");
     want(&owner, 1);
     const struct share_fetching *fetching = &owner.share.state->fetching;
     for (int i = 0; i < 1000 && fetching->part_count == 0; i++)
@@ -435,8 +435,7 @@ TEST(every_allocation_may_fail)
         struct owner owner;
         fixture_append(rig->f, "orders", 0, 2, -1);
         memory_fault_arm(countdown);
-        if (owner_start(&owner, rig, "") != ERROR_NONE)
-            assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+        owner_start(&owner, rig, "");
         want(&owner, 2);
         for (int64_t ms = 0; owner.count < 2 && ms < INT64_C(2) * LOCK_MS; ms += SOON_MS)
             rig_run_for(rig, SOON_MS);

@@ -3,7 +3,6 @@
 #include "net/peers.h"
 
 #include "base/byteorder.h"
-#include "base/memory.h"
 #include "tests/test.h"
 
 /* More addresses than buckets, each counted on its own up to the limit. */
@@ -29,16 +28,12 @@ TEST(addresses_are_counted_apart)
     peers_done(&peers); /* Asserts that nothing is left. */
 }
 
-/* A limit of none refuses the first; a refused allocation refuses, too. */
-TEST(no_limit_and_no_memory_refuse)
+TEST(a_limit_of_none_refuses_the_first)
 {
     struct peers peers = {0};
     assert_int_equal(peers_init(&peers), ERROR_NONE);
     uint8_t key[16] = {1};
     assert_int_equal(peers_add(&peers, key, 0), ERROR_POLICY_VIOLATION);
-    memory_fault_arm(0);
-    assert_int_equal(peers_add(&peers, key, 1), ERROR_OUT_OF_MEMORY);
-    memory_fault_arm(-1);
     assert_int_equal(peers_add(&peers, key, 1), ERROR_NONE);
     peers_remove(&peers, key);
     peers_done(&peers);

@@ -2,7 +2,6 @@
 /* The last hour: what is kept, what is unknown, and the limit on memory. */
 #include "page/history.h"
 
-#include "base/memory.h"
 #include "tests/test.h"
 
 enum { NEWEST = HISTORY_POINTS - 1 };
@@ -73,17 +72,6 @@ TEST(many_names_fit_the_limit_and_the_largest_get_in)
     assert_true(point(history, numbered(HISTORY_GROUP_LAG, MANY), 0) == 256);
     assert_true(point(history, numbered(HISTORY_GROUP_LAG, MANY), 1) < 0);
     assert_true(point(history, numbered(HISTORY_GROUP_LAG, MANY - 1), 0) < 0);
-    history_free(history);
-}
-
-TEST(a_series_without_memory_is_unknown)
-{
-    struct page_history *history = history_new();
-    memory_fault_arm(0);
-    history_put(history, HISTORY_LAG, 5);
-    memory_fault_arm(-1);
-    history_close_step(history, 0, 0);
-    assert_true(point(history, HISTORY_LAG, 0) < 0);
     history_free(history);
 }
 

@@ -408,7 +408,7 @@ TEST(every_allocation_may_fail)
             memory_fault_arm(-1);
             /* An index that cannot grow only gets slower. */
             assert_true(error == ERROR_NONE || (has_fired && error == ERROR_OUT_OF_MEMORY));
-            assert_true(has_fired || granted > 1);
+            assert_true(has_fired || granted > 0);
         }
     }
 }

@@ -65,7 +65,7 @@ int heartbeat_fixture_setup(void **state)
                                         .session_timeout_ms = SESSION_MS,
                                         .version = "1.2.3",
                                         .disk = disk};
-    assert_int_equal(heartbeat_new(&options, &f->heartbeat), ERROR_NONE);
+    f->heartbeat = heartbeat_new(&options);
     for (uint32_t i = 0; i < 3; i++)
         f->cluster.members[i] = (struct quorum_member){.node_id = (int32_t)i, .role = QUORUM_VOTER};
     f->cluster.member_count = 3;

@@ -292,10 +292,4 @@ TEST(every_refused_allocation_is_survived)
         if (countdown > 200)
             break;
     }
-    struct heartbeat *heartbeat;
-    struct heartbeat_options options = {.executor = f->cluster.executor,
-                                        .quorum = &f->cluster.nodes[0].quorum};
-    memory_fault_arm(0);
-    assert_int_equal(heartbeat_new(&options, &heartbeat), ERROR_OUT_OF_MEMORY);
-    memory_fault_arm(-1);
 }

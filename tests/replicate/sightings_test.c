@@ -190,7 +190,7 @@ static void world_open(struct world *world, int32_t self)
         .plausible = plausible,
         .context = world,
     };
-    assert_int_equal(sightings_new(&options, &world->sightings), ERROR_NONE);
+    world->sightings = sightings_new(&options);
 }
 
 static void world_close(struct world *world)
@@ -258,7 +258,7 @@ TEST(nobody_to_ask_is_answered_at_once)
                                         .advertised = alone,
                                         .looked = looked,
                                         .context = &world};
-    assert_int_equal(sightings_new(&options, &world.sightings), ERROR_NONE);
+    world.sightings = sightings_new(&options);
     sightings_start(world.sightings);
     run_for(&world, 0);
     assert_int_equal(world.told, 1);

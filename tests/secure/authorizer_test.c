@@ -120,8 +120,7 @@ static bool plainly_allowed_some(const struct set *set, const struct authorizer_
 
 static struct authorizer *index_of(const struct set *set)
 {
-    struct authorizer *authorizer;
-    assert_int_equal(authorizer_new(&authorizer), ERROR_NONE);
+    struct authorizer *authorizer = authorizer_new();
     for (uint32_t i = 0; i < set->count; i++)
         assert_int_equal(authorizer_add(authorizer, &set->rules[i].pattern, &set->rules[i].rule),
                          ERROR_NONE);
@@ -199,9 +198,8 @@ TEST(memory_may_run_out)
     for (long countdown = 0; fired; countdown++) {
         struct authorizer *authorizer = NULL;
         memory_fault_arm(countdown);
-        enum error error = authorizer_new(&authorizer);
-        if (error == ERROR_NONE)
-            error = authorizer_add(authorizer, &rule.pattern, &rule.rule);
+        authorizer = authorizer_new();
+        enum error error = authorizer_add(authorizer, &rule.pattern, &rule.rule);
         if (error == ERROR_NONE)
             error = authorizer_sort(authorizer);
         fired = memory_fault_fired() != 0;

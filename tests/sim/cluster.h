@@ -344,8 +344,8 @@ void cluster_majority_act(struct cluster *cluster);
 /* Replaces the lost nodes that are left. True once the topic has its replicas back. */
 bool cluster_majority_is_over(struct cluster *cluster);
 /* Asks the addresses as a daemon does at its start, and goes on with cluster_node_agreed. */
-enum error cluster_lineage_look(struct cluster_node *node,
-                                const struct bootstrap_address *addresses, uint32_t count);
+void cluster_lineage_look(struct cluster_node *node, const struct bootstrap_address *addresses,
+                          uint32_t count);
 /* Whether a recovery has split two slots, as the peer door finds. Both then ask each other. */
 bool cluster_lineage_refuses(struct cluster *cluster, uint32_t from, uint32_t to);
 void cluster_identities_init(struct cluster *cluster);

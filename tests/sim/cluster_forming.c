@@ -99,7 +99,8 @@ static enum error agreed(struct cluster_node *node)
     struct bootstrap_address addresses[CLUSTER_FOUNDERS];
     for (uint32_t i = 0; i < node->cluster->founder_count; i++)
         addresses[i] = address_of(i);
-    return cluster_lineage_look(node, addresses, node->cluster->founder_count);
+    cluster_lineage_look(node, addresses, node->cluster->founder_count);
+    return ERROR_NONE;
 }
 
 static void bootstrap_done(void *context, enum error error, const struct failure *failure)

@@ -46,8 +46,8 @@ static bool never_moved(void *context, int32_t node_id, const struct uuid *node_
     return false;
 }
 
-enum error cluster_lineage_look(struct cluster_node *node,
-                                const struct bootstrap_address *addresses, uint32_t count)
+void cluster_lineage_look(struct cluster_node *node, const struct bootstrap_address *addresses,
+                          uint32_t count)
 {
     struct sightings_options options = {
         .executor = simulated_executor_seam(node->events),
@@ -65,10 +65,8 @@ enum error cluster_lineage_look(struct cluster_node *node,
         .context = node,
     };
     node->formation.lineage = lineage_encode(&node->founding.lineage, node->lineage_bytes);
-    enum error error = sightings_new(&options, &node->sightings);
-    if (error == ERROR_NONE)
-        sightings_start(node->sightings);
-    return error;
+    node->sightings = sightings_new(&options);
+    sightings_start(node->sightings);
 }
 
 static void ask(struct cluster_node *node, const struct cluster_node *other)

@@ -105,9 +105,7 @@ static void queue_open(struct mount *mount)
                                          .failed = queue_failed,
                                          .ended = queue_ended};
     list_init(&queue->held);
-    enum error error;
-    MOUNT_CALL(mount, error = client_share_start(&queue->share, SLICE_EMPTY));
-    ASSERT(error == ERROR_NONE);
+    MOUNT_CALL(mount, client_share_start(&queue->share, SLICE_EMPTY));
 }
 
 void mount_queue_close(struct mount *mount)

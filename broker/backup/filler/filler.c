@@ -101,8 +101,9 @@ static struct asker *asker_get(struct filler *filler, struct partition *partitio
 {
     struct asker *asker = NULL;
     HASH_FIND(hh, filler->askers, &partition, sizeof(struct partition *), asker);
-    if (asker != NULL || (asker = memory_allocate(sizeof *asker)) == NULL)
+    if (asker != NULL)
         return asker;
+    asker = memory_new(sizeof *asker);
     *asker = (struct asker){.partition = partition, .leader_epoch = INT32_MIN};
     list_init(&asker->link);
     list_init(&asker->cache_link);

@@ -40,12 +40,11 @@ static void command_done(struct proposal *proposal)
 
 bool control_propose(struct restorer *restorer, const struct catalog_command *proposed)
 {
-    struct command *command =
-        restorer->commands_running < COMMANDS_MAX ? memory_allocate(sizeof *command) : NULL;
-    if (command == NULL) {
+    if (restorer->commands_running >= COMMANDS_MAX) {
         restorer->is_step_cut = true;
         return false;
     }
+    struct command *command = memory_new(sizeof *command);
     command->restorer = restorer;
     command->job_ms = restorer->job.started_ms;
     command->proposal.done = command_done;

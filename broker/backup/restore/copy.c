@@ -525,9 +525,7 @@ static void copy_queue(struct restorer *restorer, struct restore_entry *entry)
         broker->catalog, catalog_restoring_note(&entry->topic_id, entry->partition));
     if (text == NULL || restore_mark_read(text).failed_attempt == restorer->job.attempt)
         return;
-    struct copy *copy = memory_allocate(sizeof *copy);
-    if (copy == NULL)
-        return; /* The next look tries again. */
+    struct copy *copy = memory_new(sizeof *copy);
     copy->restorer = restorer;
     copy->entry = entry;
     copy->row = *entry->row;

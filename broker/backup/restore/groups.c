@@ -402,7 +402,8 @@ bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
     *ret_remark = (struct failure){0};
     if (restore_job_is_whole(&restorer->job) || offsets == NULL || restorer->plan.entry_count == 0)
         return true;
-    if (groups == NULL && (groups = restorer->groups = memory_allocate(sizeof *groups)) != NULL) {
+    if (groups == NULL) {
+        groups = restorer->groups = memory_new(sizeof *groups);
         groups->restorer = restorer;
         groups->offsets = offsets;
         groups->shares = catalog_topic_find(image, slice_of("__share_group_state"));
@@ -410,7 +411,7 @@ bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
         list_init(&groups->readers);
         procedure_start(&groups->procedure, restorer->broker->executor, groups_run, NULL);
     }
-    if (groups == NULL || procedure_is_running(&groups->procedure) ||
+    if (procedure_is_running(&groups->procedure) ||
         procedure_error(&groups->procedure) != ERROR_NONE)
         return false;
     if (groups->damage.code != ERROR_NONE)

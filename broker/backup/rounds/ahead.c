@@ -138,10 +138,9 @@ static void was_decided(struct proposal *proposal)
 /* The next round finds what has failed or was left out, and proposes it again. */
 static void propose(struct rounds *rounds, const struct catalog_command *command)
 {
-    struct change *change =
-        rounds->ahead_proposals < PROPOSALS_MAX ? memory_allocate(sizeof *change) : NULL;
-    if (change == NULL)
+    if (rounds->ahead_proposals >= PROPOSALS_MAX)
         return;
+    struct change *change = memory_new(sizeof *change);
     *change = (struct change){.proposal.done = was_decided, .rounds = rounds};
     rounds->ahead_proposals++;
     proposal_start(rounds->broker, command, PROPOSAL_MS, &change->proposal);

@@ -314,8 +314,8 @@ enum error assembly_make(struct rounds *rounds)
     struct round *round = &rounds->round;
     const struct checkpoint *base = rounds->opening.base;
     struct assembly assembly = {.rounds = rounds, .base = base != NULL ? base : &no_base};
-    round->next = assembly.next = memory_allocate(sizeof *round->next);
-    enum error error = assembly.next == NULL ? ERROR_OUT_OF_MEMORY : answers_match(&assembly);
+    round->next = assembly.next = memory_new(sizeof *round->next);
+    enum error error = answers_match(&assembly);
     if (error == ERROR_NONE)
         error = rows_add(&assembly);
     if (error != ERROR_NONE)

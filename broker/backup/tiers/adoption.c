@@ -221,13 +221,12 @@ static void follower_ended(struct procedure *procedure)
 void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *catch_up)
 {
     struct tiers *tiers = container_of(seam, struct tiers, seam);
-    struct follower *follower =
-        tiers->backup->is_stopped ? NULL : memory_allocate(sizeof *follower);
-    if (follower == NULL) {
-        catch_up->error = tiers->backup->is_stopped ? ERROR_CLOSING : ERROR_OUT_OF_MEMORY;
+    if (tiers->backup->is_stopped) {
+        catch_up->error = ERROR_CLOSING;
         executor_post(tiers->backup->broker->executor, &catch_up->task);
         return;
     }
+    struct follower *follower = memory_new(sizeof *follower);
     catch_up->error = ERROR_INTERRUPTED; /* This stays if the node stops before the turn comes. */
     follower->catch_up = catch_up;
     follower->job = (struct job){.tiers = tiers,

@@ -119,9 +119,7 @@ static void entry_place(struct entry *entry, enum entry_state state, struct list
 
 static struct entry *entry_new(struct cache *cache, const struct log_piece *piece)
 {
-    struct entry *entry = memory_allocate(sizeof *entry);
-    if (entry == NULL)
-        return NULL;
+    struct entry *entry = memory_new(sizeof *entry);
     entry->cache = cache;
     entry->download.backup = cache->backup;
     entry->download.piece = *piece;
@@ -544,9 +542,7 @@ static void clearing_done(struct work *work)
 
 struct cache *cache_new(struct backup *backup)
 {
-    struct cache *cache = memory_allocate(sizeof *cache);
-    if (cache == NULL)
-        return NULL;
+    struct cache *cache = memory_new(sizeof *cache);
     *cache = (struct cache){.backup = backup,
                             .executor = backup->broker->executor,
                             .is_clearing = true,

@@ -8,7 +8,7 @@
 
 struct cache;
 
-/* Begins to remove what the node's last run has left. NULL: out of memory. */
+/* Begins to remove what the node's last run has left. */
 struct cache *cache_new(struct backup *backup);
 
 /* As partition_tiers.get. CORRUPT_MESSAGE: the object is damaged or missing. STORAGE: the bucket

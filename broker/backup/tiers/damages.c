@@ -67,9 +67,9 @@ void damages_note(struct backup *backup, const struct log_piece *piece,
     partition_retain_soon(partition); /* The manifest may have another piece in its place. */
     if (backup->reporter != NULL)
         damage_report(backup->reporter, partition, piece, failure->where);
-    struct damage *damage = index < DAMAGES_MAX ? memory_allocate(sizeof *damage) : NULL;
-    if (damage == NULL)
+    if (index >= DAMAGES_MAX)
         return;
+    struct damage *damage = memory_new(sizeof *damage);
     *damage = (struct damage){.shown = {.topic_id = partition_topic_id(partition),
                                         .partition = partition_index(partition),
                                         .failure = *failure},

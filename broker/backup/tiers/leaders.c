@@ -38,13 +38,11 @@ static void catch_up_start(void *context, struct partition *partition)
     if (!partition_awaits_pieces(partition, &catch_up))
         return;
     /* Without the lease the catalog may be old. */
-    struct leader *leader = partition_table_is_leased(tiers->backup->broker->partitions)
-                                ? memory_allocate(sizeof *leader)
-                                : NULL;
-    if (leader == NULL) {
+    if (!partition_table_is_leased(tiers->backup->broker->partitions)) {
         wave_plan(tiers, WAVE_PAUSE_MS);
         return;
     }
+    struct leader *leader = memory_new(sizeof *leader);
     *leader = (struct leader){catch_up, tiers};
     leader->catch_up.done = caught_up;
     tiers->leaders_catching_up++;

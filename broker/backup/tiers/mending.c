@@ -518,9 +518,9 @@ static void job_start(struct tiers *tiers, struct partition *partition, const st
     list_each(struct mending, other, &tiers->mendings, link)
         if (other->partition == partition || ++count == JOBS_MAX)
             return;
-    struct mending *job = uuid_is_zero(&backup->generation) ? NULL : memory_allocate(sizeof *job);
-    if (job == NULL)
+    if (uuid_is_zero(&backup->generation))
         return;
+    struct mending *job = memory_new(sizeof *job);
     *job = job_of(tiers, partition);
     job->loss = *loss;
     list_push(&tiers->mendings, &job->link);

@@ -123,8 +123,9 @@ static struct followed *followed_get(struct tiers *tiers, const struct partition
     struct followed_key key = {partition_topic_id(partition), partition_index(partition)};
     struct followed *followed = NULL;
     HASH_FIND(hh, tiers->followed, &key, sizeof key, followed);
-    if (followed != NULL || (followed = memory_allocate(sizeof *followed)) == NULL)
+    if (followed != NULL)
         return followed;
+    followed = memory_new(sizeof *followed);
     followed->key = key;
     followed->tiers = tiers;
     list_init(&followed->link);

@@ -131,9 +131,7 @@ static struct upload_put *put_new(struct upload_job *job)
     struct uploader *uploader = job->entry->uploader;
     if (!array_room(job->added, job->added_capacity, job->added_count, 1))
         return NULL;
-    struct upload_put *put = memory_allocate(sizeof *put);
-    if (put == NULL)
-        return NULL;
+    struct upload_put *put = memory_new(sizeof *put);
     *put = (struct upload_put){
         .job = job,
         .piece = {.generation = job->generation, .id = uuid_random(uploader->executor)},

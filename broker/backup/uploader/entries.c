@@ -112,12 +112,10 @@ static struct upload_entry *entry_of(struct uploader *uploader, struct partition
     struct upload_entry *entry = entry_find(uploader, partition);
     if (entry != NULL || uploader->backup->is_stopped)
         return entry;
-    entry = memory_allocate(sizeof *entry);
-    if (entry != NULL) {
-        entry->partition = partition;
-        HASH_ADD(by_partition, uploader->entries, partition, sizeof(struct partition *), entry);
-    }
-    if (entry == NULL || entry->by_partition.tbl == NULL) {
+    entry = memory_new(sizeof *entry);
+    entry->partition = partition;
+    HASH_ADD(by_partition, uploader->entries, partition, sizeof(struct partition *), entry);
+    if (entry->by_partition.tbl == NULL) {
         memory_free(entry);
         uploader->sweep_ms = 0;
         return NULL;
@@ -187,8 +185,7 @@ static void jobs_start(struct uploader *uploader)
             return;
         }
         upload_unqueue(entry);
-        if (!upload_job_start(entry))
-            upload_mark(entry, false);
+        upload_job_start(entry);
     }
 }
 

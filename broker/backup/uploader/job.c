@@ -361,12 +361,10 @@ static void job_ended(struct procedure *procedure)
     upload_mark(entry, true);
 }
 
-bool upload_job_start(struct upload_entry *entry)
+void upload_job_start(struct upload_entry *entry)
 {
     struct uploader *uploader = entry->uploader;
-    struct upload_job *job = memory_allocate(sizeof *job);
-    if (job == NULL)
-        return false;
+    struct upload_job *job = memory_new(sizeof *job);
     int64_t now_ms = executor_monotonic_ms(uploader->executor);
     int64_t grace_ms =
         config_node_number(uploader->backup->broker->config, "topicfs.backup.grace.ms");
@@ -381,5 +379,4 @@ bool upload_job_start(struct upload_entry *entry)
     uploader->job_count++;
     entry->job = job;
     procedure_start(&job->procedure, uploader->executor, job_run, job_ended);
-    return true;
 }

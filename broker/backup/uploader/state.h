@@ -163,8 +163,7 @@ struct upload_job {
     bool has_had_turn;  /* It has cut a piece since the last turn. */
 };
 
-/* False: out of memory. */
-bool upload_job_start(struct upload_entry *entry);
+void upload_job_start(struct upload_entry *entry);
 /* Comes before each step. It waits out a pause, and fails a job that is outdated or late. False:
  * the job has failed. */
 bool upload_job_ready_await(struct procedure *self, struct upload_job *job);

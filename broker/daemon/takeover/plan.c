@@ -126,9 +126,7 @@ enum error takeover_survey(const struct takeover_source *source, struct takeover
                            struct failure *failure)
 {
     struct kraft_image image;
-    struct takeover *takeover = memory_allocate(sizeof *takeover);
-    if (takeover == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct takeover *takeover = memory_new(sizeof *takeover);
     takeover->source = *source;
     takeover->doubts.accepted = config_node_value(source->config, TAKEOVER_ACCEPT_KEY, NULL);
     takeover->steps_end = &takeover->steps;

@@ -194,9 +194,7 @@ enum error classic_member_join(struct group *base, struct group_join *join)
 {
     if (base->epochs->type != &consumer_type)
         return ERROR_INCONSISTENT_GROUP_PROTOCOL;
-    struct classic_call *held = arena_allocate(join->arena, sizeof *held);
-    if (held == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct classic_call *held = arena_new(join->arena, sizeof *held);
     *held =
         (struct classic_call){.call = {.arena = join->arena, .done = join_committed}, .join = join};
     struct epoch_group *group = open_group(base);
@@ -238,9 +236,9 @@ enum error classic_member_sync(struct group *base, struct group_sync *sync)
         expect_step(member);
         return ERROR_REBALANCE_IN_PROGRESS;
     }
-    struct classic_call *held = arena_allocate(sync->arena, sizeof *held);
-    if (held == NULL || classic_assignment_write(member, &member->core.assigned, sync->arena,
-                                                 &sync->assignment) != ERROR_NONE)
+    struct classic_call *held = arena_new(sync->arena, sizeof *held);
+    if (classic_assignment_write(member, &member->core.assigned, sync->arena, &sync->assignment) !=
+        ERROR_NONE)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     sync->result_protocol_type = sync->protocol_type;
     sync->result_protocol_name = sync->protocol_name;

@@ -157,9 +157,8 @@ static enum error answer(const struct epoch_member *member, struct group_call *c
         response->heartbeat_interval_ms = MATCHING_WAIT_MS;
     if (!with_assignment)
         return ERROR_NONE;
-    response->assignment = arena_allocate(call->arena, sizeof *response->assignment);
+    response->assignment = arena_new(call->arena, sizeof *response->assignment);
     bool is_filled =
-        response->assignment != NULL &&
         UNITS_TO_RUNS(&member->assigned, call->arena, response->assignment->topic_partitions);
     return is_filled ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }

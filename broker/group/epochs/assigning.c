@@ -45,9 +45,9 @@ const struct units *assigning_add(struct assigning *assigning, struct epoch_memb
                                   struct units *result)
 {
     uint32_t count = member->target.count;
-    struct units *copy = arena_allocate(&assigning->arena, sizeof *copy);
+    struct units *copy = arena_new(&assigning->arena, sizeof *copy);
     struct unit *items = arena_allocate_array(&assigning->arena, count, sizeof *items);
-    if (copy == NULL || items == NULL)
+    if (items == NULL)
         return NULL;
     if (count > 0)
         memcpy(items, member->target.items, count * sizeof *items);

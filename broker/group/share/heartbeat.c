@@ -153,9 +153,8 @@ static enum error stay(struct share_group *group, struct state_service *service,
     /* A client sends its subscription again after it has lost an answer. */
     if (!has_changed && request->subscribed_topic_names == NULL && !missed_answer)
         return ERROR_NONE;
-    response->assignment = arena_allocate(call->arena, sizeof *response->assignment);
+    response->assignment = arena_new(call->arena, sizeof *response->assignment);
     bool is_filled =
-        response->assignment != NULL &&
         UNITS_TO_RUNS(&member->assigned, call->arena, response->assignment->topic_partitions);
     return is_filled ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }

@@ -135,9 +135,9 @@ void share_deletion_start(const struct share_job *model, struct slice group_id,
         share_job_start(model, group_id);
         return;
     }
-    struct keeping *keeping = arena_allocate(model->outer->arena, sizeof *keeping);
+    struct keeping *keeping = arena_new(model->outer->arena, sizeof *keeping);
     struct state_item *items = arena_allocate_array(model->outer->arena, count, sizeof *items);
-    if (keeping == NULL || items == NULL) {
+    if (items == NULL) {
         epoch_call_end(model->coordinator, model->outer, ERROR_OUT_OF_MEMORY);
         return;
     }

@@ -220,16 +220,13 @@ static struct list *queues_of(struct batcher *batcher)
                                                   : &batcher->queues;
 }
 
-/* NULL: out of memory. */
 static struct node_queue *queue_provide(struct batcher *batcher, int32_t node_id)
 {
     struct list *queues = queues_of(batcher);
     list_each(struct node_queue, queue, queues, link)
         if (queue->node_id == node_id && queue->kind == batcher->kind)
             return queue;
-    struct node_queue *queue = memory_allocate(sizeof *queue);
-    if (queue == NULL)
-        return NULL;
+    struct node_queue *queue = memory_new(sizeof *queue);
     *queue = (struct node_queue){.broker = batcher->broker,
                                  .kind = batcher->kind,
                                  .owner = queues == &batcher->queues ? batcher : NULL,
@@ -269,8 +266,6 @@ static enum error item_route(struct batcher_item *item)
         return ERROR_NONE;
     }
     struct node_queue *queue = queue_provide(batcher, route.node_id);
-    if (queue == NULL)
-        return ERROR_OUT_OF_MEMORY;
     list_push(&queue->items, &item->link);
     return ERROR_NONE;
 }

@@ -187,9 +187,9 @@ void handle_alter_partition_reassignments(struct request *request)
 {
     const struct alter_partition_reassignments_request *body = request->body;
     struct alter_partition_reassignments_response *response = request_response(request);
-    struct reassign_one *each = response == NULL ? NULL : make_answers(request);
-    struct reassigning *all = arena_allocate(&request->arena, sizeof *all);
-    if (each == NULL || all == NULL) {
+    struct reassign_one *each = make_answers(request);
+    struct reassigning *all = arena_new(&request->arena, sizeof *all);
+    if (each == NULL) {
         request_fail(request);
         return;
     }

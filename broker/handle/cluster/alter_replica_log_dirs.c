@@ -48,9 +48,8 @@ void handle_alter_replica_log_dirs(struct request *request)
     uint32_t count = 0;
     for (uint32_t i = 0; i < body->dirs_count; i++)
         count += body->dirs[i].topics_count;
-    if (response != NULL)
-        response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
-    bool filled = response != NULL && response->results != NULL;
+    response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
+    bool filled = response->results != NULL;
     for (uint32_t i = 0; filled && i < body->dirs_count; i++) {
         for (uint32_t k = 0; filled && k < body->dirs[i].topics_count; k++)
             filled = fill_topic(request, is_allowed, body->dirs[i].path, &body->dirs[i].topics[k],

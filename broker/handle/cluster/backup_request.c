@@ -21,11 +21,7 @@ void handle_backup(struct request *request)
 {
     const struct backup_request *body = request->body;
     struct broker *broker = request->broker;
-    if (request_response(request) == NULL) {
-        request_fail(request);
-        return;
-    }
-    backup_response_init(request->response);
+    backup_response_init(request_response(request));
     bool looks = body->action == BACKUP_LOOK;
     if (!access_demands(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
         audit_refusal(request, "CLUSTER", SLICE_NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED);

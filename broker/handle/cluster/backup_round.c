@@ -9,10 +9,6 @@ void handle_backup_round(struct request *request)
 {
     struct backup_service *service = request->broker->backup;
     struct backup_round_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     backup_round_response_init(response);
     bool is_off = service == NULL || service->round == NULL;
     if (!is_off && !service->status.bucket->is_read_only) {

@@ -14,9 +14,7 @@ struct known_node *view_node_find(const struct cluster_view *view, int32_t id)
 
 struct known_node *view_node_make(struct cluster_view *view, const struct catalog_node *seen)
 {
-    struct known_node *node = memory_allocate(sizeof *node);
-    if (node == NULL)
-        return NULL;
+    struct known_node *node = memory_new(sizeof *node);
     node->id = seen->id;
     node->seen = *seen;
     node->registered = true;

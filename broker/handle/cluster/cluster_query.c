@@ -37,11 +37,11 @@ void handle_cluster_query(struct request *request)
 {
     struct formation *formation = request->broker->formation;
     struct cluster_query_response *response = request_response(request);
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (response != NULL && formation != NULL)
+    enum error error;
+    if (formation != NULL)
         error = formation->ops->query(formation, &request->arena, request->requester.peer_node_id,
                                       request->body, response);
-    else if (response != NULL)
+    else
         error = query_catalog(request, response);
     if (error == ERROR_OUT_OF_MEMORY) {
         request_fail(request);

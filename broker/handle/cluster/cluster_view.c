@@ -343,9 +343,7 @@ static bool take_up(struct cluster_view *view)
 enum error cluster_view_new(struct executor *executor, struct catalog *catalog,
                             struct cluster_view **ret_view)
 {
-    struct cluster_view *view = memory_allocate(sizeof *view);
-    if (view == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct cluster_view *view = memory_new(sizeof *view);
     view->executor = executor;
     view->catalog = catalog;
     view->counted_index = -1;

@@ -52,10 +52,6 @@ void handle_describe_cluster(struct request *request)
 {
     const struct describe_cluster_request *body = request->body;
     struct describe_cluster_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->cluster_id = SLICE_EMPTY;
     if (body->endpoint_type != ENDPOINT_BROKERS) {
         refuse(request, response, body->endpoint_type);

@@ -69,10 +69,10 @@ void handle_describe_log_dirs(struct request *request)
     struct broker *broker = request->broker;
     struct describe_log_dirs_response *response = request_response(request);
     struct describe_log_dirs_response_describe_log_dirs_result *directory =
-        arena_allocate(&request->arena, sizeof *directory);
+        arena_new(&request->arena, sizeof *directory);
     uint32_t count = body->topics_count;
     struct slice *names = body->topics == NULL ? request_topic_names(request, &count) : NULL;
-    if (response == NULL || directory == NULL || (body->topics == NULL && names == NULL)) {
+    if (body->topics == NULL && names == NULL) {
         request_fail(request);
         return;
     }

@@ -179,7 +179,7 @@ static void conclude(struct described *described, enum error error)
 {
     struct request *request = described->request;
     struct describe_quorum_response *response = request_response(request);
-    if (response == NULL || error == ERROR_OUT_OF_MEMORY) {
+    if (error == ERROR_OUT_OF_MEMORY) {
         request_fail(request);
         return;
     }
@@ -243,12 +243,7 @@ static void ask_leader(struct described *described)
 
 void handle_describe_quorum(struct request *request)
 {
-    struct described *described = arena_allocate(&request->arena, sizeof *described);
-    if (described == NULL) {
-        request_fail(request);
-        return;
-    }
-    memset(described, 0, sizeof *described);
+    struct described *described = arena_new(&request->arena, sizeof *described);
     described->request = request;
     enum error error = describe_here(described);
     if (error == ERROR_NOT_CONTROLLER)

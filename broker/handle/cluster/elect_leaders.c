@@ -89,14 +89,12 @@ static void gather(struct gathering *gathering, const struct uuid *topic_id,
 }
 
 /* Proposes what was gathered, so many partitions at a time. */
-static bool propose_gathered(struct gathering *gathering, int32_t timeout_ms)
+static void propose_gathered(struct gathering *gathering, int32_t timeout_ms)
 {
     struct request *request = gathering->request;
     for (uint32_t from = 0; from < gathering->count; from += CATALOG_COMMAND_PARTITIONS_MAX) {
         uint32_t left = gathering->count - from;
-        struct elect_some *some = arena_allocate(&request->arena, sizeof *some);
-        if (some == NULL)
-            return false;
+        struct elect_some *some = arena_new(&request->arena, sizeof *some);
         *some = (struct elect_some){
             .request = request,
             .unclean = gathering->unclean,
@@ -111,7 +109,6 @@ static bool propose_gathered(struct gathering *gathering, int32_t timeout_ms)
         request_hold(request);
         proposal_start(request->broker, &command, timeout_ms, &some->proposal);
     }
-    return true;
 }
 
 /* ---- the partitions named ---- */
@@ -263,10 +260,8 @@ static void refuse(struct request *request, enum error error)
 void handle_elect_leaders(struct request *request)
 {
     const struct elect_leaders_request *body = request->body;
-    if (request_response(request) == NULL) {
-        request_fail(request);
-        return;
-    }
+    (void)request_response(request);
+
     if (!access_allowed(request, ACL_CLUSTER, SLICE_NULL)) {
         refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED);
         return;
@@ -285,7 +280,6 @@ void handle_elect_leaders(struct request *request)
         return;
     }
     request_hold(request);
-    if (!propose_gathered(&gathering, body->timeout_ms))
-        request->close_connection = true; /* What is under way ends first. */
+    propose_gathered(&gathering, body->timeout_ms);
     request_release(request);
 }

@@ -10,16 +10,13 @@
 void handle_files(struct request *request)
 {
     struct files_service *service = request->broker->files;
-    request->handler_state = arena_allocate(&request->arena, sizeof(struct files_call));
-    struct files_response *response =
-        request->handler_state == NULL ? NULL : request_response(request);
-    if (response != NULL && service != NULL) {
+    request->handler_state = arena_new(&request->arena, sizeof(struct files_call));
+    struct files_response *response = request_response(request);
+    if (service != NULL) {
         service->start(service, request);
         return;
     }
-    if (response != NULL) {
-        response->error_number = EAGAIN;
-        response->reason = slice_of("the node is starting or stopping");
-    }
-    request_end(request, response != NULL);
+    response->error_number = EAGAIN;
+    response->reason = slice_of("the node is starting or stopping");
+    request_complete(request);
 }

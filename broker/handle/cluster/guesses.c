@@ -42,9 +42,7 @@ static struct guess *guess_add(struct cluster_view *view, const struct client_ta
 {
     if (HASH_COUNT(view->guesses) >= GUESSES_MAX)
         guesses_drop(view);
-    struct guess *guess = memory_allocate(sizeof *guess);
-    if (guess == NULL)
-        return NULL;
+    struct guess *guess = memory_new(sizeof *guess);
     guess->key = key_of(target);
     HASH_ADD(hh, view->guesses, key, sizeof guess->key, guess);
     if (guess->hh.tbl != NULL)

@@ -89,9 +89,8 @@ void handle_list_partition_reassignments(struct request *request)
     add_asked(&moves);
     struct moves filled = {.request = request, .response = response};
     filled.next = arena_allocate_array(arena, moves.partitions, sizeof *filled.next);
-    if (response != NULL)
-        response->topics = arena_allocate_array(arena, moves.topics, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || filled.next == NULL) {
+    response->topics = arena_allocate_array(arena, moves.topics, sizeof *response->topics);
+    if (response->topics == NULL || filled.next == NULL) {
         request_fail(request);
         return;
     }

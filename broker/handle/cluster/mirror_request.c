@@ -30,11 +30,7 @@ void handle_mirror(struct request *request)
 {
     struct mirror_service *service = request->broker->mirrors;
     bool looks = only_looks(((const struct mirror_request *)request->body)->verb);
-    if (request_response(request) == NULL) {
-        request_fail(request);
-        return;
-    }
-    mirror_response_init(request->response);
+    mirror_response_init(request_response(request));
     if (!access_demands(request, looks ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER, SLICE_NULL)) {
         audit_refusal(request, "CLUSTER", SLICE_NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED);
         mirror_request_answer(request, ERROR_CLUSTER_AUTHORIZATION_FAILED,
@@ -53,10 +49,6 @@ void handle_mirror_progress(struct request *request)
 {
     struct mirror_service *service = request->broker->mirrors;
     struct mirror_progress_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     mirror_progress_response_init(response);
     if (service != NULL && service->progress != NULL && !request->broker->stopping) {
         service->progress(service, request);

@@ -26,27 +26,23 @@ void handle_add_raft_voter(struct request *request)
 {
     const struct add_raft_voter_request *body = request->body;
     struct add_raft_voter_response *response = request_response(request);
-    if (response != NULL)
-        response->error_code =
-            error_to_kafka(refuse(request, body->cluster_id, &response->error_message));
-    request_end(request, response != NULL && response->error_message.data != NULL);
+    response->error_code =
+        error_to_kafka(refuse(request, body->cluster_id, &response->error_message));
+    request_end(request, response->error_message.data != NULL);
 }
 
 void handle_remove_raft_voter(struct request *request)
 {
     const struct remove_raft_voter_request *body = request->body;
     struct remove_raft_voter_response *response = request_response(request);
-    if (response != NULL)
-        response->error_code =
-            error_to_kafka(refuse(request, body->cluster_id, &response->error_message));
-    request_end(request, response != NULL && response->error_message.data != NULL);
+    response->error_code =
+        error_to_kafka(refuse(request, body->cluster_id, &response->error_message));
+    request_end(request, response->error_message.data != NULL);
 }
 
 void handle_unregister_controller(struct request *request)
 {
     struct unregister_controller_response *response = request_response(request);
-    if (response != NULL)
-        response->error_code =
-            error_to_kafka(refuse(request, SLICE_NULL, &response->error_message));
-    request_end(request, response != NULL);
+    response->error_code = error_to_kafka(refuse(request, SLICE_NULL, &response->error_message));
+    request_complete(request);
 }

@@ -74,11 +74,7 @@ static bool is_valid(const struct request *request)
 void handle_set_aside(struct request *request)
 {
     struct broker *broker = request->broker;
-    if (request_response(request) == NULL) {
-        request_fail(request);
-        return;
-    }
-    set_aside_response_init(request->response);
+    set_aside_response_init(request_response(request));
     const char *refusal = refusal_of(request);
     if (refusal != NULL) {
         audit_refusal(request, "CLUSTER", SLICE_NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED);

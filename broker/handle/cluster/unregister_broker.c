@@ -32,11 +32,7 @@ void handle_unregister_broker(struct request *request)
 {
     const struct unregister_broker_request *body = request->body;
     struct unregister_broker_response *response = request_response(request);
-    struct unregister *unregister = arena_allocate(&request->arena, sizeof *unregister);
-    if (response == NULL || unregister == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct unregister *unregister = arena_new(&request->arena, sizeof *unregister);
     response->error_message = SLICE_NULL;
     *unregister = (struct unregister){.request = request, .proposal = {.done = unregister_done}};
     struct catalog_command command = {.kind = CATALOG_NODE_UNREGISTER, .node_id = body->broker_id};

@@ -70,10 +70,9 @@ void handle_update_features(struct request *request)
 {
     const struct update_features_request *body = request->body;
     struct update_features_response *response = request_response(request);
-    if (response != NULL)
-        response->results = arena_allocate_array(&request->arena, body->feature_updates_count,
-                                                 sizeof *response->results);
-    if (response == NULL || response->results == NULL) {
+    response->results = arena_allocate_array(&request->arena, body->feature_updates_count,
+                                             sizeof *response->results);
+    if (response->results == NULL) {
         request_fail(request);
         return;
     }

@@ -17,9 +17,7 @@ void handle_consumer_group_heartbeat(struct request *request)
 {
     const struct consumer_group_heartbeat_request *body = request->body;
     struct request_call *call = request_call_new(request, request_response(request), refuse);
-    if (call == NULL)
-        request_fail(request);
-    else if (!broker_serves_groups(request->broker, GROUP_CONSUMER))
+    if (!broker_serves_groups(request->broker, GROUP_CONSUMER))
         request_call_refuse(call, ERROR_UNSUPPORTED_VERSION);
     else if (!request_may_describe_all(request, body->subscribed_topic_names,
                                        body->subscribed_topic_names_count))

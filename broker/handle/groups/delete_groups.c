@@ -79,11 +79,10 @@ void handle_delete_groups(struct request *request)
     struct arena *arena = &request->arena;
     struct delete_groups_response *response = request_response(request);
     struct delete_one *each = arena_allocate_array(arena, body->groups_names_count, sizeof *each);
-    char *by = arena_allocate(arena, DELETER_BYTES);
-    if (response != NULL)
-        response->results =
-            arena_allocate_array(arena, body->groups_names_count, sizeof *response->results);
-    if (response == NULL || response->results == NULL || each == NULL || by == NULL) {
+    char *by = arena_new(arena, sizeof(char[DELETER_BYTES]));
+    response->results =
+        arena_allocate_array(arena, body->groups_names_count, sizeof *response->results);
+    if (response->results == NULL || each == NULL) {
         request_fail(request);
         return;
     }

@@ -23,7 +23,7 @@ static enum error call_begin(struct request *request, enum group_type type, stru
     if (!access_allowed(request, ACL_GROUP, group_id))
         return ERROR_GROUP_AUTHORIZATION_FAILED;
     *ret_call = request_call_new(request, answer, refuse);
-    return *ret_call == NULL ? ERROR_COORDINATOR_NOT_AVAILABLE : ERROR_NONE;
+    return ERROR_NONE;
 }
 
 static void streams_start(struct group_coordinator *coordinator, struct group_call *call,

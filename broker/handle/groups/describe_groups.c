@@ -96,13 +96,11 @@ void handle_describe_groups(struct request *request)
 {
     const struct describe_groups_request *body = request->body;
     struct describe_groups_response *response = request_response(request);
-    if (response != NULL)
-        response->groups =
-            arena_allocate_array(&request->arena, body->groups_count, sizeof *response->groups);
-    request_walk_start(
-        (struct request_walk){.request = request,
-                              .count = body->groups_count,
-                              .item_cost = WALK_LOOKUP_COST,
-                              .step = describe_step,
-                              .has_failed = response == NULL || response->groups == NULL});
+    response->groups =
+        arena_allocate_array(&request->arena, body->groups_count, sizeof *response->groups);
+    request_walk_start((struct request_walk){.request = request,
+                                             .count = body->groups_count,
+                                             .item_cost = WALK_LOOKUP_COST,
+                                             .step = describe_step,
+                                             .has_failed = response->groups == NULL});
 }

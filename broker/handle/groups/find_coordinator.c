@@ -117,7 +117,7 @@ void handle_find_coordinator(struct request *request)
     uint32_t count = many ? body->coordinator_keys_count : 1;
     struct find_coordinator_response_coordinator *answers =
         arena_allocate_array(&request->arena, count, sizeof *answers);
-    if (response == NULL || answers == NULL) {
+    if (answers == NULL) {
         request_fail(request);
         return;
     }

@@ -21,10 +21,7 @@ static void call_done(struct group_call *call)
 struct request_call *request_call_new(struct request *request, void *answer,
                                       void (*refuse)(struct request_call *call))
 {
-    struct request_call *call =
-        answer == NULL ? NULL : arena_allocate(&request->arena, sizeof *call);
-    if (call == NULL)
-        return NULL;
+    struct request_call *call = arena_new(&request->arena, sizeof *call);
     *call = (struct request_call){.call = {.arena = &request->arena,
                                            .client_id = request->requester.client_id,
                                            .client_host = request->requester.client_host,

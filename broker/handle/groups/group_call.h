@@ -14,7 +14,7 @@ struct request_call {
     void (*refuse)(struct request_call *call);
 };
 
-/* Holds the request until the call is done; see request_hold. NULL: out of memory. */
+/* Holds the request until the call is done; see request_hold. */
 struct request_call *request_call_new(struct request *request, void *answer,
                                       void (*refuse)(struct request_call *call));
 /* Ends a call that was not given to the coordinator. */

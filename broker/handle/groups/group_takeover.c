@@ -72,10 +72,10 @@ void handle_group_takeover(struct request *request)
     const struct group_takeover_request *body = request->body;
     struct group_takeover_response *response = request_response(request);
     enum error error = ERROR_NOT_COORDINATOR;
-    if (response != NULL && request->broker->groups != NULL)
+    if (request->broker->groups != NULL)
         error = group_moves_list(request->broker, &request->arena, body->partition, body->after,
                                  response);
-    if (response == NULL || error == ERROR_OUT_OF_MEMORY) {
+    if (error == ERROR_OUT_OF_MEMORY) {
         request_fail(request);
         return;
     }

@@ -177,10 +177,9 @@ static bool start_offset_add(struct restoring *restoring, const deleted_offset *
         &restoring->altered.responses[restoring->altered.responses_count++];
     const char *name = deleted_offset_topic(restoring->request->broker->catalog, kept)->name;
     asked->topic_name = arena_copy(arena, slice_from(name, strcspn(name, "@")));
-    asked->partitions = arena_allocate(arena, sizeof *asked->partitions);
-    answered->partitions = arena_allocate(arena, sizeof *answered->partitions);
-    if (slice_is_null(asked->topic_name) || asked->partitions == NULL ||
-        answered->partitions == NULL)
+    asked->partitions = arena_new(arena, sizeof *asked->partitions);
+    answered->partitions = arena_new(arena, sizeof *answered->partitions);
+    if (slice_is_null(asked->topic_name))
         return false;
     answered->topic_id = kept->topic_id;
     asked->partitions_count = answered->partitions_count = 1;
@@ -254,11 +253,7 @@ static enum error restoring_start(struct restoring *restoring)
 
 static void restore(struct request *request)
 {
-    struct restoring *restoring = arena_allocate(&request->arena, sizeof *restoring);
-    if (restoring == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct restoring *restoring = arena_new(&request->arena, sizeof *restoring);
     restoring->request = request;
     enum error error = restoring_start(restoring);
     if (error != ERROR_NONE)
@@ -279,9 +274,8 @@ static void discarded(void *context, enum error error)
 void handle_group_trash(struct request *request)
 {
     const struct restore_topic_request *body = request->body;
-    if (request_response(request) == NULL) {
-        request_fail(request);
-    } else if (body->group_action == GROUP_TRASH_LIST) {
+    (void)request_response(request);
+    if (body->group_action == GROUP_TRASH_LIST) {
         answer(request, entries_list(request), NULL);
     } else if (body->group_action == GROUP_TRASH_RESTORE) {
         restore(request);

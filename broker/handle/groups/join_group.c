@@ -30,7 +30,7 @@ static void join_done(struct group_join *join)
 {
     struct request *request = container_of(join, struct join_state, join)->request;
     struct join_group_response *response = request_response(request);
-    if (response == NULL || !fill_members(request, join, response)) {
+    if (!fill_members(request, join, response)) {
         request_fail(request);
         return;
     }
@@ -57,10 +57,10 @@ static void join_cancelled(struct request *request)
 void handle_join_group(struct request *request)
 {
     const struct join_group_request *body = request->body;
-    struct join_state *state = arena_allocate(&request->arena, sizeof *state);
+    struct join_state *state = arena_new(&request->arena, sizeof *state);
     struct group_protocol *protocols =
         arena_allocate_array(&request->arena, body->protocols_count, sizeof *protocols);
-    if (state == NULL || protocols == NULL) {
+    if (protocols == NULL) {
         request_fail(request);
         return;
     }

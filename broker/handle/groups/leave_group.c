@@ -28,8 +28,7 @@ void handle_leave_group(struct request *request)
     const struct leave_group_request *body = request->body;
     struct leave_group_response *response = request_response(request);
     enum error error = group_coordinator_check_named(request->broker->groups, body->group_id);
-    if (response == NULL ||
-        (error == ERROR_NONE && request->version >= 3 && !leave_each(request, response))) {
+    if (error == ERROR_NONE && request->version >= 3 && !leave_each(request, response)) {
         request_fail(request);
         return;
     }

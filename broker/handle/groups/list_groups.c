@@ -80,11 +80,7 @@ void handle_list_groups(struct request *request)
 {
     struct group_coordinator *groups = request->broker->groups;
     struct list_groups_response *response = request_response(request);
-    struct listing *listing = arena_allocate(&request->arena, sizeof *listing);
-    if (response == NULL || listing == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct listing *listing = arena_new(&request->arena, sizeof *listing);
     if (group_coordinator_loading(groups) || group_coordinator_incomplete(groups, -1) >= 0) {
         refuse_incomplete(response);
         request_complete(request);

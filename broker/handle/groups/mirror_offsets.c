@@ -150,9 +150,9 @@ static bool share_change_add(struct taken_group *group,
     struct alter_share_group_offsets_response_topic *answer =
         &group->changed.responses[group->changed.responses_count++];
     asked->topic_name = arena_copy(arena, slice_of(topic->name));
-    asked->partitions = arena_allocate(arena, sizeof *asked->partitions);
-    answer->partitions = arena_allocate(arena, sizeof *answer->partitions);
-    if (slice_is_null(asked->topic_name) || asked->partitions == NULL || answer->partitions == NULL)
+    asked->partitions = arena_new(arena, sizeof *asked->partitions);
+    answer->partitions = arena_new(arena, sizeof *answer->partitions);
+    if (slice_is_null(asked->topic_name))
         return false;
     answer->topic_id = topic->id;
     asked->partitions_count = answer->partitions_count = 1;
@@ -489,8 +489,8 @@ static bool groups_list(const struct taking *taking, struct mirror_offsets_respo
     struct request *request = taking->request;
     struct arena *arena = &request->arena;
     uint32_t topic_count = taking->topics.count;
-    struct reader_search *search = arena_allocate(arena, sizeof *search);
-    if (search == NULL || group_coordinator_loading(request->broker->groups))
+    struct reader_search *search = arena_new(arena, sizeof *search);
+    if (group_coordinator_loading(request->broker->groups))
         return false;
     response->knows_modes = true;
     *search = (struct reader_search){
@@ -535,11 +535,7 @@ static bool topics_name(struct taking *taking)
 void handle_mirror_offsets(struct request *request)
 {
     struct mirror_offsets_response *response = request_response(request);
-    struct taking *taking = arena_allocate(&request->arena, sizeof *taking);
-    if (response == NULL || taking == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct taking *taking = arena_new(&request->arena, sizeof *taking);
     *taking = (struct taking){.request = request, .body = request->body};
     request_hold(request);
     if ((uint8_t)taking->body->mode >= MIRROR_OFFSETS_MODES)

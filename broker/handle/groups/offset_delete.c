@@ -52,11 +52,9 @@ static bool lay_out(struct delete_state *state)
         count += body->topics[i].partitions_count;
     commit->offsets = arena_allocate_array(&request->arena, count, sizeof *commit->offsets);
     state->answers = arena_allocate_array(&request->arena, count, sizeof *state->answers);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || commit->offsets == NULL ||
-        state->answers == NULL)
+    response->topics =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
+    if (response->topics == NULL || commit->offsets == NULL || state->answers == NULL)
         return false;
     response->topics_count = body->topics_count;
     for (uint32_t i = 0; i < body->topics_count; i++) {
@@ -94,11 +92,7 @@ static bool lay_out(struct delete_state *state)
 void handle_offset_delete(struct request *request)
 {
     const struct offset_delete_request *body = request->body;
-    struct delete_state *state = arena_allocate(&request->arena, sizeof *state);
-    if (state == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct delete_state *state = arena_new(&request->arena, sizeof *state);
     state->request = request;
     state->commit = (struct group_commit){
         .group_id = body->group_id, .generation_id = -1, .remove = true, .done = delete_done};

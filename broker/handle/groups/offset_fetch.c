@@ -276,8 +276,8 @@ void handle_offset_fetch(struct request *request)
 {
     struct offset_fetch_response *response = request_response(request);
     const struct offset_fetch_request *body = request->body;
-    if (response == NULL || request->version < 8) {
-        request_end(request, response != NULL && fetch_one_group(request, response));
+    if (request->version < 8) {
+        request_end(request, fetch_one_group(request, response));
         return;
     }
     response->groups =

@@ -92,10 +92,10 @@ static enum error create_one(struct creator *creator, const struct streams_new_t
                              struct slice *ret_reason)
 {
     struct request *request = creator->request;
-    struct internal_creation *one = arena_allocate(&request->arena, sizeof *one);
+    struct internal_creation *one = arena_new(&request->arena, sizeof *one);
     struct catalog_pair *pairs =
         arena_allocate_array(&request->arena, topic->info->topic_configs_count, sizeof *pairs);
-    if (one == NULL || pairs == NULL || !copy_topic(&request->arena, topic, pairs, &one->creation))
+    if (pairs == NULL || !copy_topic(&request->arena, topic, pairs, &one->creation))
         return ERROR_OUT_OF_MEMORY;
     struct topic_creation *creation = &one->creation;
     enum error error = topic_creation_plan(request->broker, &request->arena, creation, ret_reason);
@@ -163,12 +163,9 @@ static const char *required_tags(const struct request *request)
 
 void handle_streams_group_heartbeat(struct request *request)
 {
-    struct creator *creator = arena_allocate(&request->arena, sizeof *creator);
-    struct request_call *call =
-        creator == NULL ? NULL : request_call_new(request, request_response(request), refuse);
-    if (call == NULL) {
-        request_fail(request);
-    } else if (!broker_serves_groups(request->broker, GROUP_STREAMS)) {
+    struct creator *creator = arena_new(&request->arena, sizeof *creator);
+    struct request_call *call = request_call_new(request, request_response(request), refuse);
+    if (!broker_serves_groups(request->broker, GROUP_STREAMS)) {
         request_call_refuse(call, ERROR_UNSUPPORTED_VERSION);
     } else {
         *creator = (struct creator){.interface.create = create, .request = request};
@@ -182,9 +179,7 @@ void handle_streams_group_heartbeat(struct request *request)
 void handle_streams_group_topology_description_update(struct request *request)
 {
     struct streams_group_topology_description_update_response *response = request_response(request);
-    if (response != NULL) {
-        response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
-        response->error_message = slice_of("The cluster stores no descriptions of topologies.");
-    }
-    request_end(request, response != NULL);
+    response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
+    response->error_message = slice_of("The cluster stores no descriptions of topologies.");
+    request_complete(request);
 }

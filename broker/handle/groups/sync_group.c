@@ -13,10 +13,6 @@ static void sync_done(struct group_sync *sync)
 {
     struct request *request = container_of(sync, struct sync_state, sync)->request;
     struct sync_group_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(sync->error);
     response->protocol_type = sync->result_protocol_type;
     response->protocol_name = sync->result_protocol_name;
@@ -33,10 +29,10 @@ static void sync_cancelled(struct request *request)
 void handle_sync_group(struct request *request)
 {
     const struct sync_group_request *body = request->body;
-    struct sync_state *state = arena_allocate(&request->arena, sizeof *state);
+    struct sync_state *state = arena_new(&request->arena, sizeof *state);
     struct group_assignment *assignments =
         arena_allocate_array(&request->arena, body->assignments_count, sizeof *assignments);
-    if (state == NULL || assignments == NULL) {
+    if (assignments == NULL) {
         request_fail(request);
         return;
     }

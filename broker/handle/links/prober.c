@@ -107,9 +107,7 @@ static void probe_send(struct prober *prober, int32_t node_id, uint64_t round, i
     static const uint8_t zeros[PADDING_BYTES];
     struct broker *broker = prober->broker;
     struct cluster_view *view = broker->cluster_view;
-    struct probe *probe = memory_allocate(sizeof *probe);
-    if (probe == NULL) /* No wait begins, and the next round tries again. */
-        return;
+    struct probe *probe = memory_new(sizeof *probe);
     struct node_heartbeat_request *request = &probe->request;
     node_heartbeat_request_init(request);
     request->node_id = broker->node_id;

@@ -23,10 +23,6 @@ void handle_hand_over(struct request *request)
 {
     const struct hand_over_request *body = request->body;
     struct hand_over_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     for (uint32_t i = 0; i < body->moves_count; i++) {
         if (body->moves[i].step < HANDOVER_NONE || body->moves[i].step > HANDOVER_SWITCH)
             response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);

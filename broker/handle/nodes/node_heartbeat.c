@@ -41,12 +41,9 @@ static void tell_node(struct told_nodes *nodes, const struct catalog_node *node)
     nodes->refused = nodes->refused || told->software_version.data == NULL;
     if (report.naming.digests[NAMING_AUTHORIZER] == NAMING_UNKNOWN)
         return;
-    told->naming = arena_allocate(&nodes->request->arena, sizeof report.naming.digests);
+    told->naming = arena_new(&nodes->request->arena, sizeof report.naming.digests);
     told->naming_count = NAMING_KINDS;
-    if (told->naming == NULL)
-        nodes->refused = true;
-    else
-        memcpy(told->naming, report.naming.digests, sizeof report.naming.digests);
+    memcpy(told->naming, report.naming.digests, sizeof report.naming.digests);
 }
 
 static bool tell_nodes(struct request *request, struct node_heartbeat_response *response)
@@ -140,10 +137,6 @@ void handle_node_heartbeat(struct request *request)
     const struct broker *broker = request->broker;
     struct membership *membership = broker->membership;
     struct node_heartbeat_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->nodes = NULL;
     response->wall_clock_ms = executor_system_clock_ms(broker->executor);
     link_note_heard(broker->cluster_view, request->requester.peer_node_id);

@@ -34,7 +34,7 @@ static void join_answer(struct request *request, enum error error, const char *r
 {
     struct membership *membership = request->broker->membership;
     struct node_join_response *response = request_response(request);
-    if (response == NULL || !tell_members(request, response)) {
+    if (!tell_members(request, response)) {
         request_fail(request);
         return;
     }
@@ -92,11 +92,7 @@ void handle_node_join(struct request *request)
         join_answer(request, ERROR_NOT_CONTROLLER, "this node is not in a cluster", -1);
         return;
     }
-    struct node_join *join = arena_allocate(&request->arena, sizeof *join);
-    if (join == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct node_join *join = arena_new(&request->arena, sizeof *join);
     const char *refusal = take_request(body, &join->join);
     if (refusal != NULL) {
         join_answer(request, ERROR_INVALID_REQUEST, refusal, -1);

@@ -127,7 +127,7 @@ void handle_peer_hello(struct request *request)
     struct peer_door *door = request->door;
     const struct peer_doorkeeper *keeper = request->broker->doorkeeper;
     struct peer_hello_response *response = request_response(request);
-    if (response == NULL || door == NULL) { /* The mount is no connection. */
+    if (door == NULL) { /* The mount is no connection. */
         request_fail(request);
         return;
     }
@@ -285,9 +285,8 @@ static int32_t place_of(const struct peer_transcript *said)
 static void door_open(struct request *request, struct peer_proof_response *response)
 {
     struct peer_door *door = request->door;
-    uint8_t *proof = arena_allocate(&request->arena, PEER_PROOF_BYTES);
-    if (proof == NULL ||
-        peer_proof_make(door->token, PEER_ANSWERING, &door->transcript, proof) != ERROR_NONE ||
+    uint8_t *proof = arena_new(&request->arena, sizeof(uint8_t[PEER_PROOF_BYTES]));
+    if (peer_proof_make(door->token, PEER_ANSWERING, &door->transcript, proof) != ERROR_NONE ||
         peer_secret_make(door->token, &door->transcript, door->secret) != ERROR_NONE) {
         request_fail(request);
         return;
@@ -304,7 +303,7 @@ void handle_peer_proof(struct request *request)
     struct peer_door *door = request->door;
     const struct peer_doorkeeper *keeper = request->broker->doorkeeper;
     struct peer_proof_response *response = request_response(request);
-    if (response == NULL || door == NULL) {
+    if (door == NULL) {
         request_fail(request);
         return;
     }

@@ -17,10 +17,6 @@ static void propose_answer(struct request *request, const struct catalog_outcome
 {
     struct membership *membership = request->broker->membership;
     struct propose_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     /* A node that stops no longer leads: another does soon. */
     enum error error = outcome->error == ERROR_CLOSING ? ERROR_NOT_CONTROLLER : outcome->error;
     response->error_code = error_to_kafka(error);
@@ -75,10 +71,9 @@ void handle_propose(struct request *request)
         refuse(request, error);
         return;
     }
-    struct propose *propose = arena_allocate(&request->arena, sizeof *propose);
+    struct propose *propose = arena_new(&request->arena, sizeof *propose);
     uint8_t *bytes = memory_allocate_raw(body->command.size);
-    if (propose == NULL || bytes == NULL) {
-        memory_free(bytes);
+    if (bytes == NULL) {
         request_fail(request); /* NETWORK over there: it comes again. */
         return;
     }

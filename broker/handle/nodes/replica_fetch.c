@@ -68,18 +68,14 @@ struct filling {
     uint32_t acts; /* Partitions that the follower has to do something about. */
 };
 
-static bool fill_records(struct filling *filling, struct log_slice *slice,
+static void fill_records(struct filling *filling, struct log_slice *slice,
                          struct replica_fetch_response_replica_partition *answer)
 {
     if (slice->size == 0) {
         log_slice_release(slice);
-        return true;
+        return;
     }
-    struct records_part *part = arena_allocate(filling->arena, sizeof *part);
-    if (part == NULL) {
-        log_slice_release(slice);
-        return false;
-    }
+    struct records_part *part = arena_new(filling->arena, sizeof *part);
     *part = (struct records_part){.file = slice->file,
                                   .position = slice->position,
                                   .size = slice->size,
@@ -89,7 +85,6 @@ static bool fill_records(struct filling *filling, struct log_slice *slice,
     answer->records.release = release_segment;
     filling->any_records = true;
     filling->left -= (int64_t)slice->size;
-    return true;
 }
 
 static void fill_purges(const struct replica_entry *entry, const struct log_slice *slice,
@@ -105,9 +100,9 @@ static void fill_purges(const struct replica_entry *entry, const struct log_slic
     answer->cleaned_offset = source.cleaned_offset;
 }
 
-/* False when out of memory. *ret_acts: the follower has to do something about it. */
+/* Returns whether the follower has to do something about it. */
 static bool fill(struct filling *filling, struct replica_entry *entry,
-                 struct replica_fetch_response_replica_partition *answer, bool *ret_acts)
+                 struct replica_fetch_response_replica_partition *answer)
 {
     replica_fetch_response_replica_partition_init(answer);
     answer->partition_index = entry->key.index;
@@ -148,8 +143,9 @@ static bool fill(struct filling *filling, struct replica_entry *entry,
         answer->diverging_end_offset = offsets.log_end_offset;
     if (slice.size > 0)
         answer->expired_offset = partition_expired_offset(entry->partition);
-    *ret_acts = error != ERROR_NONE || divergence.epoch >= 0 || slice.size > 0;
-    return fill_records(filling, &slice, answer);
+    bool acts = error != ERROR_NONE || divergence.epoch >= 0 || slice.size > 0;
+    fill_records(filling, &slice, answer);
+    return acts;
 }
 
 static struct replica_fetch_response_replica_topic *
@@ -184,33 +180,29 @@ static bool is_throttled(const struct filling *filling, const struct replica_ent
 }
 
 /* Those of `news` that fit; the others stay. */
-static bool fill_all(struct filling *filling, struct list *news)
+static void fill_all(struct filling *filling, struct list *news)
 {
     list_each_safe(struct replica_entry, entry, news, link) {
         if ((filling->left <= 0 && filling->any_records) || filling->acts == ACTS_MAX ||
             filling->used == ANSWERS_MAX)
-            return true;
+            return;
         bool throttled = is_throttled(filling, entry);
         if (throttled && replica_entry_hold(entry, filling->throttled_rate))
             continue;
         struct replica_fetch_response_replica_partition *answer = &filling->answers[filling->used];
-        bool acts;
-        bool filled = fill(filling, entry, answer, &acts);
+        bool acts = fill(filling, entry, answer);
         if (replica_entry_defer(entry)) {
             filling->deferred = true;
             continue;
         }
-        /* Also when it could not be filled: the answer holds what there is to be dropped. */
         topic_for(filling, &entry->key.topic_id, answer)->partitions_count++;
         filling->used++;
-        if (!filled)
-            return false;
+
         if (throttled && answer->records.parts_count > 0)
             replica_entry_spend(entry, answer->records.parts[0].size);
         filling->acts += acts;
         replica_entry_answered(entry, acts, answer->records.parts_count > 0);
     }
-    return true;
 }
 
 /* Counts the entries for one answer, and prefetches their partitions. */
@@ -253,10 +245,11 @@ static bool respond(struct replica_fetch *fetch, struct replica_fetch_response *
     filling.answers = arena_allocate_array(&request->arena, count, sizeof *filling.answers);
     if (response->topics == NULL || filling.answers == NULL)
         return false;
-    bool filled = fill_all(&filling, &session->urgent) && fill_all(&filling, &session->soft);
+    fill_all(&filling, &session->urgent);
+    fill_all(&filling, &session->soft);
     fetch->bytes = body->max_bytes - filling.left;
-    fetch->is_deferred = filled && filling.deferred && filling.used == 0;
-    return filled;
+    fetch->is_deferred = filling.deferred && filling.used == 0;
+    return true;
 }
 
 /* A follower that has nothing left to fetch here sends no further request. */
@@ -274,7 +267,7 @@ static void attempt(struct replica_fetch *fetch, bool may_wait)
     struct replica_session *session = fetch->session;
     struct executor *executor = request->broker->executor;
     struct replica_fetch_response *response = request_response(request);
-    bool responded = response != NULL && respond(fetch, response);
+    bool responded = respond(fetch, response);
     if (may_wait && fetch->is_deferred)
         return;
     request->cancel = NULL;
@@ -289,8 +282,7 @@ static void attempt(struct replica_fetch *fetch, bool may_wait)
         request_complete(request);
         return;
     }
-    if (response != NULL)
-        drop(request);
+    drop(request);
     request->drop_response = NULL;
     request_fail(request);
 }
@@ -342,10 +334,6 @@ static void park(struct replica_fetch *fetch)
 static void refuse(struct request *request, enum error error)
 {
     struct replica_fetch_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(error);
     request_complete(request);
 }
@@ -370,13 +358,8 @@ static void repair_read(struct request *request)
     }
     struct replica_fetch_response *response = request_response(request);
     struct replica_fetch_response_replica_partition *answer =
-        arena_allocate(&request->arena, sizeof *answer);
-    if (response == NULL || answer == NULL ||
-        (response->topics = arena_allocate(&request->arena, sizeof *response->topics)) == NULL) {
-        log_slice_release(&slice);
-        request_fail(request);
-        return;
-    }
+        arena_new(&request->arena, sizeof *answer);
+    response->topics = arena_new(&request->arena, sizeof *response->topics);
     struct filling filling = {.arena = &request->arena, .response = response};
     replica_fetch_response_replica_partition_init(answer);
     answer->partition_index = body->repair.partition_index;
@@ -393,7 +376,8 @@ static void repair_read(struct request *request)
     answer->purged_offset = found.reach.purged_offset;
     topic_for(&filling, &body->repair.topic_id, answer)->partitions_count++;
     request->drop_response = drop;
-    request_end(request, fill_records(&filling, &slice, answer));
+    fill_records(&filling, &slice, answer);
+    request_complete(request);
 }
 
 /* No follower says otherwise: its end is neither below zero nor above what it asks for. */
@@ -446,11 +430,7 @@ void handle_replica_fetch(struct request *request)
         refuse(request, error);
         return;
     }
-    struct replica_fetch *fetch = arena_allocate(&request->arena, sizeof *fetch);
-    if (fetch == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct replica_fetch *fetch = arena_new(&request->arena, sizeof *fetch);
     fetch->request = request;
     fetch->session = session;
     request->handler_state = fetch;

@@ -142,9 +142,7 @@ static struct replica_entry *entry_find(struct replica_session *session,
 static struct replica_entry *entry_make(struct replica_session *session,
                                         const struct partition_key *key)
 {
-    struct replica_entry *entry = memory_allocate(sizeof *entry);
-    if (entry == NULL)
-        return NULL;
+    struct replica_entry *entry = memory_new(sizeof *entry);
     entry->key = *key;
     if (!partition_map_add(&session->by_key, &entry->key)) {
         memory_free(entry);
@@ -282,9 +280,7 @@ static enum error session_make(struct replica_sessions *sessions, struct replica
                                const struct replica_fetch_request *body,
                                struct replica_session **ret_session)
 {
-    struct replica_session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct replica_session *session = memory_new(sizeof *session);
     session->sessions = sessions;
     session->node_id = body->node_id;
     session->node_epoch = body->node_epoch;

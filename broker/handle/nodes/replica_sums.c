@@ -32,11 +32,7 @@ void replica_sums_handle(struct request *request)
                                                      asked->counted_to, asked->key_from,
                                                      asked->key_to}};
     struct replica_fetch_response *response = request_response(request);
-    struct sums_answer *answer = arena_allocate(&request->arena, sizeof *answer);
-    if (response == NULL || answer == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct sums_answer *answer = arena_new(&request->arena, sizeof *answer);
     struct partition *partition = partition_table_find_id(request->broker->partitions,
                                                           &asked->topic_id, asked->partition_index);
     enum error error = partition == NULL

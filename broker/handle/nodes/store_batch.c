@@ -137,11 +137,7 @@ void handle_store_batch(struct request *request)
 {
     const struct store_batch_request *body = request->body;
     struct store_batch_response *response = request_response(request);
-    struct batch_store *store = arena_allocate(&request->arena, sizeof *store);
-    if (response == NULL || store == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct batch_store *store = arena_new(&request->arena, sizeof *store);
     struct partition *partition = partition_table_find_id(request->broker->partitions,
                                                           &body->topic_id, body->partition_index);
     enum error error = partition == NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION

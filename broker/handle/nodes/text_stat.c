@@ -370,13 +370,9 @@ static void sync_start(struct request *request)
 {
     const struct text_stat_request *body = request->body;
     struct text_stat_response *response = request->response;
-    struct text_sync *sync = arena_allocate(&request->arena, sizeof *sync);
+    struct text_sync *sync = arena_new(&request->arena, sizeof *sync);
     struct partition *partition = NULL;
     struct log *log;
-    if (sync == NULL) {
-        request_fail(request);
-        return;
-    }
     enum error error = sync_partition_find(request, &partition);
     if (error == ERROR_NONE)
         error = partition_check_leader(partition, -1);
@@ -430,7 +426,7 @@ void handle_text_stat(struct request *request)
 {
     const struct text_stat_request *body = request->body;
     struct text_stat_response *response = request_response(request);
-    if (response == NULL || !history_answer(request) || !clients_answer(request)) {
+    if (!history_answer(request) || !clients_answer(request)) {
         request_fail(request);
     } else if (text_is_for_client(request) && partitions_count(body) > CLIENT_PARTITIONS_MAX) {
         response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);

@@ -242,11 +242,9 @@ static void acceptance_cancel(struct request *request)
 void accept_loss_handle(struct request *request)
 {
     const struct delete_records_request *body = request->body;
-    struct acceptance *acceptance = arena_allocate(&request->arena, sizeof *acceptance);
-    if (request_response(request) == NULL || acceptance == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct acceptance *acceptance = arena_new(&request->arena, sizeof *acceptance);
+    (void)request_response(request);
+
     if (!access_allowed(request, ACL_TOPIC, body->loss_topic)) {
         answer(request, ERROR_TOPIC_AUTHORIZATION_FAILED, "it needs the right Delete on the topic");
         return;

@@ -188,9 +188,7 @@ static bool deletions_make(struct request *request, struct deletions **ret_delet
 {
     const struct delete_records_request *body = request->body;
     struct delete_records_response *response = request_response(request);
-    struct deletions *deletions = arena_allocate(&request->arena, sizeof *deletions);
-    if (response == NULL || deletions == NULL)
-        return false;
+    struct deletions *deletions = arena_new(&request->arena, sizeof *deletions);
     deletions->request = request;
     for (uint32_t i = 0; i < body->topics_count; i++)
         deletions->capacity += body->topics[i].partitions_count;

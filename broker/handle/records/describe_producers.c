@@ -100,13 +100,11 @@ void handle_describe_producers(struct request *request)
 {
     const struct describe_producers_request *body = request->body;
     struct describe_producers_response *response = request_response(request);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    request_walk_start(
-        (struct request_walk){.request = request,
-                              .count = body->topics_count,
-                              .item_cost = 1,
-                              .step = topic_step,
-                              .has_failed = response == NULL || response->topics == NULL});
+    response->topics =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
+    request_walk_start((struct request_walk){.request = request,
+                                             .count = body->topics_count,
+                                             .item_cost = 1,
+                                             .step = topic_step,
+                                             .has_failed = response->topics == NULL});
 }

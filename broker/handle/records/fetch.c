@@ -233,10 +233,6 @@ static void fetch_park(struct fetch *fetch)
 static void answer_error(struct request *request, enum error error)
 {
     struct fetch_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(error);
     request_complete(request);
 }
@@ -244,11 +240,7 @@ static void answer_error(struct request *request, enum error error)
 void handle_fetch(struct request *request)
 {
     const struct fetch_request *body = request->body;
-    struct fetch *fetch = arena_allocate(&request->arena, sizeof *fetch);
-    if (fetch == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct fetch *fetch = arena_new(&request->arena, sizeof *fetch);
     /* Only nodes of the cluster fetch as replicas, and never on this door (CVE-2018-1288). */
     if (body->replica_id >= 0 || body->replica_state.replica_id >= 0) {
         answer_error(request, ERROR_CLUSTER_AUTHORIZATION_FAILED);

@@ -62,19 +62,15 @@ void fetch_drop(struct request *request)
     }
 }
 
-static bool fill_records(struct fetch *fetch, struct fetch_response_partition_data *data,
+static void fill_records(struct fetch *fetch, struct fetch_response_partition_data *data,
                          struct log_slice *slice)
 {
     data->records.data = SLICE_EMPTY;
     if (slice->size == 0) {
         log_slice_release(slice);
-        return true;
+        return;
     }
-    struct records_part *part = arena_allocate(&fetch->request->arena, sizeof *part);
-    if (part == NULL) {
-        log_slice_release(slice);
-        return false;
-    }
+    struct records_part *part = arena_new(&fetch->request->arena, sizeof *part);
     *part = (struct records_part){.file = slice->file,
                                   .position = slice->position,
                                   .size = slice->size,
@@ -82,7 +78,6 @@ static bool fill_records(struct fetch *fetch, struct fetch_response_partition_da
     data->records.parts = part;
     data->records.parts_count = 1;
     data->records.release = release_segment;
-    return true;
 }
 
 /* The room in the response that the earlier partitions have left. */
@@ -216,7 +211,8 @@ static bool part_answer(struct fetch *fetch, struct fetch_part *part, struct roo
         log_slice_release(&slice);
         return false;
     }
-    return fill_records(fetch, data, &slice);
+    fill_records(fetch, data, &slice);
+    return true;
 }
 
 /* Notes what the client is told. False: it knows all that already. */
@@ -343,10 +339,9 @@ bool fetch_fill(struct fetch *fetch)
 {
     uint32_t count = fetch->set->due_count, used = 0;
     struct fetch_response *response = request_response(fetch->request);
-    if (response != NULL)
-        response->responses =
-            arena_allocate_array(&fetch->request->arena, count, sizeof *response->responses);
-    if (response == NULL || response->responses == NULL) {
+    response->responses =
+        arena_allocate_array(&fetch->request->arena, count, sizeof *response->responses);
+    if (response->responses == NULL) {
         fetch_answers_drop(fetch, count);
         return false;
     }

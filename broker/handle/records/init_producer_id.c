@@ -67,11 +67,7 @@ void handle_init_producer_id(struct request *request)
 {
     const struct init_producer_id_request *body = request->body;
     struct init_producer_id_response *response = request_response(request);
-    struct init_producer_id *init = arena_allocate(&request->arena, sizeof *init);
-    if (response == NULL || init == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct init_producer_id *init = arena_new(&request->arena, sizeof *init);
     *init = (struct init_producer_id){.request = request};
     response->producer_id = -1;
     response->producer_epoch = -1;

@@ -206,13 +206,11 @@ void handle_list_offsets(struct request *request)
 {
     const struct list_offsets_request *body = request->body;
     struct list_offsets_response *response = request_response(request);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    request_walk_start(
-        (struct request_walk){.request = request,
-                              .count = body->topics_count,
-                              .item_cost = 1,
-                              .step = topic_step,
-                              .has_failed = response == NULL || response->topics == NULL});
+    response->topics =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
+    request_walk_start((struct request_walk){.request = request,
+                                             .count = body->topics_count,
+                                             .item_cost = 1,
+                                             .step = topic_step,
+                                             .has_failed = response->topics == NULL});
 }

@@ -53,10 +53,8 @@ void handle_offset_for_leader_epoch(struct request *request)
     const struct offset_for_leader_epoch_request *body = request->body;
     struct arena *arena = &request->arena;
     struct offset_for_leader_epoch_response *response = request_response(request);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL) {
+    response->topics = arena_allocate_array(arena, body->topics_count, sizeof *response->topics);
+    if (response->topics == NULL) {
         request_fail(request);
         return;
     }

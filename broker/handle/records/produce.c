@@ -188,7 +188,7 @@ static bool produce_lay_out(struct produce *produce)
         produce->transactional |= has_transactional(&body->topic_data[i]);
     }
     produce->parts = arena_allocate_array(&request->arena, count, sizeof *produce->parts);
-    if (response == NULL || produce->parts == NULL)
+    if (produce->parts == NULL)
         return false;
     response->responses =
         arena_allocate_array(&request->arena, body->topic_data_count, sizeof *response->responses);
@@ -221,9 +221,7 @@ static bool produce_lay_out(struct produce *produce)
 
 static bool produce_make(struct request *request)
 {
-    struct produce *produce = arena_allocate(&request->arena, sizeof *produce);
-    if (produce == NULL)
-        return false;
+    struct produce *produce = arena_new(&request->arena, sizeof *produce);
     produce->request = request;
     request->handler_state = produce;
     if (!produce_lay_out(produce)) {

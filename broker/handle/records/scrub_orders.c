@@ -94,9 +94,7 @@ static enum error copy_order(struct request *request)
         return refuse(
             request, ERROR_POLICY_VIOLATION,
             "the leader is on the same side of the difference: let a right replica lead first");
-    struct copy_wait *wait = arena_allocate(&request->arena, sizeof *wait);
-    if (wait == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct copy_wait *wait = arena_new(&request->arena, sizeof *wait);
     *wait = (struct copy_wait){.request = request, .partition = partition_ref(partition)};
     request->handler_state = &wait->procedure;
     request->cancel = copy_wait_cancel;
@@ -108,10 +106,6 @@ void scrub_order_handle(struct request *request)
 {
     const struct delete_records_request *body = request->body;
     struct delete_records_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     enum error error = body->scrubs ? pass_order(request) : copy_order(request);
     if (error == ERROR_PENDING)
         return;

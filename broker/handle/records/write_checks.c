@@ -56,9 +56,7 @@ static bool text_move(const char **text, struct arena *arena)
 
 struct batch_refusal *batch_refusal_copy(const struct batch_refusal *refusal, struct arena *arena)
 {
-    struct batch_refusal *copy = arena_allocate(arena, sizeof *copy);
-    if (copy == NULL)
-        return NULL;
+    struct batch_refusal *copy = arena_new(arena, sizeof *copy);
     *copy = *refusal;
     bool is_whole = text_move(&copy->text, arena);
     for (uint32_t i = 0; is_whole && i < copy->records_count; i++)

@@ -60,8 +60,7 @@ static const struct authorizer *authorizer_of(struct access *access)
     if (access->authorizer != NULL)
         return access->authorizer;
     struct reading reading = {0};
-    if (authorizer_new(&reading.authorizer) != ERROR_NONE)
-        return NULL;
+    reading.authorizer = authorizer_new();
     catalog_resource_each(access->broker->catalog, CATALOG_RESOURCE_ACL, read_pattern, &reading);
     if (reading.error == ERROR_NONE)
         reading.error = authorizer_sort(reading.authorizer);
@@ -408,11 +407,11 @@ int32_t access_operations(const struct request *request, enum acl_resource resou
 
 static void refuse(struct request *request, const struct access_row *row)
 {
-    uint8_t *response = row == NULL ? NULL : request_response(request);
-    if (response == NULL) {
+    if (row == NULL) {
         request_fail(request);
         return;
     }
+    uint8_t *response = request_response(request);
     int16_t code = error_to_kafka(error_of(row->resource));
     memcpy(response + row->error_at, &code, sizeof code);
     request_complete(request);

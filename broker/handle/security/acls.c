@@ -202,7 +202,7 @@ void handle_describe_acls(struct request *request)
                                 .name = body->resource_name_filter,
                                 .principal = body->principal_filter,
                                 .host = body->host_filter};
-    if (response != NULL && request->broker->access == NULL) {
+    if (request->broker->access == NULL) {
         response->error_code = error_to_kafka(ERROR_SECURITY_DISABLED);
         response->error_message = slice_of("No Authorizer is configured on the broker");
         response->resources = WIRE_EMPTY;
@@ -212,10 +212,8 @@ void handle_describe_acls(struct request *request)
     uint32_t count = rules_count(request, &filter);
     struct description description = {.request = request, .response = response};
     description.acls = arena_allocate_array(&request->arena, count, sizeof *description.acls);
-    if (response != NULL)
-        response->resources =
-            arena_allocate_array(&request->arena, count, sizeof *response->resources);
-    if (response == NULL || response->resources == NULL || description.acls == NULL) {
+    response->resources = arena_allocate_array(&request->arena, count, sizeof *response->resources);
+    if (response->resources == NULL || description.acls == NULL) {
         request_fail(request);
         return;
     }
@@ -339,10 +337,9 @@ void handle_create_acls(struct request *request)
     const struct create_acls_request *body = request->body;
     struct create_acls_response *response = request_response(request);
     uint32_t count = body->creations_count;
-    struct permission *permission = arena_allocate(&request->arena, sizeof *permission);
-    if (response != NULL)
-        response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
-    if (response == NULL || response->results == NULL || permission == NULL) {
+    struct permission *permission = arena_new(&request->arena, sizeof *permission);
+    response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
+    if (response->results == NULL) {
         request_fail(request);
         return;
     }
@@ -476,11 +473,10 @@ void handle_delete_acls(struct request *request)
 {
     const struct delete_acls_request *body = request->body;
     struct delete_acls_response *response = request_response(request);
-    if (response != NULL)
-        response->filter_results = arena_allocate_array(&request->arena, body->filters_count,
-                                                        sizeof *response->filter_results);
-    struct deletion *deletion = arena_allocate(&request->arena, sizeof *deletion);
-    if (response == NULL || response->filter_results == NULL || deletion == NULL) {
+    response->filter_results = arena_allocate_array(&request->arena, body->filters_count,
+                                                    sizeof *response->filter_results);
+    struct deletion *deletion = arena_new(&request->arena, sizeof *deletion);
+    if (response->filter_results == NULL) {
         request_fail(request);
         return;
     }

@@ -233,7 +233,7 @@ void handle_alter_client_quotas(struct request *request)
 {
     const struct alter_client_quotas_request *body = request->body;
     struct alter_client_quotas_response *response = request_response(request);
-    struct quota_change *changes = response == NULL ? NULL : changes_make(request, response);
+    struct quota_change *changes = changes_make(request, response);
     const bool *duplicates =
         changes == NULL ? NULL
                         : duplicates_mark(&request->arena, changes, body->entries_count,

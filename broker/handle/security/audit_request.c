@@ -201,9 +201,7 @@ struct audit_change *audit_change_new(const struct broker *broker,
     /* What another node proposes was somebody's request there. */
     if (request->requester.peer_node_id != PEER_CLIENT && request->requester.listener_name != NULL)
         return NULL;
-    struct audit_change *change = memory_allocate(sizeof *change);
-    if (change == NULL)
-        return NULL;
+    struct audit_change *change = memory_new(sizeof *change);
     if (!describe(broker, command, change)) {
         audit_change_end(broker, change, ERROR_NONE);
         return NULL;

@@ -47,7 +47,7 @@ void handle_create_delegation_token(struct request *request)
     struct create_delegation_token_response *response = request_response(request);
     struct slice user = arena_copy(&request->arena, request->requester.principal);
     size_t type_size = sizeof ACL_USER_TYPE - 1;
-    if (response == NULL || user.size < type_size) {
+    if (user.size < type_size) {
         request_fail(request);
         return;
     }
@@ -75,10 +75,6 @@ void handle_create_delegation_token(struct request *request)
 void handle_renew_delegation_token(struct request *request)
 {
     struct renew_delegation_token_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(refusal(request));
     response->expiry_timestamp_ms = time_of(response->error_code);
     request_complete(request);
@@ -87,10 +83,6 @@ void handle_renew_delegation_token(struct request *request)
 void handle_expire_delegation_token(struct request *request)
 {
     struct expire_delegation_token_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(refusal(request));
     response->expiry_timestamp_ms = time_of(response->error_code);
     request_complete(request);
@@ -99,10 +91,6 @@ void handle_expire_delegation_token(struct request *request)
 void handle_describe_delegation_token(struct request *request)
 {
     struct describe_delegation_token_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_code = error_to_kafka(refusal(request));
     request_complete(request);
 }

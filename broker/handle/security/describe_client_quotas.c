@@ -149,10 +149,6 @@ void handle_describe_client_quotas(struct request *request)
     struct listing listing = {.request = request, .response = response};
     const struct catalog *catalog = request->broker->catalog;
     const char *message = NULL;
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     enum error error = filter_make(request, &listing.filter, &message);
     response->error_code = error_to_kafka(error);
     response->error_message = slice_of(message);

@@ -182,9 +182,7 @@ static enum error scram_step(struct attempt *attempt, struct slice message,
     struct login *login = request->login;
     if (login->state == LOGIN_CHALLENGED)
         return scram_finish(login->scram, message, ret_answer);
-    login->scram = memory_allocate(sizeof *login->scram);
-    if (login->scram == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    login->scram = memory_new(sizeof *login->scram);
     struct credential credential;
     enum error error = scram_greet(login->scram, message);
     if (error == ERROR_NONE)
@@ -201,8 +199,8 @@ static void scram_start(struct attempt *attempt, struct slice message)
     struct request *request = attempt->request;
     struct login *login = request->login;
     struct sasl_authenticate_response *response = request->response;
-    struct scram_answer *answer = arena_allocate(&request->arena, sizeof *answer);
-    enum error error = answer == NULL ? ERROR_OUT_OF_MEMORY : scram_step(attempt, message, answer);
+    struct scram_answer *answer = arena_new(&request->arena, sizeof *answer);
+    enum error error = scram_step(attempt, message, answer);
     if (error == ERROR_OUT_OF_MEMORY) {
         request_fail(request);
         return;
@@ -366,10 +364,6 @@ static void ticket_start(struct attempt *attempt)
     struct login *login = request->login;
     if (login->gssapi_session == NULL)
         login->gssapi_session = gssapi_session_new(login->gssapi);
-    if (login->gssapi_session == NULL) {
-        request_fail(request);
-        return;
-    }
     attempt->work.run = ticket_check;
     attempt->work.done = ticket_checked;
     executor_work(request->broker->executor, &attempt->work);
@@ -379,12 +373,8 @@ void handle_sasl_authenticate(struct request *request)
 {
     const struct sasl_authenticate_request *body = request->body;
     struct sasl_authenticate_response *response = request_response(request);
-    struct attempt *attempt = arena_allocate(&request->arena, sizeof *attempt);
+    struct attempt *attempt = arena_new(&request->arena, sizeof *attempt);
     struct login *login = request->login;
-    if (response == NULL || attempt == NULL) {
-        request_fail(request);
-        return;
-    }
     response->auth_bytes = SLICE_EMPTY;
     response->error_message = SLICE_NULL;
     attempt->request = request;

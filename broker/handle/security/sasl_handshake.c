@@ -36,7 +36,7 @@ void handle_sasl_handshake(struct request *request)
     const struct sasl_handshake_request *body = request->body;
     struct sasl_handshake_response *response = request_response(request);
     struct login *login = request->login;
-    if (response == NULL || (login != NULL && !list_offered(request, response))) {
+    if (login != NULL && !list_offered(request, response)) {
         request_fail(request);
         return;
     }

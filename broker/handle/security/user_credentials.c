@@ -161,10 +161,8 @@ void handle_alter_user_scram_credentials(struct request *request)
     const struct alter_user_scram_credentials_request *body = request->body;
     struct alter_user_scram_credentials_response *response = request_response(request);
     uint32_t count = body->deletions_count + body->upsertions_count;
-    if (response != NULL)
-        response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
-    struct user_change *changes =
-        response == NULL || response->results == NULL ? NULL : changes_make(request);
+    response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
+    struct user_change *changes = response->results == NULL ? NULL : changes_make(request);
     const uint32_t *counts =
         changes == NULL ? NULL
                         : duplicates_count(&request->arena, changes, count, sizeof *changes,

@@ -25,9 +25,7 @@ enum error user_password_fill(struct alter_user_scram_credentials_request *body,
                               const struct salted_password *salted)
 {
     struct alter_user_scram_credentials_request_scram_credential_upsertion *upsertion =
-        arena_allocate(arena, sizeof *upsertion);
-    if (upsertion == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        arena_new(arena, sizeof *upsertion);
     upsertion->name = arena_copy(arena, user);
     upsertion->mechanism = (int8_t)salted->mechanism;
     upsertion->iterations = (int32_t)load_be32(salted->iterations);

@@ -117,10 +117,6 @@ void handle_describe_user_scram_credentials(struct request *request)
 {
     const struct describe_user_scram_credentials_request *body = request->body;
     struct describe_user_scram_credentials_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     response->error_message = SLICE_NULL;
     request_end(request, body->users_count == 0 ? fill_all(request, response)
                                                 : fill_named(request, response));

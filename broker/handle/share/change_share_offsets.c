@@ -18,10 +18,8 @@ struct change {
 
 static struct change *change_new(struct request *request, void (*done)(struct group_call *call))
 {
-    struct change *change = arena_allocate(&request->arena, sizeof *change);
-    if (change != NULL)
-        *change =
-            (struct change){.call = {.arena = &request->arena, .done = done}, .request = request};
+    struct change *change = arena_new(&request->arena, sizeof *change);
+    *change = (struct change){.call = {.arena = &request->arena, .done = done}, .request = request};
     return change;
 }
 
@@ -102,10 +100,9 @@ void handle_alter_share_group_offsets(struct request *request)
     const struct alter_share_group_offsets_request *body = request->body;
     struct alter_share_group_offsets_response *response = request_response(request);
     struct change *change = change_new(request, altered);
-    if (response != NULL)
-        response->responses =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->responses);
-    bool is_filled = response != NULL && response->responses != NULL && change != NULL;
+    response->responses =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->responses);
+    bool is_filled = response->responses != NULL;
     for (uint32_t i = 0; is_filled && i < body->topics_count; i++)
         is_filled = check_topic(request, &body->topics[i],
                                 &response->responses[response->responses_count++]);
@@ -140,10 +137,9 @@ void handle_delete_share_group_offsets(struct request *request)
     const struct delete_share_group_offsets_request *body = request->body;
     struct delete_share_group_offsets_response *response = request_response(request);
     struct change *change = change_new(request, deleted);
-    if (response != NULL)
-        response->responses =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->responses);
-    if (response == NULL || response->responses == NULL || change == NULL) {
+    response->responses =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->responses);
+    if (response->responses == NULL) {
         request_fail(request);
         return;
     }

@@ -197,9 +197,9 @@ static enum error describe(struct request *request,
     uint32_t count = asked->topics_count;
     if (asked->topics == NULL)
         share_group_topic_each(groups, asked->group_id, count_topic, &count);
-    struct description *description = arena_allocate(&request->arena, sizeof *description);
+    struct description *description = arena_new(&request->arena, sizeof *description);
     answer->topics = arena_allocate_array(&request->arena, count, sizeof *answer->topics);
-    if (description == NULL || answer->topics == NULL)
+    if (answer->topics == NULL)
         return ERROR_OUT_OF_MEMORY;
     description->request = request;
     description->answer = answer;
@@ -217,10 +217,9 @@ void handle_describe_share_group_offsets(struct request *request)
 {
     const struct describe_share_group_offsets_request *body = request->body;
     struct describe_share_group_offsets_response *response = request_response(request);
-    if (response != NULL)
-        response->groups =
-            arena_allocate_array(&request->arena, body->groups_count, sizeof *response->groups);
-    if (response == NULL || response->groups == NULL) {
+    response->groups =
+        arena_allocate_array(&request->arena, body->groups_count, sizeof *response->groups);
+    if (response->groups == NULL) {
         request_fail(request);
         return;
     }

@@ -93,9 +93,9 @@ void handle_share_acknowledge(struct request *request)
 {
     const struct share_acknowledge_request *body = request->body;
     struct share_acknowledge_response *response = request_response(request);
-    struct share_exchange *exchange = arena_allocate(&request->arena, sizeof *exchange);
+    struct share_exchange *exchange = arena_new(&request->arena, sizeof *exchange);
     struct share_session *session;
-    if (response == NULL || exchange == NULL || !parts_collect(exchange, request)) {
+    if (!parts_collect(exchange, request)) {
         request_fail(request);
         return;
     }

@@ -229,13 +229,10 @@ static void round_due(struct timer *timer)
 
 /* ---- the session's partitions ---- */
 
-/* NULL: out of memory. */
 static struct share_part *part_add(struct share_fetch *fetch, struct share_entry *entry)
 {
-    struct share_part *part = arena_allocate(&fetch->exchange.request->arena, sizeof *part);
+    struct share_part *part = arena_new(&fetch->exchange.request->arena, sizeof *part);
     struct partition *partition;
-    if (part == NULL)
-        return NULL;
     *fetch->parts_end = part;
     fetch->parts_end = &part->next;
     fetch->part_count++;
@@ -249,14 +246,13 @@ static struct share_part *part_add(struct share_fetch *fetch, struct share_entry
     return part;
 }
 
-/* Without memory the fetch ends, and the next one has the entry. */
 static void entry_woken(struct share_session_fetch *attachment, struct share_entry *entry)
 {
     struct share_fetch *fetch = container_of(attachment, struct share_fetch, attachment);
     if (!fetch->is_fetching)
         return;
     struct share_part *part = part_add(fetch, entry);
-    if (part != NULL && part->error == ERROR_NONE)
+    if (part->error == ERROR_NONE)
         share_waiter_move(&entry->rest, &part->waiter);
     else
         fetch->has_answer = true;
@@ -275,8 +271,7 @@ static void session_check_basis(struct share_session *session, const struct requ
     session->fetched_on_id = request->requester.connection_id;
 }
 
-/* False: out of memory. */
-static bool parts_open(struct share_fetch *fetch, struct share_session *session)
+static void parts_open(struct share_fetch *fetch, struct share_session *session)
 {
     struct share_settings settings;
     broker_share_settings(fetch->exchange.request->broker, session->group_id, &settings);
@@ -285,8 +280,8 @@ static bool parts_open(struct share_fetch *fetch, struct share_session *session)
     list_each(struct share_entry, entry, &session->order, link) {
         share_waiter_end(&entry->rest);
         fetch->live_count--;
-        if (!entry->is_forgotten && part_add(fetch, entry) == NULL)
-            return false;
+        if (!entry->is_forgotten)
+            (void)part_add(fetch, entry);
     }
     for (struct share_part *part = fetch->parts; part != NULL; part = part->next) {
         /* Other errors would come again at once, so they wait for the other partitions. */
@@ -297,7 +292,6 @@ static bool parts_open(struct share_fetch *fetch, struct share_session *session)
         share_waiter_fetch(&part->waiter, part->entry->share, part->entry->read, &settings);
         fetch->live_count++;
     }
-    return true;
 }
 
 static void fetch_begin(struct share_exchange *exchange)
@@ -312,11 +306,7 @@ static void fetch_begin(struct share_exchange *exchange)
     }
     session_check_basis(session, request);
     share_session_sweep(session);
-    if (!parts_open(fetch, session)) {
-        session->fetch = NULL;
-        request_fail(request);
-        return;
-    }
+    parts_open(fetch, session);
     int64_t allowed = config_node_number(request->broker->config, "fetch.max.bytes");
     fetch->ask = (struct share_ask){
         .owner = session->owner,
@@ -461,15 +451,14 @@ static void refuse(struct share_fetch *fetch, enum error error)
 void handle_share_fetch(struct request *request)
 {
     const struct share_fetch_request *body = request->body;
-    struct share_fetch *fetch = arena_allocate(&request->arena, sizeof *fetch);
+    struct share_fetch *fetch = arena_new(&request->arena, sizeof *fetch);
     struct share_session *session = NULL;
     bool closes = body->share_session_epoch == SHARE_EPOCH_CLOSE;
-    if (fetch == NULL || request_response(request) == NULL ||
-        !acknowledgements_collect(&fetch->exchange, request)) {
+    if (!acknowledgements_collect(&fetch->exchange, request)) {
         request_fail(request);
         return;
     }
-    struct share_fetch_response *response = request->response;
+    struct share_fetch_response *response = request_response(request);
     response->supports_delays = body->asks_about_delays;
     int32_t wait_ms = body->max_wait_ms < WAIT_MS_MAX ? body->max_wait_ms : WAIT_MS_MAX;
     fetch->until_ms = now_ms(fetch) + (wait_ms > 0 ? wait_ms : 0);

@@ -19,10 +19,8 @@ void handle_share_group_heartbeat(struct request *request)
 {
     const struct share_group_heartbeat_request *body = request->body;
     struct request_call *call = request_call_new(request, request_response(request), refuse);
-    if (call == NULL)
-        request_fail(request);
-    else if (!request_may_describe_all(request, body->subscribed_topic_names,
-                                       body->subscribed_topic_names_count))
+    if (!request_may_describe_all(request, body->subscribed_topic_names,
+                                  body->subscribed_topic_names_count))
         request_call_refuse(call, ERROR_TOPIC_AUTHORIZATION_FAILED);
     else
         share_heartbeat_start(request->broker->groups, &request->broker->share_state->service,

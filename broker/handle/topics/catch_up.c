@@ -187,13 +187,11 @@ bool catch_up_holds_earlier(const struct request *request)
            has_produce_before(catch_up, &catch_up->waiting, request);
 }
 
-bool catch_up_start(struct request *request)
+void catch_up_start(struct request *request)
 {
     struct catch_up *catch_up = request->broker->catch_up;
-    struct waiting *waiting = arena_allocate(&request->arena, sizeof *waiting);
+    struct waiting *waiting = arena_new(&request->arena, sizeof *waiting);
     request->caught_up = true;
-    if (waiting == NULL)
-        return false;
     *waiting = (struct waiting){
         .request = request, .until_ms = now_ms(catch_up) + CATCH_UP_MS_MAX, .index = -1};
     if (!unknown_topics_named(request)) { /* It only keeps its place, and needs no question. */
@@ -204,7 +202,6 @@ bool catch_up_start(struct request *request)
     list_push(&catch_up->waiting, &waiting->link);
     if (!catch_up->calling)
         look_in(catch_up, catch_up->asked_ms + CATCH_UP_APART_MS - now_ms(catch_up));
-    return true;
 }
 
 /* ---- life ---- */

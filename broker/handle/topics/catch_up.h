@@ -29,8 +29,8 @@ bool catch_up_is_due(const struct request *request);
  */
 bool catch_up_holds_earlier(const struct request *request);
 
-/* Lets it wait; handle_start is called for it again. False without memory. */
-bool catch_up_start(struct request *request);
+/* Lets it wait; handle_start is called for it again. */
+void catch_up_start(struct request *request);
 
 /* Whoever waits is handled now, and nobody waits any more. Accepts NULL; again is harmless. */
 void catch_up_stop(struct catch_up *catch_up);

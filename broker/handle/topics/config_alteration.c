@@ -246,9 +246,7 @@ static void alter_start(const struct config_alteration *all, struct alter_one *o
 struct config_alteration *config_alteration_new(struct request *request, uint32_t count,
                                                 bool replace, bool validate_only)
 {
-    struct config_alteration *all = arena_allocate(&request->arena, sizeof *all);
-    if (all == NULL)
-        return NULL;
+    struct config_alteration *all = arena_new(&request->arena, sizeof *all);
     *all = (struct config_alteration){
         .request = request, .replace = replace, .validate_only = validate_only};
     all->each = arena_allocate_array(&request->arena, count, sizeof *all->each);

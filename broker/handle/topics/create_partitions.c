@@ -231,10 +231,8 @@ void handle_create_partitions(struct request *request)
     const bool *duplicates =
         duplicates_mark(arena, body->topics, body->topics_count, sizeof *body->topics,
                         offsetof(struct create_partitions_request_create_partitions_topic, name));
-    if (response != NULL)
-        response->results =
-            arena_allocate_array(arena, body->topics_count, sizeof *response->results);
-    if (response == NULL || response->results == NULL || each == NULL || duplicates == NULL) {
+    response->results = arena_allocate_array(arena, body->topics_count, sizeof *response->results);
+    if (response->results == NULL || each == NULL || duplicates == NULL) {
         request_fail(request);
         return;
     }

@@ -321,10 +321,8 @@ void handle_create_topics(struct request *request)
     const bool *duplicates =
         duplicates_mark(arena, body->topics, body->topics_count, sizeof *body->topics,
                         offsetof(struct create_topics_request_creatable_topic, name));
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || each == NULL || duplicates == NULL ||
+    response->topics = arena_allocate_array(arena, body->topics_count, sizeof *response->topics);
+    if (response->topics == NULL || each == NULL || duplicates == NULL ||
         (body->validate_only && !collisions_mark(request, each))) {
         request_fail(request);
         return;

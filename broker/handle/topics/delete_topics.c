@@ -248,9 +248,8 @@ void handle_delete_topics(struct request *request)
     struct delete_topics_response *response = request_response(request);
     struct delete_one *each = arena_allocate_array(arena, count, sizeof *each);
     const bool *duplicates = mark_duplicates(request);
-    if (response != NULL)
-        response->responses = arena_allocate_array(arena, count, sizeof *response->responses);
-    if (response == NULL || response->responses == NULL || each == NULL || duplicates == NULL) {
+    response->responses = arena_allocate_array(arena, count, sizeof *response->responses);
+    if (response->responses == NULL || each == NULL || duplicates == NULL) {
         request_fail(request);
         return;
     }

@@ -182,9 +182,7 @@ fill_logger(struct request *request,
 {
     if (!is_asked(asked, LOGGER_NAME))
         return ERROR_NONE;
-    answer->configs = arena_allocate(&request->arena, sizeof *answer->configs);
-    if (answer->configs == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    answer->configs = arena_new(&request->arena, sizeof *answer->configs);
     answer->configs_count = 1;
     answer->configs->name = slice_of(LOGGER_NAME);
     answer->configs->value = slice_of(logger_level());
@@ -254,10 +252,9 @@ void handle_describe_configs(struct request *request)
 {
     const struct describe_configs_request *body = request->body;
     struct describe_configs_response *response = request_response(request);
-    if (response != NULL)
-        response->results =
-            arena_allocate_array(&request->arena, body->resources_count, sizeof *response->results);
-    if (response == NULL || response->results == NULL) {
+    response->results =
+        arena_allocate_array(&request->arena, body->resources_count, sizeof *response->results);
+    if (response->results == NULL) {
         request_fail(request);
         return;
     }

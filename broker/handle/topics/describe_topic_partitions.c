@@ -50,17 +50,14 @@ static bool fill_partition(struct request *request, const struct catalog_topic *
     return true;
 }
 
-static bool set_cursor(struct listing *listing, struct slice topic, int32_t index)
+static void set_cursor(struct listing *listing, struct slice topic, int32_t index)
 {
     struct describe_topic_partitions_response_cursor *cursor =
-        arena_allocate(&listing->request->arena, sizeof *cursor);
-    if (cursor == NULL)
-        return false;
+        arena_new(&listing->request->arena, sizeof *cursor);
     cursor->topic_name = topic;
     cursor->partition_index = index;
     listing->response->next_cursor = cursor;
     listing->ended = true;
-    return true;
 }
 
 static struct describe_topic_partitions_response_topic *add_topic(struct listing *listing)
@@ -81,8 +78,10 @@ static bool list_topic(struct listing *listing, const struct catalog_topic *topi
     if (name.data == NULL)
         return false;
     uint32_t count = first < topic->partition_count ? topic->partition_count - first : 0;
-    if (listing->left == 0)
-        return set_cursor(listing, name, (int32_t)first);
+    if (listing->left == 0) {
+        set_cursor(listing, name, (int32_t)first);
+        return true;
+    }
     uint32_t listed = count < listing->left ? count : listing->left;
     struct describe_topic_partitions_response_topic *answer = add_topic(listing);
     answer->name = name;
@@ -99,7 +98,9 @@ static bool list_topic(struct listing *listing, const struct catalog_topic *topi
             return false;
     }
     listing->left -= listed;
-    return listed == count || set_cursor(listing, name, (int32_t)(first + listed));
+    if (listed < count)
+        set_cursor(listing, name, (int32_t)(first + listed));
+    return true;
 }
 
 static uint32_t first_partition(const struct describe_topic_partitions_request *body,
@@ -192,13 +193,11 @@ void handle_describe_topic_partitions(struct request *request)
     listing.capacity =
         body->topics_count > 0 ? body->topics_count : catalog_topic_count(request->broker->catalog);
     bool is_invalid = body->cursor != NULL && body->cursor->partition_index < 0;
-    if (listing.response != NULL)
-        listing.response->topics = arena_allocate_array(&request->arena, listing.capacity,
-                                                        sizeof *listing.response->topics);
-    if (listing.response == NULL || listing.response->topics == NULL ||
-        !(is_invalid               ? list_refused(&listing)
-          : body->topics_count > 0 ? list_asked(&listing)
-                                   : list_all(&listing))) {
+    listing.response->topics =
+        arena_allocate_array(&request->arena, listing.capacity, sizeof *listing.response->topics);
+    if (listing.response->topics == NULL || !(is_invalid               ? list_refused(&listing)
+                                              : body->topics_count > 0 ? list_asked(&listing)
+                                                                       : list_all(&listing))) {
         request_fail(request);
         return;
     }

@@ -28,10 +28,8 @@ void handle_incremental_alter_configs(struct request *request)
     struct incremental_alter_configs_response *response = request_response(request);
     struct config_alteration *all =
         config_alteration_new(request, count, false, body->validate_only);
-    if (response != NULL)
-        response->responses =
-            arena_allocate_array(&request->arena, count, sizeof *response->responses);
-    bool taken = response != NULL && response->responses != NULL && all != NULL;
+    response->responses = arena_allocate_array(&request->arena, count, sizeof *response->responses);
+    bool taken = response->responses != NULL && all != NULL;
     for (uint32_t i = 0; taken && i < count; i++) {
         response->responses_count++;
         taken = take_resource(all, &body->resources[i], &response->responses[i]);

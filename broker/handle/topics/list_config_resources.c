@@ -109,7 +109,7 @@ void handle_list_config_resources(struct request *request)
         error = add_asked(&resources, all, sizeof all);
     else
         error = add_asked(&resources, body->resource_types, body->resource_types_count);
-    if (response == NULL || resources.refused) {
+    if (resources.refused) {
         request_fail(request);
         return;
     }

@@ -315,7 +315,7 @@ static void metadata_answer(struct metadata *metadata)
     uint32_t count = body->topics_count;
     if (wants_all(request))
         metadata->names = request_topic_names(request, &count);
-    if (response == NULL || (wants_all(request) && metadata->names == NULL)) {
+    if (wants_all(request) && metadata->names == NULL) {
         request_fail(request);
         return;
     }
@@ -390,11 +390,7 @@ static void create_missing(struct metadata *metadata, struct slice name)
 void handle_metadata(struct request *request)
 {
     const struct metadata_request *body = request->body;
-    struct metadata *metadata = arena_allocate(&request->arena, sizeof *metadata);
-    if (metadata == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct metadata *metadata = arena_new(&request->arena, sizeof *metadata);
     *metadata = (struct metadata){.request = request, .pending = 1};
     uint32_t missing = 0;
     bool creates = body->topics_count > 0 && may_create(request);

@@ -46,12 +46,8 @@ void handle_restore_topic(struct request *request)
         handle_group_trash(request);
         return;
     }
-    struct restore_topic_response *response = request_response(request);
-    struct restoring *restoring = arena_allocate(&request->arena, sizeof *restoring);
-    if (response == NULL || restoring == NULL) {
-        request_fail(request);
-        return;
-    }
+    (void)request_response(request);
+    struct restoring *restoring = arena_new(&request->arena, sizeof *restoring);
     const struct catalog_topic *topic =
         catalog_trash_find(request->broker->catalog, body->in_trash);
     if (topic == NULL) {

@@ -252,9 +252,7 @@ static int64_t factor_of(struct broker *broker, const struct state_topic *topic)
 static void state_topic_create(struct broker *broker, const struct state_topic *topic,
                                bool *pending)
 {
-    struct state_topic_creation *made = memory_allocate(sizeof *made);
-    if (made == NULL)
-        return;
+    struct state_topic_creation *made = memory_new(sizeof *made);
     made->pending = pending;
     arena_init(&made->arena, 1 << 20);
     int64_t factor = factor_of(broker, topic);

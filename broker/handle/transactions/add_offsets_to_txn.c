@@ -27,11 +27,7 @@ void handle_add_offsets_to_txn(struct request *request)
 {
     const struct add_offsets_to_txn_request *body = request->body;
     struct add_offsets_to_txn_response *response = request_response(request);
-    struct add_offsets *add = arena_allocate(&request->arena, sizeof *add);
-    if (response == NULL || add == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct add_offsets *add = arena_new(&request->arena, sizeof *add);
     uint32_t count = offsets_topic_partitions(request->broker, true);
     if (count == 0) { /* It is being made. */
         response->error_code = error_to_kafka(ERROR_COORDINATOR_NOT_AVAILABLE);

@@ -177,13 +177,13 @@ void handle_add_partitions_to_txn(struct request *request)
     struct add_partitions_to_txn_response *response = request_response(request);
     bool many = request->version >= BATCHES_SINCE;
     uint32_t count = many ? body->transactions_count : 1;
-    if (response != NULL && many && !access_allowed(request, ACL_CLUSTER, SLICE_NULL)) {
+    if (many && !access_allowed(request, ACL_CLUSTER, SLICE_NULL)) {
         response->error_code = error_to_kafka(ERROR_CLUSTER_AUTHORIZATION_FAILED);
         request_complete(request);
         return;
     }
     struct addition *additions = arena_allocate_array(&request->arena, count, sizeof *additions);
-    bool answered = response != NULL && additions != NULL;
+    bool answered = additions != NULL;
     if (answered && many) {
         response->results_by_transaction =
             arena_allocate_array(&request->arena, count, sizeof *response->results_by_transaction);

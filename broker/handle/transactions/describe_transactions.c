@@ -70,13 +70,11 @@ void handle_describe_transactions(struct request *request)
 {
     const struct describe_transactions_request *body = request->body;
     struct describe_transactions_response *response = request_response(request);
-    if (response != NULL)
-        response->transaction_states = arena_allocate_array(
-            &request->arena, body->transactional_ids_count, sizeof *response->transaction_states);
+    response->transaction_states = arena_allocate_array(
+        &request->arena, body->transactional_ids_count, sizeof *response->transaction_states);
     request_walk_start((struct request_walk){.request = request,
                                              .count = body->transactional_ids_count,
                                              .item_cost = WALK_LOOKUP_COST,
                                              .step = describe_step,
-                                             .has_failed = response == NULL ||
-                                                           response->transaction_states == NULL});
+                                             .has_failed = response->transaction_states == NULL});
 }

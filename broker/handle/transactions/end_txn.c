@@ -29,11 +29,9 @@ static void ended(struct transaction_question *question)
 void handle_end_txn(struct request *request)
 {
     const struct end_txn_request *body = request->body;
-    struct end_txn *end = arena_allocate(&request->arena, sizeof *end);
-    if (end == NULL || request_response(request) == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct end_txn *end = arena_new(&request->arena, sizeof *end);
+    (void)request_response(request);
+
     end->request = request;
     end->question = (struct transaction_question){
         .request = {.kind = TRANSACTION_END,

@@ -85,17 +85,12 @@ static void ask_here(struct broker *broker, struct enrolment *enrolment)
         conclude(broker, enrolment);
         return;
     }
-    struct local *local = memory_allocate(sizeof *local);
-    struct transaction_partition *partitions = NULL;
-    struct slice id = SLICE_NULL;
-    if (local != NULL) {
-        arena_init(&local->arena, ARENA_BYTES_MAX);
-        partitions = copy_partitions(&local->arena, enrolment);
-        id = arena_copy(&local->arena, enrolment->transactional_id);
-    }
+    struct local *local = memory_new(sizeof *local);
+    arena_init(&local->arena, ARENA_BYTES_MAX);
+    struct transaction_partition *partitions = copy_partitions(&local->arena, enrolment);
+    struct slice id = arena_copy(&local->arena, enrolment->transactional_id);
     if (partitions == NULL || id.data == NULL) {
-        if (local != NULL)
-            arena_done(&local->arena);
+        arena_done(&local->arena);
         memory_free(local);
         conclude_all(broker, enrolment, ERROR_COORDINATOR_NOT_AVAILABLE);
         return;

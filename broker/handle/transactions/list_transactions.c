@@ -131,9 +131,9 @@ void handle_list_transactions(struct request *request)
     struct transaction_coordinator *coordinator = request->broker->transactions;
     struct arena *arena = &request->arena;
     struct list_transactions_response *response = request_response(request);
-    struct table_cursor *cursor = arena_allocate(arena, sizeof *cursor);
+    struct table_cursor *cursor = arena_new(arena, sizeof *cursor);
     struct slice *unknown = arena_allocate_array(arena, body->state_filters_count, sizeof *unknown);
-    if (response == NULL || cursor == NULL || unknown == NULL) {
+    if (unknown == NULL) {
         request_fail(request);
         return;
     }

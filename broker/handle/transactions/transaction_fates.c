@@ -48,13 +48,10 @@ void handle_transaction_fates(struct request *request)
     struct transaction_fates_response *response = request_response(request);
     struct transaction_coordinator *coordinator = request->broker->transactions;
     uint32_t shard_count = transactions_topic_partitions(request->broker, false);
-    if (response != NULL) {
-        response->fates = arena_allocate_array(&request->arena, body->transactions_count,
-                                               sizeof *response->fates);
-        response->shards =
-            arena_allocate_array(&request->arena, shard_count, sizeof *response->shards);
-    }
-    bool is_answered = response != NULL && response->fates != NULL && response->shards != NULL;
+    response->fates =
+        arena_allocate_array(&request->arena, body->transactions_count, sizeof *response->fates);
+    response->shards = arena_allocate_array(&request->arena, shard_count, sizeof *response->shards);
+    bool is_answered = response->fates != NULL && response->shards != NULL;
     if (is_answered) {
         response->fates_count = body->transactions_count;
         for (int32_t i = 0; i < (int32_t)shard_count; i++)

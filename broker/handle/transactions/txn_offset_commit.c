@@ -149,11 +149,9 @@ static bool lay_out(struct txn_commit *state)
     state->commit.offsets =
         arena_allocate_array(&request->arena, count, sizeof *state->commit.offsets);
     state->answers = arena_allocate_array(&request->arena, count, sizeof *state->answers);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || state->commit.offsets == NULL ||
-        state->answers == NULL)
+    response->topics =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
+    if (response->topics == NULL || state->commit.offsets == NULL || state->answers == NULL)
         return false;
     response->topics_count = body->topics_count;
     for (uint32_t i = 0; i < body->topics_count; i++) {
@@ -219,11 +217,7 @@ static void enrol(struct txn_commit *state)
 void handle_txn_offset_commit(struct request *request)
 {
     const struct txn_offset_commit_request *body = request->body;
-    struct txn_commit *state = arena_allocate(&request->arena, sizeof *state);
-    if (state == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct txn_commit *state = arena_new(&request->arena, sizeof *state);
     state->request = request;
     state->commit = (struct group_commit){
         .group_id = body->group_id,

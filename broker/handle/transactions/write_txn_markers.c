@@ -108,10 +108,9 @@ void handle_write_txn_markers(struct request *request)
 {
     const struct write_txn_markers_request *body = request->body;
     struct write_txn_markers_response *response = request_response(request);
-    if (response != NULL)
-        response->markers =
-            arena_allocate_array(&request->arena, body->markers_count, sizeof *response->markers);
-    bool answered = response != NULL && response->markers != NULL;
+    response->markers =
+        arena_allocate_array(&request->arena, body->markers_count, sizeof *response->markers);
+    bool answered = response->markers != NULL;
     bool is_allowed = access_allows(request, ACL_ALTER, ACL_CLUSTER, SLICE_NULL) ||
                       access_allowed(request, ACL_CLUSTER, SLICE_NULL);
     request_hold(request);

@@ -77,13 +77,11 @@ struct running_check *shared_checks_find(const struct segment *segment,
     return NULL;
 }
 
-bool shared_check_begin(struct segment *segment, struct running_check *check)
+void shared_check_begin(struct segment *segment, struct running_check *check)
 {
     struct shared_checks *checks = segment->shared_checks;
     if (checks == NULL) {
-        checks = segment->shared_checks = memory_allocate(sizeof *checks);
-        if (checks == NULL)
-            return false;
+        checks = segment->shared_checks = memory_new(sizeof *checks);
         list_init(&checks->running);
     }
     if (checks->stamp != check->stamp)
@@ -91,7 +89,6 @@ bool shared_check_begin(struct segment *segment, struct running_check *check)
     checks->stamp = check->stamp;
     list_init(&check->waiters);
     list_push(&checks->running, &check->link);
-    return true;
 }
 
 void shared_check_end(struct segment *segment, struct running_check *check,

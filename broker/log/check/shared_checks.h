@@ -43,8 +43,7 @@ void shared_checks_skip(const struct segment *segment, uint32_t stamp, int64_t n
 struct running_check *shared_checks_find(const struct segment *segment,
                                          const struct running_check *wanted);
 
-/* False: there is no memory, and the check is not shared. */
-bool shared_check_begin(struct segment *segment, struct running_check *check);
+void shared_check_begin(struct segment *segment, struct running_check *check);
 
 /* `passed` is NULL unless the check has run and has found nothing wrong. */
 void shared_check_end(struct segment *segment, struct running_check *check,

@@ -408,10 +408,6 @@ static enum error epochs_learn(struct patching *patching, int32_t leader_epoch)
 static enum error source_take(struct patching *patching, struct storage_file *file)
 {
     patching->source = segment_new(&patching->log->segments[0]->place, 0);
-    if (patching->source == NULL) {
-        storage_close(file);
-        return ERROR_OUT_OF_MEMORY;
-    }
     patching->source->file = file;
     return storage_size(file, &patching->source->size_bytes);
 }

@@ -25,11 +25,7 @@ enum error segment_hole_add(struct segment *segment, struct segment_hole hole)
     ASSERT(hole.position == segment->size_bytes && hole.offset == segment->next_offset);
     ASSERT(hole.size > 0 && hole.end_offset > hole.offset);
     if (segment->holes == NULL)
-        segment->holes = memory_allocate(sizeof *segment->holes);
-    if (segment->holes == NULL) {
-        memory_free(hole.doubted);
-        return ERROR_OUT_OF_MEMORY;
-    }
+        segment->holes = memory_new(sizeof *segment->holes);
     segment->holes->each[segment->hole_count++] = hole;
     struct batch_header header = segment_hole_header(&hole);
     /* It gets no index entry: one at the end of the file would mark the segment as finished. */

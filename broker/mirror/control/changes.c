@@ -27,13 +27,9 @@ static void change_ended(struct proposal *proposal)
 void mirror_change(struct mirror_job *job, const struct catalog_command *command,
                    enum error *ret_error)
 {
-    struct change *change = memory_allocate(sizeof *change);
+    struct change *change = memory_new(sizeof *change);
     if (ret_error == NULL)
         ret_error = &job->change_error;
-    if (change == NULL) {
-        *ret_error = ERROR_OUT_OF_MEMORY;
-        return;
-    }
     *change = (struct change){.proposal.done = change_ended,
                               .job = job,
                               .ret_error = ret_error,

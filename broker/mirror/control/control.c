@@ -46,7 +46,7 @@ static void tick(struct timer *timer)
     bool leads = mirror_control_leads(control), has_mirrors = false, is_busy = false;
     while (mirror_definition_next(control->broker->catalog, definition.name, &definition)) {
         has_mirrors = !control->mirrors->is_stopped;
-        if (leads) /* Without memory the next tick tries again. */
+        if (leads)
             (void)mirror_job_provide(control, definition.name);
     }
     mirror_orders_advance(control);

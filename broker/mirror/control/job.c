@@ -257,20 +257,17 @@ struct mirror_job *mirror_job_find(struct mirror_control *control, const char *n
     return NULL;
 }
 
-bool mirror_job_provide(struct mirror_control *control, const char *name)
+void mirror_job_provide(struct mirror_control *control, const char *name)
 {
     if (mirror_job_find(control, name) != NULL)
-        return true;
-    struct mirror_job *job = memory_allocate(sizeof *job);
-    if (job == NULL)
-        return false;
+        return;
+    struct mirror_job *job = memory_new(sizeof *job);
     job->control = control;
     job->broker = control->broker;
     mirror_definition_init(&job->definition, slice_of(name));
     if (list_empty(&control->jobs))
         control->rounds.leads_since_ms = mirror_now_ms(control);
     list_push(&control->jobs, &job->link);
-    return true;
 }
 
 static void job_free(struct mirror_job *job)

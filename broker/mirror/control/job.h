@@ -143,8 +143,8 @@ void mirror_control_report(struct mirror_job *job, int level, const char *event,
 /* ---- job.c ---- */
 
 struct mirror_job *mirror_job_find(struct mirror_control *control, const char *name);
-/* Makes the job if it is missing. False: out of memory. */
-bool mirror_job_provide(struct mirror_control *control, const char *name);
+/* Makes the job if it is missing. */
+void mirror_job_provide(struct mirror_control *control, const char *name);
 /* Cancels, starts or signals the procedure. May free the job. */
 void mirror_job_advance(struct mirror_job *job);
 /* Cancels the procedure if there is a reason, and then returns false. Each await ends with it,

@@ -131,9 +131,7 @@ struct mirror_order *mirror_order_get(struct mirror_control *control,
         return NULL;
     if (count >= ORDERS_MAX)
         order_free(spare);
-    struct mirror_order *order = memory_allocate(sizeof *order);
-    if (order == NULL)
-        return NULL;
+    struct mirror_order *order = memory_new(sizeof *order);
     list_init(&order->link);
     arena_init(&order->arena, SIZE_MAX);
     if (!body_keep(order, body)) {
@@ -175,8 +173,10 @@ void mirror_orders_advance(struct mirror_control *control)
     bool leads = mirror_control_leads(control);
     list_each_safe(struct mirror_order, order, &control->orders, link) {
         bool is_left = !order->is_storing && unasked_ms(control, order) > CLIENT_GONE_MS;
-        if (!order->is_ended && (!leads || is_left || !mirror_job_provide(control, order->name)))
+        if (!order->is_ended && (!leads || is_left))
             order_abandon(order, ERROR_NOT_CONTROLLER, "the controller has dropped the order");
+        else if (!order->is_ended)
+            (void)mirror_job_provide(control, order->name);
         if (is_unused(control, order) && (!leads || unasked_ms(control, order) > RESULT_KEPT_MS))
             order_free(order);
     }

@@ -130,8 +130,7 @@ static struct mirror_place *place_get(struct mirror_rounds *rounds, const report
     struct place_entry *entry = entry_find(rounds, &told->topic_id, told->index);
     if (entry != NULL)
         return &entry->place;
-    if ((entry = memory_allocate(sizeof *entry)) == NULL)
-        return NULL;
+    entry = memory_new(sizeof *entry);
     *entry = (struct place_entry){.name = {told->topic_id, told->index}, .place = unknown};
     HASH_ADD(hh, rounds->places, name, sizeof entry->name, entry);
     if (entry->hh.tbl != NULL)

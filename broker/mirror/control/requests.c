@@ -352,13 +352,9 @@ void mirror_request_handle(struct mirror_service *service, struct request *reque
 {
     struct mirror_control *control = container_of(service, struct mirrors, service)->control;
     const struct mirror_request *body = request->body;
-    struct waiter *waiter = arena_allocate(&request->arena, sizeof *waiter);
+    struct waiter *waiter = arena_new(&request->arena, sizeof *waiter);
     bool is_order = mirror_verb_is_order(body->verb);
     bool is_of_settings = has_verb(request, "settings") || has_verb(request, "check");
-    if (waiter == NULL) {
-        request_end(request, false);
-        return;
-    }
     if (!is_well_formed(request, is_order || is_of_settings))
         return;
     *waiter = (struct waiter){.control = control, .request = request};

@@ -155,8 +155,6 @@ static void share_begin(struct copying *copying, uint32_t share, uint32_t share_
     scan_seek(scan, copying->comparison.agreed);
     tally_free(scan->tally);
     scan->tally = tally_new(&scan->options);
-    if (scan->tally == NULL)
-        copying_fail_locally(copying, ERROR_OUT_OF_MEMORY);
 }
 
 static void round_judge(struct scan *scan);
@@ -174,10 +172,6 @@ static void tally_begin(struct copying *copying)
         return;
     }
     comparison->scan = scan_new(copying, comparison->agreed, round_judge);
-    if (comparison->scan == NULL) {
-        copying_fail_locally(copying, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     copying->copier->tallied_keys += keys_max;
     account_add(ACCOUNT_COPIES, (size_t)keys_max * KEY_BYTES);
     comparison->scan->options =
@@ -296,11 +290,9 @@ void compare_batches(struct copying *copying, const struct partition_batches *ba
     }
     if (comparison->scan == NULL) {
         comparison->scan = scan_new(copying, comparison->offset, round_judge);
-        if (comparison->scan != NULL)
-            comparison->scan->limit = comparison->searched;
+        comparison->scan->limit = comparison->searched;
     }
-    if (comparison->scan == NULL ||
-        scan_take(comparison->scan, batches, copying->source_end) != ERROR_NONE)
+    if (scan_take(comparison->scan, batches, copying->source_end) != ERROR_NONE)
         copying_fail_locally(copying, ERROR_OUT_OF_MEMORY);
 }
 

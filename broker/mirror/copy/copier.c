@@ -58,7 +58,6 @@ static bool feed_read(struct mirror_copier *copier, struct mirror_feed *feed)
     return true;
 }
 
-/* NULL: out of memory. */
 static struct mirror_feed *feed_take(struct mirror_copier *copier,
                                      const char name[MIRROR_NAME_BYTES])
 {
@@ -68,9 +67,7 @@ static struct mirror_feed *feed_take(struct mirror_copier *copier,
             return feed;
         }
     }
-    struct mirror_feed *feed = memory_allocate(sizeof *feed);
-    if (feed == NULL)
-        return NULL;
+    struct mirror_feed *feed = memory_new(sizeof *feed);
     feed->users = 1;
     memcpy(feed->name, name, sizeof feed->name);
     (void)feed_read(copier, feed);
@@ -119,9 +116,7 @@ struct copying *copier_find(struct mirror_copier *copier, struct uuid topic_id, 
 
 static struct copying *copying_add(struct mirror_copier *copier, struct catalog_partition_name name)
 {
-    struct copying *copying = memory_allocate(sizeof *copying);
-    if (copying == NULL)
-        return NULL;
+    struct copying *copying = memory_new(sizeof *copying);
     copying->name = name;
     copying->copier = copier;
     copying_init(copying);
@@ -164,12 +159,11 @@ static void partition_follow(struct mirror_copier *copier, const struct catalog_
     }
     if (copying == NULL)
         copying = copying_add(copier, (struct catalog_partition_name){topic->id, index});
-    struct mirror_feed *feed = copying == NULL ? NULL : feed_take(copier, mirrored.mirror);
-    if (feed == NULL) {
-        dismiss(copying);
+    if (copying == NULL) {
         executor_timer_start(copier->broker->executor, &copier->retry_timer, COPYING_POLL_MS);
         return;
     }
+    struct mirror_feed *feed = feed_take(copier, mirrored.mirror);
     struct mirrored_partition noted = mirrored_partition_of(catalog, &topic->id, index);
     if (!copying->is_wanted || copying->feed != feed ||
         copying->leader_epoch != known.leader_epoch || copying->mirrored.turn != mirrored.turn ||

@@ -395,7 +395,7 @@ void progress_report(struct copying *copying, int level, const char *event, cons
 
 enum error puller_join(struct copying *copying);
 /* The same after a change of `replica`. The copying keeps the state of its Fetch. */
-enum error puller_enter(struct copying *copying);
+void puller_enter(struct copying *copying);
 /* Accepts a copying without a puller. An answer that is under way no longer counts for it. */
 void puller_leave(struct copying *copying);
 void puller_schedule(struct puller *puller);

@@ -58,7 +58,6 @@ enum tally_result {
     TALLY_UNREADABLE /* One of the last three, but a batch that might explain it was unreadable. */
 };
 
-/* NULL: out of memory. */
 struct tally *tally_new(const struct tally_options *options);
 /* Accepts NULL. */
 void tally_free(struct tally *tally);

@@ -286,18 +286,15 @@ static void puller_due(struct timer *timer)
         puller_free(puller);
 }
 
-static enum error puller_find(const struct copying *copying, struct puller **ret_puller)
+static struct puller *puller_find(const struct copying *copying)
 {
     struct mirror_copier *copier = copying->copier;
-    list_each(struct puller, other, &copier->pullers, link) {
-        struct puller *puller = *ret_puller = other;
+    list_each(struct puller, puller, &copier->pullers, link) {
         if (puller->feed == copying->feed && puller->source == copying->source &&
             puller->node_id == copying->replica.node_id)
-            return ERROR_NONE;
+            return puller;
     }
-    struct puller *puller = memory_allocate(sizeof *puller);
-    if (puller == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct puller *puller = memory_new(sizeof *puller);
     enum error error =
         mirror_source_take(copier->mirrors, copying->feed->client, "", &puller->source, NULL);
     ASSERT(error == ERROR_NONE && puller->source == copying->source);
@@ -313,16 +310,12 @@ static enum error puller_find(const struct copying *copying, struct puller **ret
     client_lane_take(puller->source->broker, &puller->lane);
     list_push(&copier->pullers, &puller->link);
     copier->puller_count++;
-    *ret_puller = puller;
-    return ERROR_NONE;
+    return puller;
 }
 
-enum error puller_enter(struct copying *copying)
+void puller_enter(struct copying *copying)
 {
-    struct puller *puller;
-    enum error error = puller_find(copying, &puller);
-    if (error != ERROR_NONE)
-        return error;
+    struct puller *puller = puller_find(copying);
     copying->puller = puller;
     copying->session_offset = -1;
     copying->is_answered = copying->is_out_of_range = false;
@@ -330,7 +323,6 @@ enum error puller_enter(struct copying *copying)
     list_push(&puller->copyings, &copying->puller_link);
     puller->count++;
     puller_schedule(puller);
-    return ERROR_NONE;
 }
 
 enum error puller_join(struct copying *copying)
@@ -339,7 +331,8 @@ enum error puller_join(struct copying *copying)
     copying->empty_answers = 0;
     copying->gap = GAP_UNKNOWN;
     copying->fed_ms = copier_now_ms(copying->copier);
-    return puller_enter(copying);
+    puller_enter(copying);
+    return ERROR_NONE;
 }
 
 void puller_leave(struct copying *copying)

@@ -64,9 +64,7 @@ void route_move(struct copying *copying, int32_t node_id)
         route_fail(copying, ERROR_LEADER_NOT_AVAILABLE);
         return;
     }
-    enum error error = puller_enter(copying);
-    if (error != ERROR_NONE) /* Its parts may be in use, so they stay. */
-        route_fail(copying, error);
+    puller_enter(copying);
 }
 
 static void refreshed(struct foreign_refresh *refresh, enum error error)

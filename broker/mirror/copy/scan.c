@@ -6,9 +6,7 @@
 
 struct scan *scan_new(struct copying *copying, int64_t from, void (*done)(struct scan *scan))
 {
-    struct scan *scan = memory_allocate(sizeof *scan);
-    if (scan == NULL)
-        return NULL;
+    struct scan *scan = memory_new(sizeof *scan);
     *scan = (struct scan){.copying = copying, .done = done};
     scan_seek(scan, from);
     return scan;

@@ -32,7 +32,6 @@ struct scan {
     void (*done)(struct scan *scan);
 };
 
-/* NULL: out of memory. */
 struct scan *scan_new(struct copying *copying, int64_t from, void (*done)(struct scan *scan));
 /* Accepts NULL. Not during a round. */
 void scan_free(struct scan *scan);

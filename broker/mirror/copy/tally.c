@@ -48,9 +48,8 @@ struct tally {
 
 struct tally *tally_new(const struct tally_options *options)
 {
-    struct tally *tally = memory_allocate(sizeof *tally);
-    if (tally != NULL)
-        tally->options = *options;
+    struct tally *tally = memory_new(sizeof *tally);
+    tally->options = *options;
     return tally;
 }
 
@@ -95,8 +94,9 @@ static struct open_transaction *transaction_of(struct tally *tally, enum tally_s
 {
     struct open_transaction *open;
     HASH_FIND(hh, tally->open[side], &producer_id, sizeof producer_id, open);
-    if (open != NULL || (open = memory_allocate(sizeof *open)) == NULL)
+    if (open != NULL)
         return open;
+    open = memory_new(sizeof *open);
     open->producer_id = producer_id;
     open->serial = ++tally->serial;
     HASH_ADD(hh, tally->open[side], producer_id, sizeof producer_id, open);
@@ -162,9 +162,7 @@ static enum error key_find(struct tally *tally, const struct record *record,
     }
     if (HASH_COUNT(tally->keys) >= options->keys_max)
         return ERROR_TOO_LARGE;
-    key = memory_allocate(sizeof *key);
-    if (key == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    key = memory_new(sizeof *key);
     *key = (struct tallied_key){.hash = hash, .newest = {{.offset = -1}, {.offset = -1}}};
     HASH_ADD_BYHASHVALUE(hh, tally->keys, hash, sizeof hash, bucket, key);
     if (key->hh.tbl == NULL) {

@@ -178,9 +178,7 @@ static enum error tail_begin(struct copying *copying, int64_t offset)
         catalog_topic_find_id(broker->catalog, &copying->name.topic_id);
     if (topic == NULL)
         return ERROR_UNKNOWN_TOPIC_ID;
-    struct tiered_tail *tail = copying->tail = memory_allocate(sizeof *tail);
-    if (tail == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct tiered_tail *tail = copying->tail = memory_new(sizeof *tail);
     *tail =
         (struct tiered_tail){.copying = copying, .storage = broker->storage, .next_offset = offset};
     char path[SET_ASIDE_PATH_BYTES];

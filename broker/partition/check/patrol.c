@@ -68,20 +68,16 @@ static void visit_done(struct work *work)
         patrol_proceed(&table->repairs.patrol_lookup);
 }
 
-/* False: there is no memory, and a later round checks this log. */
-static bool visit_begin(struct partition *partition)
+static void visit_begin(struct partition *partition)
 {
     struct partition_table *table = partition->table;
-    struct visit *visit = memory_allocate(sizeof *visit);
-    if (visit == NULL)
-        return false;
+    struct visit *visit = memory_new(sizeof *visit);
     visit->work = (struct work){.run = visit_run, .done = visit_done};
     visit->partition = partition_ref(partition);
     visit->storage = table->options.storage;
     log_directory_name(partition->topic->directory, partition->index, visit->directory);
     table->works_under_way++;
     executor_work_as(table->options.executor, WORK_LOG, &visit->work);
-    return true;
 }
 
 static void round_end(struct partition_table *table)
@@ -117,8 +113,10 @@ static void patrol_proceed(struct log_lookup *lookup)
         repairs->patrol_checks += checks;
         repairs->patrol_offset = next;
         repairs->patrol_cursor.index += next < 0;
-        if (!repairs->patrol_skips_closed && stays_closed(partition) && visit_begin(partition))
+        if (!repairs->patrol_skips_closed && stays_closed(partition)) {
+            visit_begin(partition);
             return;
+        }
     }
     patrol_rest(table, STEP_MS);
 }

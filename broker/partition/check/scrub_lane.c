@@ -34,9 +34,7 @@ struct scrub_task *scrub_task_add(struct scrub_lane *lane, struct scrub_key key)
     if (lane->tasks == NULL) /* The keeper may be idle. */
         procedure_signal(&scrub->keeper);
     if (task == NULL) {
-        task = memory_allocate(sizeof *task);
-        if (task == NULL)
-            return NULL;
+        task = memory_new(sizeof *task);
         task->key = key;
         HASH_ADD(hh, lane->tasks, key, sizeof key, task);
         if (task->hh.tbl == NULL) {

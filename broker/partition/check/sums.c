@@ -53,7 +53,7 @@ static bool is_about(const struct sums_session *session, const struct partition 
            uuid_equals(&session->key.topic_id, &partition->topic->id);
 }
 
-/* NULL: it has ended, or there is no memory. */
+/* NULL: it has ended. */
 static struct sums_session *session_enter(struct partition *partition, int32_t asker,
                                           const struct sums_question *question)
 {
@@ -66,10 +66,9 @@ static struct sums_session *session_enter(struct partition *partition, int32_t a
         if (question->step == SUMS_OPEN)
             session_close(known);
     }
-    struct sums_session *session =
-        question->step == SUMS_OPEN ? memory_allocate(sizeof *session) : NULL;
-    if (session == NULL)
+    if (question->step != SUMS_OPEN)
         return NULL;
+    struct sums_session *session = memory_new(sizeof *session);
     *session = (struct sums_session){.table = partition->table,
                                      .silence.fire = asker_is_silent,
                                      .key = scrub_key_of(partition),

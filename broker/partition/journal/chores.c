@@ -37,19 +37,14 @@ static enum error witness_begin(struct journal_chore *chore)
                                  (struct journal_witness){.id = chore->mark.id});
 }
 
-/* Takes `opened`, also after an error. */
-static enum error file_add(struct journal_chore *chore, struct storage_file *opened, bool is_erased)
+/* Takes `opened`. */
+static void file_add(struct journal_chore *chore, struct storage_file *opened, bool is_erased)
 {
-    struct journal_file *file = memory_allocate(sizeof *file);
-    if (file == NULL) {
-        storage_close(opened);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct journal_file *file = memory_new(sizeof *file);
     file->file = opened;
     file->used_bytes = file->turn_bytes = is_erased ? JOURNAL_BLOCK_BYTES : next_header(chore).size;
     file->index = chore->mark.file_count++;
     list_push(&chore->files, &file->link);
-    return ERROR_NONE;
 }
 
 static enum error files_name(struct journal_chore *chore)
@@ -70,9 +65,10 @@ static enum error reuse_run(struct journal_chore *chore)
         struct storage_file *file;
         bool is_erased;
         if (may_reuse && chore->mark.file_count < chore->files_max &&
-            journal_kept_reuse(kept, i, next_header(chore), &file, &is_erased) == ERROR_NONE &&
-            file_add(chore, file, is_erased) == ERROR_NONE)
+            journal_kept_reuse(kept, i, next_header(chore), &file, &is_erased) == ERROR_NONE) {
+            file_add(chore, file, is_erased);
             continue;
+        }
         enum error error = journal_kept_remove(kept, i);
         removal = removal != ERROR_NONE ? removal : error;
     }
@@ -91,9 +87,9 @@ static enum error grow_run(struct journal_chore *chore)
                                   chore->at, chore->piece_end, &chore->making);
     if (error != ERROR_NONE || chore->piece_end < chore->end)
         return error;
-    error = file_add(chore, chore->making, true);
+    file_add(chore, chore->making, true);
     chore->making = NULL;
-    return error == ERROR_NONE ? mark_store(chore) : error;
+    return mark_store(chore);
 }
 
 static enum error erase_run(struct journal_chore *chore)

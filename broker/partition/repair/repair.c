@@ -284,12 +284,11 @@ void repair_attempt(struct partition *partition)
         pause_for(partition, FAILURE_PAUSE_MS);
         return;
     }
-    bool has_slot = table->repairs.running < (repair->is_in_isr ? RUNNING_MAX : OUTSIDERS_MAX);
-    struct attempt *attempt = has_slot ? memory_allocate(sizeof *attempt) : NULL;
-    if (attempt == NULL) {
+    if (table->repairs.running >= (repair->is_in_isr ? RUNNING_MAX : OUTSIDERS_MAX)) {
         pause_for(partition, PAUSE_MIN_MS);
         return;
     }
+    struct attempt *attempt = memory_new(sizeof *attempt);
     repair->has_paused = false;
     repair->is_running = true;
     repair->attempt_ms = now_ms;

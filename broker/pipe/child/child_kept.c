@@ -237,10 +237,8 @@ void child_kept_run(struct child_runner *runner, struct child_run *run)
     }
     if (run->outcome != CHILD_OK)
         return;
-    child = memory_allocate(sizeof *child);
-    if (child == NULL)
-        verdict_fail(run, CHILD_TROUBLE, "out of memory");
-    else if (child_start(child, runner, run))
+    child = memory_new(sizeof *child);
+    if (child_start(child, runner, run))
         (void)exchange_make(child, true);
     else
         child_free(child);

@@ -246,9 +246,9 @@ enum error pipe_tables_load_await(struct procedure *self, struct pipe_worker *wo
     if (worker->options->table_count == 0)
         return ERROR_NONE;
     if (worker->following == NULL) {
-        worker->following = memory_allocate(sizeof *worker->following);
+        worker->following = memory_new(sizeof *worker->following);
         worker->lookup = lookup_tables_new(worker->options, executor_random(self->executor));
-        if (worker->following == NULL || worker->lookup == NULL)
+        if (worker->lookup == NULL)
             return pipe_memory_fail(worker);
         for (uint32_t i = 0; i < worker->options->table_count; i++)
             worker->following->each[i] = (struct followed_table){

@@ -239,9 +239,7 @@ static enum error encoder_choose(struct pipe_lines *lines, struct slice line)
     }
     struct line_encoder **encoder = &lines->encoders[lines->route];
     if (*encoder == NULL) {
-        *encoder = memory_allocate(sizeof **encoder);
-        if (*encoder == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        *encoder = memory_new(sizeof **encoder);
         line_encoder_init(*encoder);
     }
     lines->input.encoder = *encoder;

@@ -12,9 +12,7 @@ enum { PARCEL_BYTES = 1000000 };
 static struct parcel *parcel_add(struct outbox *outbox, int32_t partition)
 {
     struct batch_options options = batch_options_default();
-    struct parcel *parcel = memory_allocate(sizeof *parcel);
-    if (parcel == NULL)
-        return NULL;
+    struct parcel *parcel = memory_new(sizeof *parcel);
     options.is_transactional = true;
     options.codec = outbox->codec;
     options.level = codec_level_default(outbox->codec);
@@ -41,8 +39,6 @@ enum error outbox_add(struct outbox *outbox, struct record record)
     size_t size = batch_builder_record_size_max(record.key, record.value) + record.headers.size;
     if (parcel == NULL || batch_builder_size(&parcel->builder) + size > PARCEL_BYTES)
         parcel = parcel_add(outbox, partition);
-    if (parcel == NULL)
-        return ERROR_OUT_OF_MEMORY;
     record.offset = parcel->builder.record_count;
     if (record.timestamp > parcel->newest || record.offset == 0)
         parcel->newest = record.timestamp;

@@ -140,9 +140,7 @@ static struct pipe_partition *partition_get(struct pipe_worker *worker, int32_t 
         if (partition->index == index)
             return partition;
     }
-    partition = memory_allocate(sizeof *partition);
-    if (partition == NULL)
-        return NULL;
+    partition = memory_new(sizeof *partition);
     partition->worker = worker;
     partition->index = index;
     uint64_t seed = executor_random(worker->procedure.executor);
@@ -157,10 +155,6 @@ static struct pipe_partition *partition_get(struct pipe_worker *worker, int32_t 
 struct pipe_partition *pipe_partition_assign(struct pipe_worker *worker, int32_t index)
 {
     struct pipe_partition *partition = partition_get(worker, index);
-    if (partition == NULL) {
-        (void)pipe_memory_fail(worker);
-        return NULL;
-    }
     partition->is_assigned = true;
     if (!procedure_is_running(&partition->procedure))
         procedure_start_child(&partition->procedure, &worker->procedure, partition_run,

@@ -43,7 +43,7 @@ struct pipe_partition {
     uint32_t conflicts;         /* With other writers of the state, since the last commit. */
 };
 
-/* Starts the partition unless it is running. NULL: the worker has failed. */
+/* Starts the partition unless it is running. */
 struct pipe_partition *pipe_partition_assign(struct pipe_worker *worker, int32_t index);
 void pipe_partition_revoke(struct pipe_partition *partition);
 /* For pipe_worker_stop. */

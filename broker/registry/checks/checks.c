@@ -258,11 +258,11 @@ static enum error entry_add(struct write_job *job, const struct check_use *use)
     if (strategy == SUBJECT_BY_TOPIC ? !subject_lists(registry, job->topic, use, schema)
                                      : names.size == 0 && !names.failed)
         return ERROR_NONE;
-    struct check_entry *entry = names.failed ? NULL : memory_allocate(sizeof *entry);
-    if (entry == NULL) {
+    if (names.failed) {
         text_done(&names);
         return ERROR_OUT_OF_MEMORY;
     }
+    struct check_entry *entry = memory_new(sizeof *entry);
     *entry = (struct check_entry){.use = *use, .holds = 1, .names = names};
     job->added[job->added_count++] = entry;
     return ERROR_NONE;
@@ -521,11 +521,9 @@ static struct record_inspector *seam_begin(struct write_checks *seam,
 {
     struct check_table *table = table_take(checks_of(seam), partition_topic(partition),
                                            &partition_config(partition)->schemas);
-    struct check_scan *scan = table == NULL ? NULL : arena_allocate(arena, sizeof *scan);
-    if (scan == NULL) {
-        check_table_release(table);
+    if (table == NULL)
         return NULL;
-    }
+    struct check_scan *scan = arena_new(arena, sizeof *scan);
     /* The inspector's reasons are never shown, so they need not name the topic. */
     check_scan_init(scan, table, &partition_config(partition)->schemas, "");
     return &scan->inspector;

@@ -249,9 +249,7 @@ enum error registry_access_read(const char *urls, const struct registry_properti
     *ret_access = NULL;
     if (list == NULL)
         return ERROR_NONE;
-    struct registry_access *access = reading.access = memory_allocate(sizeof *access);
-    if (access == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "the schema registry");
+    struct registry_access *access = reading.access = memory_new(sizeof *access);
     arena_init(&access->arena, ARENA_BYTES_MAX);
     urls_read(&reading, urls != NULL ? "the option registry" : PREFIX "url", list);
     access->logical_cluster = header_value(&reading, PREFIX "bearer.auth.logical.cluster");

@@ -137,13 +137,12 @@ static void changed(struct remote_job *job)
 void remote_request_start(struct registry *registry, struct registry_request *request)
 {
     struct remote *remote = remote_of(registry);
-    struct changing *changing =
-        remote->options.is_read_only ? NULL : memory_allocate(sizeof *changing);
-    if (changing == NULL) {
-        request->error = remote->options.is_read_only ? ERROR_READ_ONLY : ERROR_OUT_OF_MEMORY;
+    if (remote->options.is_read_only) {
+        request->error = ERROR_READ_ONLY;
         request_answer(request);
         return;
     }
+    struct changing *changing = memory_new(sizeof *changing);
     *changing =
         (struct changing){.job = {.run = changing_run, .done = changed}, .request = request};
     remote_job_start(remote, &changing->job);

@@ -232,9 +232,7 @@ static void exported(struct remote_job *job)
 
 enum error remote_export_start(struct registry *registry, struct registry_export *export)
 {
-    struct exporting *exporting = memory_allocate(sizeof *exporting);
-    if (exporting == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct exporting *exporting = memory_new(sizeof *exporting);
     *exporting = (struct exporting){.job = {.run = export_run, .done = exported}, .export = export};
     remote_job_start(remote_of(registry), &exporting->job);
     return ERROR_NONE;

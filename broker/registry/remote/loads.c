@@ -43,9 +43,7 @@ static struct remote_schema *entry_find(const struct remote *remote, const struc
 /* NULL: out of memory. */
 static struct remote_schema *entry_new(struct remote *remote, const struct remote_key *key)
 {
-    struct remote_schema *entry = memory_allocate(sizeof *entry);
-    if (entry == NULL)
-        return NULL;
+    struct remote_schema *entry = memory_new(sizeof *entry);
     entry->wish.key = *key;
     list_init(&entry->link);
     list_init(&entry->waiting);
@@ -243,11 +241,7 @@ void remote_load_start(struct registry *registry, struct registry_load *load)
             load_finish(load, ERROR_NOT_FOUND, NULL);
         return;
     }
-    struct latest *latest = memory_allocate(sizeof *latest);
-    if (latest == NULL) {
-        load_finish(load, ERROR_OUT_OF_MEMORY, NULL);
-        return;
-    }
+    struct latest *latest = memory_new(sizeof *latest);
     *latest = (struct latest){.job = {.run = latest_run, .done = latest_known}, .load = load};
     remote_job_start(remote_of(registry), &latest->job);
 }

@@ -112,10 +112,10 @@ static enum error version_get(struct asking *asking, struct talk *talk, int32_t 
     if (error != ERROR_NONE)
         return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
     uint32_t count = version.schema.reference_count;
-    struct registry_schema *schema = arena_allocate(&asking->arena, sizeof *schema);
+    struct registry_schema *schema = arena_new(&asking->arena, sizeof *schema);
     struct registry_reference *references =
         arena_allocate_array(&asking->arena, count + 1, sizeof *references);
-    if (schema == NULL || references == NULL)
+    if (references == NULL)
         return ERROR_OUT_OF_MEMORY;
     *schema = version.schema;
     schema->references = references;
@@ -287,18 +287,16 @@ static void answered_at_once(struct task *task)
 void remote_ask(struct registry *registry, struct registry_question *question)
 {
     struct remote *remote = remote_of(registry);
-    struct asking *asking = memory_allocate(sizeof *asking);
-    for (uint32_t i = 0; asking != NULL && i < question->tag_count; i++) {
+    struct asking *asking = memory_new(sizeof *asking);
+    for (uint32_t i = 0; i < question->tag_count; i++) {
         struct remote_wish wish;
         if (remote_unknown_renew(remote, &question->tags[i], question->subject, &wish))
             text_add_bytes(&asking->tags, &wish, sizeof wish);
     }
-    question->error = asking == NULL || asking->tags.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    question->error = asking->tags.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     /* A file whose schemas are known must not wait behind the jobs of a registry that is away. */
-    if (asking == NULL || asking->tags.failed ||
-        (question->kind == QUESTION_TAGS && asking->tags.size == 0)) {
-        if (asking != NULL)
-            asking_free(asking);
+    if (asking->tags.failed || (question->kind == QUESTION_TAGS && asking->tags.size == 0)) {
+        asking_free(asking);
         registry->under_way++;
         question->task.run = answered_at_once;
         executor_post(monitor_executor(remote->options.monitor), &question->task);

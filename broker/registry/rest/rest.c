@@ -252,11 +252,7 @@ static enum error identify(struct rest_call *call)
 static struct rest_call *call_new(struct rest *rest, const struct http_request *http,
                                   struct http_response *response)
 {
-    struct rest_call *call = memory_allocate(sizeof *call);
-    if (call == NULL) {
-        response_refuse(response, CODE_UNAVAILABLE, "Out of memory");
-        return NULL;
-    }
+    struct rest_call *call = memory_new(sizeof *call);
     call->rest = rest;
     call->http = http;
     call->response = response;
@@ -333,11 +329,11 @@ static void take(void *context, const struct http_request *http, struct http_res
 {
     struct rest *rest = context;
     response->type = REST_TYPE;
-    struct rest_call *call = guards_pass(http, response) ? call_new(rest, http, response) : NULL;
-    if (call == NULL) {
+    if (!guards_pass(http, response)) {
         http_server_answer(response);
         return;
     }
+    struct rest_call *call = call_new(rest, http, response);
     enum error error = identify(call);
     monitor_enter(rest->options.monitor);
     if (rest_resume(call))
@@ -355,10 +351,9 @@ static SSL *tls_new(void *context)
 
 enum error rest_open(const struct web_listener *options, struct rest **ret_rest)
 {
-    struct rest *rest = memory_allocate(sizeof *rest);
-    if (rest == NULL ||
-        (options->needs_login && web_logins_new(&rest->options, "RegistryLogin", login_refused,
-                                                &rest->logins) != ERROR_NONE)) {
+    struct rest *rest = memory_new(sizeof *rest);
+    if (options->needs_login && web_logins_new(&rest->options, "RegistryLogin", login_refused,
+                                               &rest->logins) != ERROR_NONE) {
         (void)close(options->socket);
         memory_free(rest);
         return ERROR_OUT_OF_MEMORY;

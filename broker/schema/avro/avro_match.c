@@ -150,11 +150,12 @@ static bool records_match(struct matcher *matcher, const struct avro_type *reade
     /* Compared, or being compared further up. A difference is walked again to tell it, once. */
     if (pair != NULL && (!pair->differs || pair->is_told || matcher->is_quiet))
         return !pair->differs;
-    if (pair == NULL && (pair = memory_allocate(sizeof *pair)) != NULL) {
+    if (pair == NULL) {
+        pair = memory_new(sizeof *pair);
         memcpy(pair->types, types, sizeof types);
         HASH_ADD(hh, matcher->seen, types, sizeof types, pair);
     }
-    if (pair == NULL || pair->hh.tbl == NULL) {
+    if (pair->hh.tbl == NULL) {
         memory_free(pair);
         matcher->error = ERROR_OUT_OF_MEMORY;
         return false;

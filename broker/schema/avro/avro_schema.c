@@ -86,9 +86,7 @@ static enum error avro_parse(struct slice text, const struct schema_source *refe
                              uint32_t reference_count, struct schema **ret_schema,
                              struct schema_problem *problem)
 {
-    struct avro *avro = memory_allocate(sizeof *avro);
-    if (avro == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct avro *avro = memory_new(sizeof *avro);
     arena_init(&avro->arena, schema_arena_bytes(AVRO_ARENA_BYTES_MAX));
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < reference_count && error == ERROR_NONE; i++) {

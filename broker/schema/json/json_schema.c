@@ -33,9 +33,7 @@ static enum error json_schema_parse(struct slice text, const struct schema_sourc
                                     uint32_t reference_count, struct schema **ret_schema,
                                     struct schema_problem *problem)
 {
-    struct json_schema *own = memory_allocate(sizeof *own);
-    if (own == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct json_schema *own = memory_new(sizeof *own);
     arena_init(&own->arena, schema_arena_bytes(JSON_ARENA_BYTES_MAX));
     enum error error = json_schema_compile(own, text, references, reference_count, problem);
     if (error == ERROR_NONE) {

@@ -144,9 +144,7 @@ static enum error protobuf_parse(struct slice text, const struct schema_source *
                                  uint32_t reference_count, struct schema **ret_schema,
                                  struct schema_problem *problem)
 {
-    struct protobuf_schema *schema = memory_allocate(sizeof *schema);
-    if (schema == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct protobuf_schema *schema = memory_new(sizeof *schema);
     arena_init(&schema->arena, PROTOBUF_ARENA_BYTES_MAX);
     struct protobuf_source *sources = memory_allocate_array(reference_count, sizeof *sources);
     for (uint32_t i = 0; sources != NULL && i < reference_count; i++)

@@ -92,9 +92,7 @@ static void file_resize(struct derived_file *file, uint64_t size)
 
 static struct derived_file *file_new(struct derived_cache *cache, const char *name)
 {
-    struct derived_file *file = memory_allocate(sizeof *file);
-    if (file == NULL)
-        return NULL;
+    struct derived_file *file = memory_new(sizeof *file);
     file->cache = cache;
     file->descriptor = -1;
     file->used_at = time(NULL);
@@ -341,9 +339,7 @@ struct derived_cache *derived_cache_ref(struct broker *broker, const struct moun
             return cache;
         }
     }
-    struct derived_cache *cache = memory_allocate(sizeof *cache);
-    if (cache == NULL)
-        return NULL;
+    struct derived_cache *cache = memory_new(sizeof *cache);
     int64_t limit = options->cache_bytes;
     if (limit == 0)
         limit = config_node_number(broker->config, "topicfs.files.cache.bytes");

@@ -34,8 +34,8 @@ enum { DERIVED_NAME_BYTES = 160 /* With the NUL. A name has no '/' and no leadin
 /* A small file whose name ends so holds no records, and is evicted after the others. */
 #define DERIVED_NOTE_SUFFIX ".note"
 
-/* The broker's cache with a reference; the first call makes it. NULL: out of memory. These two are
- * called inside the monitor. */
+/* The broker's cache with a reference; the first call makes it. These two are called inside the
+ * monitor. */
 struct derived_cache *derived_cache_ref(struct broker *broker, const struct mount_options *options);
 /* All files are closed before the last one. Accepts NULL. */
 void derived_cache_unref(struct derived_cache *cache);

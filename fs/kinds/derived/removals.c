@@ -288,9 +288,7 @@ static struct watched_topic *topic_find(struct removals *removals, const struct 
 /* NULL: out of memory. */
 static struct watched_topic *topic_new(struct removals *removals, const struct uuid *id)
 {
-    struct watched_topic *topic = memory_allocate(sizeof *topic);
-    if (topic == NULL)
-        return NULL;
+    struct watched_topic *topic = memory_new(sizeof *topic);
     *topic = (struct watched_topic){.id = *id, .removals = removals, .timer.fire = look_start};
     HASH_ADD(hh, removals->by_id, id, sizeof *id, topic);
     if (topic->hh.tbl != NULL)

@@ -50,16 +50,13 @@ static void op_end(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* NULL: it is answered. */
 static struct node_op *file_op_new(struct tree *tree, struct fuse_req *request,
                                    struct open_file *file, const char *verb,
                                    bool (*reply)(struct op *op))
 {
     struct node_op *op = node_op_new(tree, request, file->inode, verb, reply);
-    if (op != NULL) {
-        op->file = file;
-        op->op.caller = file->caller;
-    }
+    op->file = file;
+    op->op.caller = file->caller;
     return op;
 }
 
@@ -171,8 +168,6 @@ void key_file_read(struct tree *tree, struct fuse_req *request, struct open_file
         return;
     }
     struct node_op *op = file_op_new(tree, request, file, "read", reply_read);
-    if (op == NULL)
-        return;
     op->value = (int64_t)io->position;
     op->number = io->size;
     node_op_run(op, NEED_READ, read_start);
@@ -280,15 +275,11 @@ void key_file_write(struct tree *tree, struct fuse_req *request, struct open_fil
         state_of(file)->is_durable = true;
     open_file_hold(file);
     struct node_op *op = file_op_new(tree, request, file, "write", reply_edited);
-    if (op == NULL) {
-        piece_lose(tree, file, ERROR_OUT_OF_MEMORY);
-    } else {
-        op->input = io->bytes; /* An op of a writer starts at once. */
-        op->number = io->position;
-        op->flags = io->appends ? O_APPEND : 0;
-        op->thread = request_thread(tree, request);
-        node_op_run(op, NEED_WRITE, write_start);
-    }
+    op->input = io->bytes; /* An op of a writer starts at once. */
+    op->number = io->position;
+    op->flags = io->appends ? O_APPEND : 0;
+    op->thread = request_thread(tree, request);
+    node_op_run(op, NEED_WRITE, write_start);
     open_file_release_outside(tree, file);
 }
 
@@ -390,8 +381,6 @@ static bool reply_stored(struct op *op)
 static void key_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     struct node_op *op = file_op_new(tree, request, file, "fsync", reply_stored);
-    if (op == NULL)
-        return;
     op->flags = O_SYNC;
     node_op_run(op, NEED_READ, file->is_writable ? store_start : op_end);
 }
@@ -453,8 +442,6 @@ static void key_flush(struct tree *tree, struct fuse_req *request, struct open_f
             key_abandon(tree, file);
     }
     struct node_op *op = file_op_new(tree, request, file, "close", reply_stored);
-    if (op == NULL)
-        return;
     op->flags = state_of(file)->is_durable ? O_SYNC : 0;
     node_op_run(op, NEED_WRITE,
                 kind == CLOSE_LAST      ? store_start
@@ -471,13 +458,7 @@ static void key_release(struct tree *tree, struct open_file *file)
         return;
     }
     struct node_op *op = file_op_new(tree, NULL, file, "close", reply_stored);
-    if (op != NULL) {
-        node_op_run(op, NEED_WRITE, store_start);
-        return;
-    }
-    monitor_enter(tree->monitor);
-    appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the value is not stored");
-    monitor_leave(tree->monitor);
+    node_op_run(op, NEED_WRITE, store_start);
 }
 
 /* ---- the hand-over ---- */

@@ -282,7 +282,6 @@ static void round_review(struct task *task)
 
 /* ---- the open indexes ---- */
 
-/* NULL: out of memory. */
 static struct key_index *index_get(struct tree *tree, struct inode *directory)
 {
     struct list *indexes = &tree->kinds->key_indexes;
@@ -300,8 +299,7 @@ static struct key_index *index_get(struct tree *tree, struct inode *directory)
     }
     if (idle_count >= IDLE_INDEXES_MAX)
         index_free(oldest);
-    if ((index = memory_allocate(sizeof *index)) == NULL)
-        return NULL;
+    index = memory_new(sizeof *index);
     index->tree = tree;
     index->directory = inode_ref(directory);
     index->store.cache = tree->kinds->cache;
@@ -319,12 +317,6 @@ static struct key_index *index_get(struct tree *tree, struct inode *directory)
 void key_query_start(struct tree *tree, struct inode *directory, struct key_query *query)
 {
     struct key_index *index = query->index = index_get(tree, directory);
-    if (index == NULL) {
-        query->error = ERROR_OUT_OF_MEMORY;
-        query->reason = NULL;
-        query->done(query);
-        return;
-    }
     list_push(&index->waiting, &query->link);
     if (index->step == STEP_IDLE)
         round_start(index);

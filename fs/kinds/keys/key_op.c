@@ -230,9 +230,8 @@ static void found_take(struct key_op *key)
             found->value = (struct text){0};
         }
         key->then(key);
-    } else if ((key->reading = memory_allocate(sizeof *key->reading)) == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
     } else {
+        key->reading = memory_new(sizeof *key->reading);
         atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
         key->reading->key = key;
         latest_put_last(found);

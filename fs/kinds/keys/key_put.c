@@ -126,8 +126,6 @@ static enum error batch_add(struct append_op *append, struct append_batch **end,
     if (error != ERROR_NONE)
         return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
     struct append_batch *batch = append_batch_add(append, end, place->partition, &built);
-    if (batch == NULL)
-        return ERROR_OUT_OF_MEMORY;
     batch->ordinal = slice_is_null(put->value); /* A rename has both under one request. */
     struct partition_append *sent = &batch->sent.append;
     return batch_header_read(sent->batch, sent->size, &sent->facts.header);
@@ -164,17 +162,12 @@ static bool put_reply(struct op *op)
     return true;
 }
 
-/* The op is entered. NULL: out of memory. */
+/* The op is entered. */
 static struct append_op *append_new(const struct key_put *put)
 {
     struct op *op = &put->op->op;
-    struct key_put *putting = memory_allocate(sizeof *putting);
-    struct append_op *append =
-        putting == NULL ? NULL : append_op_new(op->tree, NULL, op->inode, op->verb);
-    if (append == NULL) {
-        memory_free(putting);
-        return NULL;
-    }
+    struct key_put *putting = memory_new(sizeof *putting);
+    struct append_op *append = append_op_new(op->tree, NULL, op->inode, op->verb);
     *putting = *put;
     putting->key = putting->value = putting->headers = SLICE_NULL; /* They were only borrowed. */
     atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);
@@ -197,12 +190,6 @@ void key_put_start(const struct key_put *put)
 {
     struct tree *tree = put->op->op.tree;
     struct append_op *append = append_new(put);
-    if (append == NULL) {
-        if (put->file != NULL)
-            put->stored(tree, put->file, ERROR_OUT_OF_MEMORY);
-        node_op_done(put->op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     enum error error = ERROR_NONE;
     struct append_batch **end = &append->batches;
     for (uint32_t i = 0; i < put->place_count && error == ERROR_NONE; i++) {

@@ -525,11 +525,6 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
     if (appender_repeats_failure(tree, fuse, file, "write") || lost_line_skip(tree, fuse, file, io))
         return;
     struct append_op *op = append_op_new(tree, fuse, file->inode, "write");
-    if (op == NULL) {
-        append_write_refused(tree, file, io->bytes);
-        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     appender_note_thread(appender_of(file), request_thread(tree, fuse));
     op->op.caller = file->caller;
     op->op.sized = file->inode;

@@ -153,16 +153,13 @@ static void schemas_check(struct append_op *op, const struct catalog_topic *topi
         leader_ask(op);
         return;
     }
-    struct schema_trial *trial = memory_allocate(sizeof *trial);
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (trial != NULL) {
-        *trial = (struct schema_trial){.check = {.topic = topic->name,
-                                                 .rules = &rules,
-                                                 .header = &op->batches->sent.append.facts.header,
-                                                 .done = schemas_checked},
-                                       .op = op};
-        error = broker->write_checks->start(broker->write_checks, &trial->check);
-    }
+    struct schema_trial *trial = memory_new(sizeof *trial);
+    *trial = (struct schema_trial){.check = {.topic = topic->name,
+                                             .rules = &rules,
+                                             .header = &op->batches->sent.append.facts.header,
+                                             .done = schemas_checked},
+                                   .op = op};
+    enum error error = broker->write_checks->start(broker->write_checks, &trial->check);
     if (error == ERROR_NONE) {
         op_ref(&op->op);
         return;
@@ -225,10 +222,6 @@ void append_check(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
                   struct close_check check)
 {
     struct append_op *op = append_op_new(tree, fuse, file->inode, "close");
-    if (op == NULL) {
-        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     op->op.caller = file->caller;
     op->op.reply = op_reply_status;
     op->op.cancel = wait_cancel;

@@ -101,11 +101,11 @@ void append_tail_save(const struct append_op *op);
 
 /* ---- append_send.c ---- */
 
-/* NULL: out of memory. `fuse` may be NULL. */
+/* `fuse` may be NULL. */
 struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
                                 const char *verb);
 
-/* Puts a batch at `*end` and takes the buffer over. NULL: out of memory. */
+/* Puts a batch at `*end` and takes the buffer over. */
 struct append_batch *append_batch_add(struct append_op *op, struct append_batch **end,
                                       int32_t partition, const struct partition_append *append);
 

@@ -51,8 +51,6 @@ static enum error batch_link(struct append_parts *parts, struct append_part *par
                              const struct partition_append *like, size_t taken)
 {
     struct append_batch *batch = append_batch_add(parts->op, parts->end, part->index, like);
-    if (batch == NULL)
-        return ERROR_OUT_OF_MEMORY;
     batch->taken = taken;
     batch->last_receipt = part->last_receipt;
     part->last_receipt = NULL;

@@ -323,11 +323,7 @@ struct append_batch *append_batch_add(struct append_op *op, struct append_batch 
                                       int32_t partition, const struct partition_append *append)
 {
     struct buffer *buffer = append->buffer;
-    struct append_batch *batch = op->batches == NULL ? &op->first : memory_allocate(sizeof *batch);
-    if (batch == NULL) {
-        buffer_unref(buffer);
-        return NULL;
-    }
+    struct append_batch *batch = op->batches == NULL ? &op->first : memory_new(sizeof *batch);
     *batch =
         (struct append_batch){.owner = op, .sent = {.partition = partition, .append = *append}};
     batch->sent.append.batch = buffer->data;
@@ -364,9 +360,7 @@ static void op_release(struct op *op)
 struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
                                 const char *verb)
 {
-    struct append_op *op = memory_allocate(sizeof *op);
-    if (op == NULL)
-        return NULL;
+    struct append_op *op = memory_new(sizeof *op);
     op_begin(&op->op, tree, fuse, inode, verb);
     op->op.cancel = append_cancel;
     op->op.release = op_release;

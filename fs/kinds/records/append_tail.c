@@ -73,13 +73,11 @@ static bool tail_reply(struct op *op)
     return true;
 }
 
-/* The op is entered. NULL: out of memory. */
+/* The op is entered. */
 static struct append_op *tail_new(struct tree *tree, struct inode *inode, struct open_file *file,
                                   bool is_late, bool follows_close)
 {
     struct append_op *op = append_op_new(tree, NULL, inode, "close");
-    if (op == NULL)
-        return NULL;
     op->op.reply = tail_reply;
     op->op.is_late = is_late;
     op->op.follows_close = follows_close;
@@ -164,11 +162,6 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
     if (!appender_has_tail(appender))
         return;
     struct append_op *op = tail_new(tree, file->inode, file, request == 0, request == 0);
-    if (op == NULL) {
-        if (!waiters_tell(appender, ERROR_OUT_OF_MEMORY, NULL))
-            appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the last record is not stored");
-        return;
-    }
     op->op.caller = file->caller;
     /* A request that the kernel repeats finds its numbers again. */
     op->id = request != 0 ? request : kernel_number(kept_life(tree->kept), op);
@@ -193,22 +186,18 @@ static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_
         return ERROR_NONE;
     append.facts.max_timestamp = append.facts.header.max_timestamp;
     append.buffer = buffer_new(bytes.size);
+    if (append.buffer == NULL)
+        return ERROR_OUT_OF_MEMORY;
     struct open_file *file = kept_file_of(tree->kept, was->file);
     struct append_op *op =
-        append.buffer == NULL
-            ? NULL
-            : tail_new(tree, kept_inode_of(tree->kept, was->inode),
-                       file->kernel_number == was->file ? file : NULL, was->is_late, true);
-    if (op == NULL) {
-        buffer_unref(append.buffer);
-        return ERROR_OUT_OF_MEMORY;
-    }
+        tail_new(tree, kept_inode_of(tree->kept, was->inode),
+                 file->kernel_number == was->file ? file : NULL, was->is_late, true);
     memcpy(append.buffer->data, bytes.data, bytes.size);
     append.buffer->size = bytes.size;
     op->id = id;
     op->op.caller = principals_resume(tree->guard.principals, user, PRINCIPAL_NO_UID);
     memcpy(op->topic_id.bytes, was->topic_id, sizeof was->topic_id);
-    (void)append_batch_add(op, &op->batches, was->partition, &append); /* The first is embedded. */
+    (void)append_batch_add(op, &op->batches, was->partition, &append);
     append_tail_save(op);
     op_settle(&op->op);
     return ERROR_NONE;

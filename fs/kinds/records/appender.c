@@ -96,10 +96,8 @@ struct open_file *appender_open(struct node_op *op, struct inode *inode)
     if (file == NULL)
         return NULL;
     appender_of(file)->settings = append_settings_of(op->op.tree, inode);
-    if (write_behind_open(op))
-        return file;
-    node_op_done(op, ERROR_OUT_OF_MEMORY);
-    return NULL;
+    write_behind_open(op);
+    return file;
 }
 
 static bool close_waits(struct tree *tree, struct open_file *file, pid_t closer)

@@ -98,9 +98,7 @@ void growth_watch(struct tree *tree, struct inode *inode)
         !source_of(tree, inode)->ops->has_live_extent || inode->class->format != NULL ||
         inode->class->follows)
         return;
-    struct watched *watched = memory_allocate(sizeof *watched);
-    if (watched == NULL)
-        return;
+    struct watched *watched = memory_new(sizeof *watched);
     records_of(inode)->is_watched = true;
     records_of(inode)->watched = watched;
     list_init(&watched->covered);
@@ -181,9 +179,7 @@ static void *growth_run(void *context)
 
 enum error growth_start(struct tree *tree)
 {
-    struct growth *growth = memory_allocate(sizeof *growth);
-    if (growth == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct growth *growth = memory_new(sizeof *growth);
     growth->tree = tree;
     list_init(&growth->queue);
     list_init(&growth->all);

@@ -18,8 +18,9 @@ static struct known_partition *partition_get(struct known_topic *topic, uint32_t
         !array_extend(topic->partitions, topic->count, index + 1 + topic->count / 2))
         return NULL;
     struct known_partition *partition = topic->partitions[index];
-    if (partition != NULL || (partition = memory_allocate(sizeof *partition)) == NULL)
+    if (partition != NULL)
         return partition;
+    partition = memory_new(sizeof *partition);
     /* Records may have come while no program ran. */
     partition->watch = (struct end_watch){.ends = &topic->set->ends,
                                           .topic_id = topic->id,
@@ -68,8 +69,7 @@ static struct known_topic *topic_ref(struct known_set *set, const struct uuid *i
 {
     struct known_topic *topic = topic_find(set, id);
     if (topic == NULL) {
-        if ((topic = memory_allocate(sizeof *topic)) == NULL)
-            return NULL;
+        topic = memory_new(sizeof *topic);
         topic->id = *id;
         topic->set = set;
         list_init(&topic->directories);

@@ -11,9 +11,7 @@
 
 struct marks *marks_new(void)
 {
-    struct marks *marks = memory_allocate(sizeof *marks);
-    if (marks == NULL)
-        return NULL;
+    struct marks *marks = memory_new(sizeof *marks);
     (void)pthread_mutex_init(&marks->lock, NULL); /* Cannot fail with default attributes. */
     marks->each = marks->few;
     marks->start_offset = -1;

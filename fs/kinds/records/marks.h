@@ -53,7 +53,6 @@ struct marks {
     struct mark few[MARKS_FEW];
 };
 
-/* NULL when out of memory: then everything is read from the beginning. */
 struct marks *marks_new(void);
 /* Accepts NULL, like the others. */
 void marks_free(struct marks *marks);

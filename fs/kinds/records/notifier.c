@@ -454,10 +454,9 @@ enum error notifier_touch(struct tree *tree, uint64_t number, pid_t thread,
 
 enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delays_umount)
 {
-    struct notifier *notifier = memory_allocate(sizeof *notifier);
-    if (notifier != NULL)
-        notifier->aliases = inode_fixed(tree, tree->root, &aliases_class, TOUCHER_ALIASES);
-    if (notifier == NULL || notifier->aliases == NULL) {
+    struct notifier *notifier = memory_new(sizeof *notifier);
+    notifier->aliases = inode_fixed(tree, tree->root, &aliases_class, TOUCHER_ALIASES);
+    if (notifier->aliases == NULL) {
         memory_free(notifier);
         return ERROR_OUT_OF_MEMORY;
     }

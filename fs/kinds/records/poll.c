@@ -77,9 +77,7 @@ static void woken(struct source_wait *wait)
 
 static struct polled *polled_new(struct tree *tree, struct open_file *file)
 {
-    struct polled *polled = memory_allocate(sizeof *polled);
-    if (polled == NULL)
-        return NULL;
+    struct polled *polled = memory_new(sizeof *polled);
     polled->tree = tree;
     polled->file = file;
     polled->wait.woken = woken;
@@ -95,7 +93,6 @@ void polled_free(struct polled *polled)
     memory_free(polled);
 }
 
-/* Without memory the file is ready: its next read waits instead. */
 bool partition_poll(struct tree *tree, struct open_file *file, bool notifies)
 {
     struct polled *polled = partition_file_of(file)->polled;
@@ -105,9 +102,9 @@ bool partition_poll(struct tree *tree, struct open_file *file, bool notifies)
     }
     if (!open_file_follows(file) || is_ready(tree, file))
         return true;
-    if (partition_file_of(file)->polled == NULL)
-        partition_file_of(file)->polled = polled_new(tree, file);
-    if (partition_file_of(file)->polled != NULL && notifies)
-        wait_for_growth(partition_file_of(file)->polled);
-    return partition_file_of(file)->polled == NULL;
+    if (polled == NULL)
+        polled = partition_file_of(file)->polled = polled_new(tree, file);
+    if (notifies)
+        wait_for_growth(polled);
+    return false;
 }

@@ -116,15 +116,14 @@ void recent_add(struct recent *recent, const struct uuid *topic_id, int32_t inde
         return;
     struct recent_partition *partition = partition_take(recent, topic_id, index);
     if (partition == NULL) {
-        if ((partition = memory_allocate(sizeof *partition)) == NULL)
-            return; /* The records are shown when a scan reaches them. */
+        partition = memory_new(sizeof *partition);
         partition->topic_id = *topic_id;
         partition->index = index;
         partition->setback_epoch = setback_epoch_of(recent->tree, topic_id, index);
         list_init(&partition->batches);
     }
-    struct recent_batch *copy = memory_allocate(sizeof *copy);
-    if (copy != NULL && (copy->bytes = buffer_new(batch.size)) != NULL) {
+    struct recent_batch *copy = memory_new(sizeof *copy);
+    if ((copy->bytes = buffer_new(batch.size)) != NULL) {
         batch_set_base_offset(memcpy(copy->bytes->data, batch.data, batch.size), base_offset);
         copy->bytes->size = batch.size;
         copy->end_offset = end_offset;

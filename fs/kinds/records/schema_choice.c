@@ -186,18 +186,15 @@ static void sampled(struct sample *sample)
 
 /* ---- the start ---- */
 
-bool trial_add(struct trial *trial, const struct evidence *known, enum claim_verdict *ret_verdict)
+void trial_add(struct trial *trial, const struct evidence *known, enum claim_verdict *ret_verdict)
 {
     if (trial->job == NULL)
-        trial->job = memory_allocate(sizeof *trial->job);
-    struct trial_case *one = trial->job == NULL ? NULL : memory_allocate(sizeof *one);
-    if (one == NULL)
-        return false;
+        trial->job = memory_new(sizeof *trial->job);
+    struct trial_case *one = memory_new(sizeof *one);
     *one = (struct trial_case){
         .next = trial->job->cases, .job = trial->job, .evidence = *known, .verdict = ret_verdict};
     (void)schema_hold(known->schema);
     trial->job->cases = one;
-    return true;
 }
 
 bool trial_start(struct trial *trial, struct tree *tree, struct inode *inode)

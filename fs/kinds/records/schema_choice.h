@@ -20,8 +20,8 @@ struct trial {
 };
 
 /* Adds a doubtful claim, and takes a hold of its schema. The verdict is stored right before a
- * `done` without an error. False: out of memory. */
-bool trial_add(struct trial *trial, const struct evidence *known, enum claim_verdict *ret_verdict);
+ * `done` without an error. */
+void trial_add(struct trial *trial, const struct evidence *known, enum claim_verdict *ret_verdict);
 
 /* `inode` lies in the topic. False: there are no claims, and `done` does not come. */
 bool trial_start(struct trial *trial, struct tree *tree, struct inode *inode);

@@ -227,8 +227,8 @@ static void judged(struct trial *trial, enum error error, const char *reason)
         job_end(job, error);
 }
 
-/* Sets the verdict, or leaves it to the trial. False: out of memory. */
-static bool load_judge(struct schema_job *job, struct job_load *own)
+/* Sets the verdict, or leaves it to the trial. */
+static void load_judge(struct schema_job *job, struct job_load *own)
 {
     const struct registry_load *load = &own->load;
     const struct schema_tag tag =
@@ -241,10 +241,8 @@ static bool load_judge(struct schema_job *job, struct job_load *own)
     else if (is_doubtful && load->error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
         own->verdict = CLAIM_DOUBTED;
     else if (is_doubtful && load->schema != NULL)
-        return trial_add(&job->trial,
-                         &(struct evidence){.claim = own->claim, .schema = load->schema},
-                         &own->verdict);
-    return true;
+        trial_add(&job->trial, &(struct evidence){.claim = own->claim, .schema = load->schema},
+                  &own->verdict);
 }
 
 static void load_done(struct registry_load *load)
@@ -257,10 +255,7 @@ static void load_done(struct registry_load *load)
         return;
     }
     for (uint32_t i = 0; i < job->count; i++) {
-        if (!load_judge(job, &job->loads[i])) {
-            job_end(job, ERROR_OUT_OF_MEMORY);
-            return;
-        }
+        load_judge(job, &job->loads[i]);
     }
     job->trial.done = judged;
     job->trial_failure = (struct failure){0};

@@ -211,11 +211,7 @@ static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file 
     bool is_directory = S_ISDIR(file->inode->class->mode);
     if (!is_directory && appender_repeats_failure(tree, fuse, file, verb))
         return;
-    struct sync_op *sync = memory_allocate(sizeof *sync);
-    if (sync == NULL) {
-        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct sync_op *sync = memory_new(sizeof *sync);
     op_begin(&sync->op, tree, fuse, file->inode, verb);
     sync->op.caller = file->caller;
     sync->op.reply = op_reply_status;

@@ -117,11 +117,7 @@ bool seek_hold(struct list *seeks, struct toucher *toucher, struct known *known,
     struct tree *tree = known->topic->set->tree;
     if (!known->is_looked_up || known->looked_up_size == stat->st_size)
         return false;
-    struct held_seek *seek = memory_allocate(sizeof *seek);
-    if (seek == NULL) {
-        ops->reply(request, NULL);
-        return true;
-    }
+    struct held_seek *seek = memory_new(sizeof *seek);
     *seek = (struct held_seek){.tree = tree,
                                .file = {known->inode, known->number, known->generation, *stat},
                                .request = request,

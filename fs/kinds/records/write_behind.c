@@ -77,13 +77,10 @@ static void first_round_drop(struct write_behind *behind, struct kept *kept)
 
 /* ---- life ---- */
 
-/* NULL: out of memory. */
 static struct write_behind *behind_new(struct tree *tree, uint64_t id, struct inode *inode,
                                        struct open_file *file)
 {
-    struct write_behind *behind = memory_allocate(sizeof *behind);
-    if (behind == NULL)
-        return NULL;
+    struct write_behind *behind = memory_new(sizeof *behind);
     *behind = (struct write_behind){
         .tree = tree,
         .id = id,
@@ -112,18 +109,15 @@ static bool is_wanted(const struct tree *tree, const struct inode *inode)
 
 /* A program that reads the file too expects its own writes there. The door's callers write in large
  * pieces, and their answer says what is stored. */
-bool write_behind_open(struct node_op *op)
+void write_behind_open(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct open_file *file = op->file;
     struct inode *inode = file->inode;
     if ((op->flags & (O_ACCMODE | O_DSYNC)) != O_WRONLY || tree->guard.visitors != NULL ||
         inode_is_blob(inode) || format_is_stored(inode->class->format) || !is_wanted(tree, inode))
-        return true;
-    struct write_behind *behind = behind_new(tree, file->kernel_number, inode, file);
-    if (behind != NULL)
-        behind_save(behind);
-    return behind != NULL;
+        return;
+    behind_save(behind_new(tree, file->kernel_number, inode, file));
 }
 
 void write_behind_free(struct write_behind *behind)
@@ -332,8 +326,6 @@ static enum error round_start(struct write_behind *behind)
     if (tree->closing)
         return ERROR_CLOSING;
     struct append_op *op = append_op_new(tree, NULL, behind->inode, "flush");
-    if (op == NULL)
-        return ERROR_OUT_OF_MEMORY;
     op->round = round_at(behind->rounds.next);
     op->round->is_sealed = true;
     op->id = op->round->id;
@@ -385,7 +377,6 @@ static void writer_add(struct kept_behind *state, pid_t process)
     state->writer_count++;
 }
 
-/* NULL: out of memory. */
 static struct write_round *round_to_fill(struct write_behind *behind,
                                          const struct append_settings *settings)
 {
@@ -394,8 +385,6 @@ static struct write_round *round_to_fill(struct write_behind *behind,
         return round_at(behind->rounds.previous);
     struct write_round *round =
         write_round_new(behind->tree->kept, settings, behind->state.last_round);
-    if (round == NULL)
-        return NULL;
     list_push(&behind->rounds, &round->link);
     behind->state.last_round = round->id;
     behind->state.round_count++;
@@ -411,8 +400,8 @@ enum error write_behind_add(struct write_behind *behind, struct append_op *op)
     }
     kept_begin(kept);
     struct write_round *round = round_to_fill(behind, &op->settings);
-    size_t before = round == NULL ? 0 : round->entries.size;
-    bool is_added = round != NULL && write_round_add(kept, round, op);
+    size_t before = round->entries.size;
+    bool is_added = write_round_add(kept, round, op);
     if (is_added) {
         bytes_add(behind, round->entries.size - before);
         writer_add(&behind->state, atomic_load(&behind->file->writer));
@@ -470,10 +459,6 @@ static void behind_take(void *context, uint64_t id, struct slice value)
         file = NULL;
     struct inode *inode = file != NULL ? file->inode : kept_inode_of(tree->kept, was.inode);
     struct write_behind *behind = behind_new(tree, id, inode, file);
-    if (behind == NULL) {
-        resumption->error = ERROR_OUT_OF_MEMORY;
-        return;
-    }
     if (file == NULL)
         behind->caller = principals_resume(tree->guard.principals, user, PRINCIPAL_NO_UID);
     behind->is_closed = file == NULL;
@@ -501,8 +486,6 @@ enum error write_behinds_resume(struct tree *tree)
         if (!has_appender(file) || appender_of(file)->behind != NULL)
             continue;
         struct write_behind *behind = behind_new(tree, file->kernel_number, file->inode, file);
-        if (behind == NULL)
-            return ERROR_OUT_OF_MEMORY;
         behind->state.writer_count = KEPT_WRITERS_MAX + 1;
         records_lose(behind);
     }

@@ -40,9 +40,8 @@ struct behind_waiter {
     uint64_t rounds; /* Private. */
 };
 
-/* Makes op->file buffered, if its name or the mount asks for that and its flags allow it.
- * False: out of memory. */
-bool write_behind_open(struct node_op *op);
+/* Makes op->file buffered, if its name or the mount asks for that and its flags allow it. */
+void write_behind_open(struct node_op *op);
 
 /* The kernel no longer has the file; and nothing holds it any more. Both accept NULL. */
 void write_behind_close(struct write_behind *behind);

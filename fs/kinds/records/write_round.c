@@ -21,9 +21,7 @@ static void round_save(struct kept *kept, const struct write_round *round)
 struct write_round *write_round_new(struct kept *kept, const struct append_settings *settings,
                                     uint64_t previous)
 {
-    struct write_round *round = memory_allocate(sizeof *round);
-    if (round == NULL)
-        return NULL;
+    struct write_round *round = memory_new(sizeof *round);
     list_init(&round->link);
     round->id = kernel_number(kept_life(kept), round);
     round->kept = (struct kept_round){.size = sizeof round->kept,
@@ -42,9 +40,9 @@ struct write_round *write_round_resume(struct kept *kept, uint64_t id)
 {
     struct kept_round was;
     struct slice entries = kept_read(kept_left(kept, KEPT_ROUND, id), &was, sizeof was);
-    struct write_round *round = slice_is_null(entries) ? NULL : memory_allocate(sizeof *round);
-    if (round == NULL)
+    if (slice_is_null(entries))
         return NULL;
+    struct write_round *round = memory_new(sizeof *round);
     *round = (struct write_round){.id = id, .kept = was, .is_sealed = true};
     round->kept.size = sizeof round->kept;
     list_init(&round->link);

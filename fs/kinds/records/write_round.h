@@ -19,7 +19,7 @@ struct write_round {
     bool is_sealed; /* It may have been sent, so it takes no more records. */
 };
 
-/* `previous` is the id of the round before it, or 0. NULL: out of memory. */
+/* `previous` is the id of the round before it, or 0. */
 struct write_round *write_round_new(struct kept *kept, const struct append_settings *settings,
                                     uint64_t previous);
 

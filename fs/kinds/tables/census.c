@@ -185,11 +185,7 @@ void census_wait(struct tree *tree, struct inode *directory, struct table_wait *
 {
     struct census *census = table_of(directory)->census;
     if (census == NULL) {
-        census = table_of(directory)->census = memory_allocate(sizeof *census);
-        if (census == NULL) {
-            wait->done(wait, &(struct trouble){.error = ERROR_OUT_OF_MEMORY});
-            return;
-        }
+        census = table_of(directory)->census = memory_new(sizeof *census);
         census->tree = tree;
         census->directory = inode_ref(directory);
         list_init(&census->waits);

@@ -104,11 +104,10 @@ static bool table_attach(struct tree *tree, struct inode *directory)
             : inode_fixed(tree, directory->parent, &table_directory_class, ".parquet");
     if (other == NULL)
         return false;
-    own->table = table_of(other) != NULL ? table_of(other) : memory_allocate(sizeof *own->table);
+    own->table = table_of(other) != NULL ? table_of(other) : memory_new(sizeof *own->table);
     inode_unref(&tree->inodes, other, 1);
-    if (own->table != NULL)
-        own->table->holds++;
-    return own->table != NULL;
+    own->table->holds++;
+    return true;
 }
 
 struct listing_wait {

@@ -283,8 +283,8 @@ static void judged(struct trial *trial, enum error error, const char *reason)
     procedure_signal(job->waiter);
 }
 
-/* Drops the forbidden schemas, and adds the doubtful claims to the trial. False: out of memory. */
-static bool part_judge(struct edition_job *job, bool is_key)
+/* Drops the forbidden schemas, and adds the doubtful claims to the trial. */
+static void part_judge(struct edition_job *job, bool is_key)
 {
     const struct edition_part *part = &job->edition->parts[is_key];
     for (uint32_t i = 0; i < part->count; i++) {
@@ -298,19 +298,17 @@ static bool part_judge(struct edition_job *job, bool is_key)
                                                job->topic, &entry->tag, is_key);
         if (entry->is_forbidden)
             schema_drop(entry);
-        else if (entry->version == 0 && claim_is_doubtful(&known.claim) &&
-                 !trial_add(&job->trial, &known, &entry->verdict))
-            return false;
+        else if (entry->version == 0 && claim_is_doubtful(&known.claim))
+            trial_add(&job->trial, &known, &entry->verdict);
     }
-    return true;
 }
 
 static bool trial_await(struct edition_job *job, struct inode *directory)
 {
     job->trial.done = judged;
-    if (!part_judge(job, false) || !part_judge(job, true)) {
-        job_fail(job, ERROR_OUT_OF_MEMORY, "");
-    } else if (trial_start(&job->trial, job->tree, directory)) {
+    part_judge(job, false);
+    part_judge(job, true);
+    if (trial_start(&job->trial, job->tree, directory)) {
         while (job->trial.job != NULL && signal_await(job->waiter, PROCEDURE_FOREVER) == ERROR_NONE)
             continue;
     }
@@ -369,12 +367,8 @@ static bool versions_await(struct edition_job *job)
 enum error edition_fetch_await(struct procedure *self, struct edition_fetch *fetch,
                                struct tree *tree, struct inode *directory)
 {
-    struct edition_job *job = memory_allocate(sizeof *job);
-    struct edition *edition = job == NULL ? NULL : memory_allocate(sizeof *edition);
-    if (edition == NULL) {
-        memory_free(job);
-        return fetch->failure.code = ERROR_OUT_OF_MEMORY;
-    }
+    struct edition_job *job = memory_new(sizeof *job);
+    struct edition *edition = memory_new(sizeof *edition);
     *edition = (struct edition){.holds = 1, .has_registry = tree->broker->registry != NULL};
     *job = (struct edition_job){.fetch = fetch, .waiter = self, .tree = tree, .edition = edition};
     (void)snprintf(job->topic, sizeof job->topic, "%s", topic_around(directory)->name);

@@ -203,8 +203,6 @@ static void missed_read(struct tree *tree, struct fuse_req *request, struct open
                         uint64_t position, size_t size)
 {
     struct node_op *op = node_op_new(tree, request, opened->inode, "read", missed_reply);
-    if (op == NULL)
-        return;
     op->op.caller = opened->caller;
     op->value = (int64_t)position;
     op->number = size;

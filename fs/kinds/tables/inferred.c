@@ -123,10 +123,6 @@ static bool records_await(struct node_op *op, struct inference *job)
     struct sample *sample = &job->sample;
     const struct edition *edition = job->fetch.edition;
     job->proposal = proposal_new(job->load.schema, edition == NULL ? NULL : edition->layout);
-    if (job->proposal == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return false;
-    }
     *sample = (struct sample){.is_whole = true, .record = record_take};
     if (sample_await(&op->procedure, sample, op->op.tree, op->op.inode) != ERROR_NONE &&
         !op->op.complete)

@@ -387,16 +387,16 @@ static void look_start(struct making *making)
 
 /* ---- life ---- */
 
-/* `wait` may be NULL. False: out of memory. */
-static bool making_start(struct tree *tree, struct inode *inode, struct table_wait *wait)
+/* `wait` may be NULL. */
+static void making_start(struct tree *tree, struct inode *inode, struct table_wait *wait)
 {
     struct table_file *file = table_file_of(inode);
     struct kinds_state *kinds = tree->kinds;
-    if (kinds->tables == NULL && (kinds->tables = memory_allocate(sizeof *kinds->tables)) != NULL)
+    if (kinds->tables == NULL) {
+        kinds->tables = memory_new(sizeof *kinds->tables);
         list_init(&kinds->tables->makings);
-    struct making *making = kinds->tables == NULL ? NULL : memory_allocate(sizeof *making);
-    if (making == NULL)
-        return false;
+    }
+    struct making *making = memory_new(sizeof *making);
     *making = (struct making){.tree = tree,
                               .inode = inode_ref(inode),
                               .name = file->name,
@@ -410,7 +410,6 @@ static bool making_start(struct tree *tree, struct inode *inode, struct table_wa
         list_push(&making->waits, &wait->link);
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
     look_start(making);
-    return true;
 }
 
 /* Readers ask for one size after another, in the order of the listing. */
@@ -427,7 +426,7 @@ static void ahead_start(struct tree *tree, struct inode *inode)
         struct inode *next = table_file_get(tree, inode->parent, &own);
         if (next != NULL && table_file_of(next)->facts.size == 0 &&
             table_file_of(next)->making == NULL)
-            (void)making_start(tree, next, NULL); /* Its reader tries again. */
+            making_start(tree, next, NULL);
         inode_unref(&tree->inodes, next, 1);
     }
 }
@@ -446,10 +445,11 @@ void making_wait(struct tree *tree, struct inode *inode, struct table_wait *wait
     }
     if (file->making != NULL) {
         list_push(&file->making->waits, &wait->link);
-    } else if (tree->closing || !making_start(tree, inode, wait)) {
-        wait->done(wait, &(struct trouble){.error = tree->closing ? ERROR_INTERRUPTED
-                                                                  : ERROR_OUT_OF_MEMORY});
+    } else if (tree->closing) {
+        wait->done(wait, &(struct trouble){.error = ERROR_INTERRUPTED});
         return;
+    } else {
+        making_start(tree, inode, wait);
     }
     if (file->facts.size == 0)
         ahead_start(tree, inode);

@@ -75,37 +75,32 @@ void tx_note(struct tx *tx)
 
 /* Repeats the commit as a write that no caller waits for. The caller's request, if it comes again,
  * is queued behind it and reports the result. */
-static enum error commit_again(struct tx *tx, const struct kept_tx_id *was)
+static void commit_again(struct tx *tx, const struct kept_tx_id *was)
 {
     struct write_op *write =
         write_op_new(tx, NULL, tx->last.request == 0 ? "close" : NULL, write_op_reply_status);
-    if (write == NULL)
-        return ERROR_OUT_OF_MEMORY;
     write->steps.ends = true;
     tx->last.outcome = KEPT_TX_COMMITTING;
     client_transaction_commit_again(&tx->producer, was->producer_id, was->producer_epoch,
                                     tx->tree->options.write_timeout_ms);
     write_op_queue(write);
     op_settle(&write->op); /* Without a request of the kernel this may run inside the monitor. */
-    return ERROR_NONE;
 }
 
 /* Ends what the previous program left open under the transactional id. */
-static enum error id_resume(struct tx *tx)
+static void id_resume(struct tx *tx)
 {
     struct kept_tx_id was;
     struct slice left = kept_left(tx->tree->kept, KEPT_TX_ID, tx->number);
     tx->is_used = !slice_is_null(kept_read(left, &was, sizeof was));
     if (!was.is_committing && tx->last.outcome == KEPT_TX_COMMITTING)
         tx->last.outcome = KEPT_TX_IN_DOUBT; /* The store had no memory for the epoch. */
-    enum error error = ERROR_NONE;
     if (was.is_committing)
-        error = commit_again(tx, &was);
+        commit_again(tx, &was);
     else if (tx->is_used)
         tx_abort(tx);
     tx->ends_former = tx->producer.is_busy;
     tx->tree->kinds->former_transactions += tx->ends_former;
-    return error;
 }
 
 static enum error reader_resume(struct tx *tx, uint64_t file, struct slice names,
@@ -130,8 +125,6 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
     if (slice_is_null(names))
         return ERROR_STALE;
     struct tx *tx = *ret_tx = tx_new(tree, file->inode, file->caller, was.number);
-    if (tx == NULL)
-        return ERROR_OUT_OF_MEMORY;
     tx->former_request = was.request;
     tx->last = (struct tx_result){
         .request = was.request, .accepted = was.accepted, .outcome = was.outcome};
@@ -139,8 +132,9 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
         tx->broken = ERROR_INVALID_TXN_STATE;
         memcpy(tx->broken_reason, TX_RESTART_REASON, sizeof TX_RESTART_REASON);
     }
-    enum error error = id_resume(tx);
-    if (error == ERROR_NONE && line.size > 0) {
+    id_resume(tx);
+    enum error error = ERROR_NONE;
+    if (line.size > 0) {
         text_add_bytes(&tx->last.line, line.data, line.size);
         error = tx->last.line.failed ? ERROR_OUT_OF_MEMORY : lines_put_at(&tx->lines, 0, line);
     }
@@ -159,11 +153,12 @@ static void closed_resume(void *context, uint64_t number, struct slice value)
     struct inode *inode = inode_fixed(tree, tree->root, &tx_class, ".tx");
     struct tx *tx = inode == NULL ? NULL : tx_new(tree, inode, caller, (uint32_t)number);
     inode_unref(&tree->inodes, inode, 1);
-    enum error error = tx == NULL ? ERROR_OUT_OF_MEMORY : id_resume(tx);
+    if (tx != NULL)
+        id_resume(tx);
     if (was.has_late_line && !was.is_committing)
         guard_note(tree, caller, "close", ".tx", ERROR_INVALID_TXN_STATE, TX_RESTART_REASON);
-    else if (was.is_committing && error != ERROR_NONE)
-        guard_note(tree, caller, "close", ".tx", error, TX_DOUBT_REASON);
+    else if (was.is_committing && tx == NULL)
+        guard_note(tree, caller, "close", ".tx", ERROR_OUT_OF_MEMORY, TX_DOUBT_REASON);
     if (tx == NULL)
         return;
     tx_note(tx);

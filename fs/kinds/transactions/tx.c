@@ -33,11 +33,6 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
                         struct slice bytes, const char *verb, bool (*reply)(struct op *op))
 {
     struct write_op *write = write_op_new(tx, request, verb, reply);
-    if (write == NULL) {
-        if (request != NULL)
-            (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     write->is_repeated = request != NULL && is_repeated(tx);
     if (!write->is_repeated && write_op_find_room(write, bytes))
         write_op_cut(write, bytes);

@@ -79,7 +79,6 @@ struct write_op {
 
 /* ---- writes.c ---- */
 
-/* NULL: out of memory. */
 struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller,
                   uint32_t number);
 /* A free number. Low ones are used again, so __transaction_state does not grow. It prefers ids of
@@ -96,7 +95,7 @@ void tx_abort(struct tx *tx);
 const char *tx_reason_with_commits(const struct tx *tx, enum error error, const char *reason,
                                    char out[REASON_BYTES]);
 
-/* A write without steps; `request` may be NULL. NULL: out of memory. Any thread. */
+/* A write without steps; `request` may be NULL. Any thread. */
 struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const char *verb,
                               bool (*reply)(struct op *op));
 /* The caller calls op_settle afterwards. */

@@ -479,9 +479,7 @@ bool write_op_reply_status(struct op *op)
 struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const char *verb,
                               bool (*reply)(struct op *op))
 {
-    struct write_op *write = memory_allocate(sizeof *write);
-    if (write == NULL)
-        return NULL;
+    struct write_op *write = memory_new(sizeof *write);
     op_begin(&write->op, tx->tree, request, tx->inode, verb);
     write->op.caller = tx->caller;
     write->op.rehearsed = rehearse_user(tx->tree, request);
@@ -546,9 +544,7 @@ uint32_t tx_number_choose(const struct tree *tree)
 
 struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller, uint32_t number)
 {
-    struct tx *tx = memory_allocate(sizeof *tx);
-    if (tx == NULL)
-        return NULL;
+    struct tx *tx = memory_new(sizeof *tx);
     account_add(ACCOUNT_FILES, sizeof *tx);
     tx->tree = tree;
     tx->inode = inode_ref(inode);

@@ -275,10 +275,6 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     }
     struct node_op *op =
         node_op_new(tree, request, file->inode, "write", is_order ? reply_ordered : reply_checked);
-    if (op == NULL) {
-        text_done(&input);
-        return;
-    }
     give_input(op, file, input);
     op->file = file;
     op->number = piece.size;
@@ -334,10 +330,6 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, verb, reply_stored);
-    if (op == NULL) {
-        text_done(&input);
-        return;
-    }
     give_input(op, file, input);
     op->file = request == NULL ? NULL : file; /* Without an answer to wait for it may be closed. */
     op->is_resolved = was.is_resolved;
@@ -410,10 +402,6 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, "close", reply_left);
-    if (op == NULL) {
-        text_done(&input);
-        return;
-    }
     give_input(op, file, input);
     op->file = file;
     op->only_checks = true;

@@ -208,12 +208,7 @@ static void last_line_apply(struct ack_op *ack, const struct kept_ack_line *line
 static void ack_run(struct tree *tree, struct fuse_req *request, struct open_file *file,
                     enum ack_call call, struct slice bytes)
 {
-    struct ack_op *ack = memory_allocate(sizeof *ack);
-    if (ack == NULL) {
-        if (request != NULL) /* A last line that is lost has its record given again. */
-            (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct ack_op *ack = memory_new(sizeof *ack);
     const char *verb = call == ACK_END && request != NULL ? "fsync" : "close";
     op_begin(&ack->op, tree, request, file->inode, call == ACK_WRITE ? "write" : verb);
     ack->call = call;

@@ -65,11 +65,7 @@ static void wait_over(struct commit_wait *commit, enum error error)
 
 static void wait_add(struct acks *acks, struct worker *worker, struct commit_wait commit)
 {
-    struct ack_wait *wait = memory_allocate(sizeof *wait);
-    if (wait == NULL) {
-        (void)acks_fail(acks, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    struct ack_wait *wait = memory_new(sizeof *wait);
     wait->acks = acks;
     wait->commit = commit;
     wait->commit.done = wait_over;

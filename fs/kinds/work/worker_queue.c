@@ -332,10 +332,7 @@ static struct queue *queue_new(const struct worker *worker, struct slice former_
         .failed = failed,
         .ended = ended,
     };
-    if (client_share_start(&queue->share, former_id) != ERROR_NONE) {
-        memory_free(queue);
-        return NULL;
-    }
+    client_share_start(&queue->share, former_id);
     list_push(&tree->kinds->queues, &queue->link);
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
     return queue;

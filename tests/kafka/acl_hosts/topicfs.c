@@ -68,13 +68,11 @@ static const char *decide(const struct slice *fields, size_t count, struct autho
 
 void answer(const struct slice *fields, size_t count, struct text *out)
 {
-    struct authorizer *authorizer = NULL;
     if (slice_equals_text(fields[0], "address")) {
         answer_address(fields[1], out);
         return;
     }
-    enum error error = authorizer_new(&authorizer);
-    ASSERT(error == ERROR_NONE);
+    struct authorizer *authorizer = authorizer_new();
     text_add(out, "%s", decide(fields, count, authorizer));
     authorizer_free(authorizer);
 }

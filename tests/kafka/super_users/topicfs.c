@@ -14,8 +14,7 @@ void answer(const struct slice *fields, size_t count, struct text *out)
             return;
         }
     }
-    struct authorizer *authorizer = NULL;
-    ASSERT(authorizer_new(&authorizer) == ERROR_NONE);
+    struct authorizer *authorizer = authorizer_new();
     ASSERT(authorizer_sort(authorizer) == ERROR_NONE);
     for (size_t i = 1; i < count; i++) {
         struct authorizer_subject subject = {.principal = fields[i],
