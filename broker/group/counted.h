@@ -5,8 +5,11 @@
 #ifndef BROKER_GROUP_COUNTED_H
 #define BROKER_GROUP_COUNTED_H
 
+#include "base/memory_stored.h"
 #include "base/table.h"
 #include "partition/state_room.h"
+
+#include <string.h>
 
 /* Counts a block that the heap has given or moved. It took `bytes_before` until then. */
 static inline void *counted_block(void *block, size_t bytes_before)
@@ -17,18 +20,26 @@ static inline void *counted_block(void *block, size_t bytes_before)
 
 static inline void *counted_allocate(size_t size)
 {
-    return counted_block(memory_allocate(size), 0);
+    return counted_block(memory_allocate_stored(size), 0);
 }
 
 static inline char *counted_copy_text(const void *bytes, size_t size)
 {
-    return counted_block(memory_copy_text(bytes, size), 0);
+    char *copy = counted_allocate(size + 1);
+    return copy == NULL || size == 0 ? copy : memcpy(copy, bytes, size);
 }
 
 static inline void counted_free(void *block)
 {
     (void)counted_block(NULL, state_block_bytes(block));
-    memory_free(block);
+    memory_free_stored(block);
+}
+
+/* For an array that may grow by base/array.h. Its owner counts it with counted_block. */
+static inline void counted_free_array(void *items)
+{
+    (void)counted_block(NULL, state_block_bytes(items));
+    memory_free(items);
 }
 
 #undef uthash_malloc

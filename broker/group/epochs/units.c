@@ -76,7 +76,7 @@ bool units_copy(const struct units *units, struct units *ret_copy)
 {
     if (units->count == 0)
         return true;
-    struct unit *items = counted_allocate(units->count * sizeof *items);
+    struct unit *items = counted_block(memory_allocate_array(units->count, sizeof *items), 0);
     if (items == NULL)
         return false;
     memcpy(items, units->items, units->count * sizeof *items);
@@ -86,7 +86,7 @@ bool units_copy(const struct units *units, struct units *ret_copy)
 
 void units_free(struct units *units)
 {
-    counted_free(units->items);
+    counted_free_array(units->items);
     *units = (struct units){0};
 }
 
