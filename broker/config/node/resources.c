@@ -249,11 +249,11 @@ static int64_t user_tasks(void)
     if (processes == NULL)
         return 0;
     for (const struct dirent *entry; (entry = readdir(processes)) != NULL;) {
-        char path[NAME_MAX + 8];
+        char path[NAME_MAX + 16];
         struct stat tasks;
-        (void)snprintf(path, sizeof path, "%s/task", entry->d_name);
-        if (strtol(entry->d_name, NULL, 10) > 0 &&
-            fstatat(dirfd(processes), path, &tasks, 0) == 0 && tasks.st_uid == getuid())
+        (void)snprintf(path, sizeof path, "/proc/%s/task", entry->d_name);
+        if (strtol(entry->d_name, NULL, 10) > 0 && stat(path, &tasks) == 0 &&
+            tasks.st_uid == getuid())
             count += (int64_t)tasks.st_nlink - 2;
     }
     (void)closedir(processes);
