@@ -95,7 +95,7 @@ static struct sums sums_take(int64_t age_ms)
 static struct sums sums_take_afresh(void)
 {
     int64_t now_ms = clock_now_ms(), due_ms = account.next_trim_ms;
-    if (account.measured < account.ceiling / 2 || now_ms < due_ms ||
+    if (account.measured < account.ceiling / 4 || now_ms < due_ms ||
         !atomic_compare_exchange_strong(&account.next_trim_ms, &due_ms, INT64_MAX))
         return sums_take(MEASURE_SHORT_MS);
     (void)malloc_trim(0);

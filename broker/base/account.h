@@ -22,7 +22,7 @@ enum account_class {
 
 /* Columns: name, label, class, the most MiB under any limit (0: no such bound). */
 #define ACCOUNT_KIND_ROWS(X)                                                                       \
-    X(READERS, "readers", SPARE, 256)                                                              \
+    X(READERS, "readers", SPARE, 2048)                                                             \
     X(SESSIONS, "sessions", SPARE, 256)                                                            \
     X(CACHES, "caches", SPARE, 128)                                                                \
     X(CONNECTIONS, "connections", FLIGHT, 0)                                                       \

@@ -2,8 +2,10 @@
 /* The life of the door's tree, and the limits on its sessions. */
 #include "fs/door/door.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "fs/door/command.h"
 #include "fs/kinds/kinds.h"
@@ -55,17 +57,25 @@ static bool can_evict(const struct session *session)
            !session->is_change;
 }
 
+/* The Kafka port closes its connections at the same sum. */
+static size_t budget_of(const struct files_door *door)
+{
+    enum { LEAST_BYTES = 2 << 20 };
+    int64_t share = larger((int64_t)account_share(ACCOUNT_REQUESTS), LEAST_BYTES);
+    return (size_t)smaller(share, (int64_t)door->clients_bytes_max);
+}
+
 /* If the sessions hold little, Kafka's connections have caused the excess. */
 static bool is_over_budget(const struct files_door *door)
 {
-    return atomic_load(door->clients_bytes) > door->clients_bytes_max &&
-           door->charged_bytes > door->clients_bytes_max / 8;
+    size_t most = budget_of(door);
+    return atomic_load(door->clients_bytes) > most && door->charged_bytes > most / 8;
 }
 
 static void budget_enforce(struct task *task)
 {
     struct files_door *door = container_of(task, struct files_door, eviction);
-    for (size_t least = door->clients_bytes_max / 2; least > 0; least /= 2) {
+    for (size_t least = budget_of(door) / 2; least > 0; least /= 2) {
         list_each_safe(struct session, session, &door->sessions, link) {
             if (!is_over_budget(door))
                 return;
@@ -74,11 +84,12 @@ static void budget_enforce(struct task *task)
             struct slice host = guard_host(session->caller);
             report(REPORT_WARNING, "connection_closed", "",
                    "peer=%.*s bytes=%zu reason=\"clients hold too much memory\" lost=nothing "
-                   "do=\"raise topicfs.clients.bytes.max\"",
+                   "do=\"raise topicfs.clients.bytes.max, or the memory limit\"",
                    SLICE_PRINT(host), session->charged_bytes);
             door_charge(session, 0);
-            session->front_end->evict(
-                session, "the node's clients hold more memory than topicfs.clients.bytes.max");
+            session->front_end->evict(session,
+                                      "the node's clients hold more memory than "
+                                      "topicfs.clients.bytes.max or its memory limit allows");
         }
     }
 }

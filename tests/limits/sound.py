@@ -16,6 +16,11 @@ RETRIED = {3, 5, 6, 7, 19, 56}
 PACE_SECONDS = 0.02
 
 
+def wait_for_next_turn() -> None:
+    """It writes at an even pace, as an application does. No check depends on this time."""
+    time.sleep(PACE_SECONDS)
+
+
 def store(connection: kafka.Connection, value: bytes) -> int:
     while True:
         error, offset = kafka.produce(connection, "sound", kafka.batch([value]))
@@ -23,7 +28,7 @@ def store(connection: kafka.Connection, value: bytes) -> int:
             return int(offset)
         if error not in RETRIED:
             sys.exit(f"a record got the final error {error}")
-        time.sleep(PACE_SECONDS)
+        wait_for_next_turn()
 
 
 def batches_from(connection: kafka.Connection, first: int, last: int) -> dict[int, bytes]:
@@ -48,7 +53,7 @@ def main(flag: pathlib.Path) -> None:
         value, began = b"record %d." % len(stored), time.monotonic()
         stored[store(connection, value)] = value
         longest = max(longest, time.monotonic() - began)
-        time.sleep(PACE_SECONDS)
+        wait_for_next_turn()
     print(f"records={len(stored)} longest_ms={longest * 1000:.0f}")
     batches = batches_from(connection, min(stored), max(stored))
     if lost := [offset for offset, value in stored.items() if value not in batches.get(offset, b"")]:
