@@ -2,6 +2,7 @@
 /* Reading: from an offset to a run of bytes of one segment file. */
 #include "log/tier_state.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
@@ -94,7 +95,8 @@ static enum error locate_next(struct log *log, int64_t offset, struct log_lookup
     *ret_header = (struct batch_header){0};
     if (log_ring_find(log, offset, ret_point, &ret_header->size, &ret_header->base_offset))
         return ERROR_NONE;
-    if (log->recent == NULL)
+    enum { LEFT_FOR_LOGS_BYTES = 8 << 20 }; /* Logs that are still closed come first. */
+    if (log->recent == NULL && account_may_load(LEFT_FOR_LOGS_BYTES))
         log->recent = memory_allocate(sizeof *log->recent);
     return log_locate_checked(log, offset, lookup, ret_point, ret_header);
 }

@@ -13,6 +13,7 @@
 enum {
     RECOVERED_CHECKPOINT_MS = 1000,
     OWNER_CHAINS = 2048,
+    OPENINGS_MAX = 512, /* Each takes a kilobyte while it waits. */
 };
 
 /* The topics by the name of their directories, which in the trash is not their own. It needs no
@@ -121,10 +122,22 @@ static void stray_set_aside(void *context, const char *topic, int32_t index)
 }
 
 /* What holds nothing has no log, and needs none. */
-static void open_one(void *context, struct partition *partition)
+static void log_count(void *count, struct partition *partition)
 {
-    (void)context;
-    (void)partition_await_stored(partition, NULL); /* Reported there; the others go on. */
+    *(uint32_t *)count += partition_has_log(partition);
+}
+
+/* False: some logs are left for the next call. */
+static bool openings_begin(struct partition_table *table)
+{
+    while (table->openings_begun < OPENINGS_MAX) {
+        struct partition *partition = partition_cursor_next(table, &table->recovery_cursor);
+        if (partition == NULL)
+            return true;
+        table->logs_not_begun -= table->logs_not_begun > 0 && partition_has_log(partition);
+        (void)partition_await_stored(partition, NULL); /* Reported there; the others go on. */
+    }
+    return false;
 }
 
 void partition_table_sort(struct partition_table *table)
@@ -143,6 +156,8 @@ void partition_table_sort(struct partition_table *table)
 
 bool partition_table_recover_on(struct partition_table *table)
 {
+    if (table->is_recovering && !openings_begin(table))
+        return false;
     if (table->openings_begun > 0 || table->writer.is_due || table->writer.is_running)
         return false;
     /* Recovered records count only after their first sync, which is in place. A sole replica that
@@ -150,6 +165,7 @@ bool partition_table_recover_on(struct partition_table *table)
     if (table->sync_wanted_count > 0 || table->syncs_under_way > 0)
         return false;
     table->is_recovering = false;
+    table->logs_not_begun = 0;
     /* What was read again need not be read a third time, should the node go down once more. */
     executor_timer_start(table->options.executor, &table->checkpoint_timer,
                          RECOVERED_CHECKPOINT_MS);
@@ -160,8 +176,10 @@ bool partition_table_recover(struct partition_table *table)
 {
     partition_table_sort(table);
     table->is_recovering = true;
-    partition_table_each(table, open_one, NULL);
-    table->logs_to_recover = table->openings_begun;
+    table->recovery_cursor = (struct partition_cursor){0};
+    table->logs_to_recover = 0;
+    partition_table_each(table, log_count, &table->logs_to_recover);
+    table->logs_not_begun = table->logs_to_recover;
     return partition_table_recover_on(table);
 }
 
@@ -169,6 +187,7 @@ bool partition_table_recovery_progress(const struct partition_table *table, uint
                                        uint32_t *ret_all)
 {
     *ret_all = table->logs_to_recover;
-    *ret_opened = *ret_all > table->openings_begun ? *ret_all - table->openings_begun : 0;
+    uint32_t left = table->logs_not_begun + table->openings_begun;
+    *ret_opened = *ret_all > left ? *ret_all - left : 0;
     return table->is_recovering;
 }

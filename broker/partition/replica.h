@@ -315,6 +315,8 @@ struct partition_table {
     uint32_t openings_running;
     uint32_t openings_begun; /* And not ended. */
     uint32_t logs_to_recover;
+    uint32_t logs_not_begun; /* Of those: the ones from `recovery_cursor` on. */
+    struct partition_cursor recovery_cursor;
     bool is_recovering;     /* All logs are being opened, and no client waits for one. */
     bool has_unjudged_log;  /* After a crash, the stop has interrupted an inquest. */
     uint64_t open_failures; /* So far, from 1. */

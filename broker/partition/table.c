@@ -476,7 +476,7 @@ static bool close_topic(struct partition_table *table, struct table_topic *topic
     topic->used--;
     ASSERT(topic->used == 0); /* Nobody holds a partition any more. */
     topic_drop_if_unused(table, topic);
-    return all_clean && !table->has_unjudged_log;
+    return all_clean && !table->has_unjudged_log && table->logs_not_begun == 0;
 }
 
 bool partition_table_close(struct partition_table *table, bool clean)

@@ -7,9 +7,11 @@
  * is missing or fails its checksum has rotted. */
 #include "log/journal/journal.h"
 
+#include "base/account.h"
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
+#include "base/numbers.h"
 #include "base/page_size.h"
 #include "base/report.h"
 #include "base/table.h"
@@ -29,6 +31,7 @@ enum {
     /* With fewer free bytes than so many times the journal's, the replay spares space. */
     FREE_SPACE_FACTOR = 8,
     TAILS_BYTES_MAX = 16 << 20, /* For the pages that all targets hold back. */
+    TAILS_PART_OF_SHARE = 4,
 };
 
 /* A segment that entries name. */
@@ -138,7 +141,9 @@ static enum error target_get(struct replay *replay, const uint8_t *entry, const 
     *ret_target = target;
     if (target != NULL)
         return ERROR_NONE;
-    bool holds_tail = HASH_COUNT(replay->targets) < TAILS_BYTES_MAX / page_bytes();
+    int64_t tails_bytes =
+        smaller((int64_t)account_share(ACCOUNT_UPKEEP) / TAILS_PART_OF_SHARE, TAILS_BYTES_MAX);
+    bool holds_tail = HASH_COUNT(replay->targets) < (size_t)tails_bytes / page_bytes();
     target = memory_allocate(sizeof *target + (holds_tail ? page_bytes() : 0));
     if (target == NULL)
         return ERROR_OUT_OF_MEMORY;
