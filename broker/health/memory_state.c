@@ -5,7 +5,9 @@
 #include "base/account.h"
 #include "group/expiry.h"
 #include "handle/broker.h"
+#include "handle/cluster/cluster_view.h"
 #include "handle/share/share_state.h"
+#include "partition/footprint.h"
 
 #include <inttypes.h>
 
@@ -60,14 +62,38 @@ static void groups_write_health(struct health_lines *lines, const struct broker 
     }
 }
 
+/* Its room bounds what the whole cluster accepts. */
+static void other_node_add(struct health_lines *lines, const struct broker *broker)
+{
+    struct cluster_node_report report;
+    catalog_for_nodes(node, broker->catalog) {
+        if (node->id == broker->node_id || node->fenced || broker->cluster_view == NULL ||
+            !cluster_view_reported(broker->cluster_view, node->id, &report) ||
+            !report.memory.is_almost_full)
+            continue;
+        text_add(health_add(lines, HEALTH_MEMORY_ALMOST_FULL),
+                 "node %d has little room left in its %" PRId64 " MiB", node->id,
+                 report.memory.limit_bytes >> 20);
+        text_add(health_remedy(lines, ": "), "raise its memory limit; its own health says more");
+        return;
+    }
+}
+
 void memory_write_health(struct health_lines *lines, const struct broker *broker)
 {
     groups_write_health(lines, broker);
+    uint32_t unloaded =
+        broker->partitions == NULL ? 0 : partition_table_unloaded_count(broker->partitions);
     const struct shortage_watch *shortage = &broker->shortages[SHORTAGE_MEMORY];
     struct account_view view = account_look();
     char when[TIME_TEXT_BYTES];
     struct text *text;
-    if (shortage->lasts) {
+    if (unloaded > 0) {
+        text = health_add(lines, HEALTH_OUT_OF_MEMORY);
+        text_add(text, "node %d cannot open %" PRIu32 " partitions. It ", broker->node_id,
+                 unloaded);
+        figures_add(text, &view);
+    } else if (shortage->lasts) {
         text = health_add(lines, HEALTH_OUT_OF_MEMORY);
         text_add(text, "node %d since %s", broker->node_id, text_time(shortage->since_ms, when));
         if (view.refused != ACCOUNT_OTHER)
@@ -81,6 +107,7 @@ void memory_write_health(struct health_lines *lines, const struct broker *broker
         text_add(text, "node %d ", broker->node_id);
         figures_add(text, &view);
     } else {
+        other_node_add(lines, broker);
         return;
     }
     remedy_add(lines, view.largest);

@@ -11,7 +11,8 @@
 /* These must not be too high, or a node would refuse logs that it has room for. */
 enum {
     REPLICA_BYTES = sizeof(struct partition) + 24,
-    LOG_BYTES = 2200, /* With one segment and few records. The log counts what it gains. */
+    UPKEEP_BYTES = 640, /* Stays free for each replica: checkpoints, listings and deletions. */
+    LOG_BYTES = 2200,   /* With one segment and few records. The log counts what it gains. */
 };
 
 static void recount(struct footprint *footprint)
@@ -35,7 +36,7 @@ void footprint_add(struct partition *partition)
 static bool has_room_for_log(const struct footprint *footprint)
 {
     return footprint->used_bytes + LOG_BYTES <= footprint->granted_bytes ||
-           account_may_load(LOG_BYTES);
+           account_may_load(LOG_BYTES + (size_t)footprint->replica_count * UPKEEP_BYTES);
 }
 
 static void state_set(struct partition *partition, enum log_footprint state)

@@ -34,7 +34,7 @@ full_of_partitions() {
     check 'topics in the trash keep their room' grep -q "^44 $reason.*also from .trash" <<< "$(load catalog_load.py one again 500)"
     rmdir "$MOUNT"/.trash/t*
     check_equal 'deleting them for good gives it back' '0 None' "$(load catalog_load.py one again 500)"
-    rmdir "$MOUNT/again"
+    rmdir "$MOUNT/again" "$MOUNT"/t[0-9]* && rmdir "$MOUNT"/.trash/t*
     check_recovers 'full of partitions'
 }
 

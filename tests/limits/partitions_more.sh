@@ -42,8 +42,8 @@ long_metadata_log() {
 
 full_of_producers() {
     start_limited "${settings[@]}"
-    catalog topics
     sound_begin
+    catalog topics
     check 'each partition takes some producers, and then no more' test "$(catalog producers)" -ge 6
     show_memory
     sound_end 'full of producers'
@@ -56,7 +56,7 @@ full_of_segments() {
     local records=$((MIB * 250))
     start_limited "${settings[@]}"
     catalog one sound 1
-    catalog segments 1
+    catalog segments 0
     catalog topics
     check 'no record is refused' catalog segments "$records"
     check 'the last ones share a segment' test "$(find "$TEST_DIR/data/rolled-0" -name '*.log' | wc -l)" -lt $((records - 10))
