@@ -142,10 +142,7 @@ static enum error node_ask(struct relay *relay)
 {
     const struct set_aside_request *body = relay->request->body;
     struct client_request *sent = &relay->sent;
-    enum error error =
-        client_request_init(sent, relay->request->broker, SLICE_NULL, API_SET_ASIDE, 0);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(sent, relay->request->broker, SLICE_NULL, API_SET_ASIDE, 0);
     *(struct set_aside_request *)sent->body = *body;
     sent->target = client_to_node(body->node_id);
     sent->channel = CALL_READ;
@@ -170,10 +167,9 @@ static enum error append_ask(struct relay *relay)
     const struct set_aside_request *body = relay->request->body;
     const struct client_produce produce = {
         .topic_id = body->topic_id, .partition = body->partition, .batch = body->bytes, .acks = -1};
-    enum error error =
-        client_produce_init(&relay->sent, relay->request->broker, SLICE_NULL, &produce);
+    client_produce_init(&relay->sent, relay->request->broker, SLICE_NULL, &produce);
     relay->sent.done = appended;
-    return error;
+    return ERROR_NONE;
 }
 
 /* ---- FETCH ---- */
@@ -183,15 +179,12 @@ static const struct fetch_response_partition_data *fetched_of(const struct clien
     return ((const struct fetch_response *)sent->response)->responses[0].partitions;
 }
 
-static enum error fetch_fill(struct relay *relay, int64_t offset)
+static void fetch_fill(struct relay *relay, int64_t offset)
 {
     struct client_request *sent = &relay->sent;
     struct fetch_request *body = sent->body;
-    struct fetch_request_fetch_topic *topic = arena_allocate(&sent->arena, sizeof *topic);
-    struct fetch_request_fetch_partition *partition =
-        arena_allocate(&sent->arena, sizeof *partition);
-    if (topic == NULL || partition == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct fetch_request_fetch_topic *topic = arena_new(&sent->arena, sizeof *topic);
+    struct fetch_request_fetch_partition *partition = arena_new(&sent->arena, sizeof *partition);
     fetch_request_fetch_topic_init(topic);
     fetch_request_fetch_partition_init(partition);
     partition->partition = sent->target.partition;
@@ -204,7 +197,6 @@ static enum error fetch_fill(struct relay *relay, int64_t offset)
     body->max_wait_ms = relay->is_probe ? 0 : FETCH_WAIT_MS;
     body->topics = topic;
     body->topics_count = 1;
-    return ERROR_NONE;
 }
 
 /* A probe learns the log start first: a Fetch outside of the log tells no offsets. */
@@ -223,9 +215,11 @@ static enum error fetch_error(struct client_request *sent)
         return ERROR_NETWORK;
     int64_t start_offset = response->topics[0].partitions[0].offset;
     enum error error = error_from_kafka(response->topics[0].partitions[0].error_code);
-    if (error == ERROR_NONE)
-        error = client_request_switch(sent, API_FETCH, FETCH_VERSION);
-    return error == ERROR_NONE ? fetch_fill(relay_of(sent), start_offset) : error;
+    if (error == ERROR_NONE) {
+        client_request_switch(sent, API_FETCH, FETCH_VERSION);
+        fetch_fill(relay_of(sent), start_offset);
+    }
+    return error;
 }
 
 /* The records of a leader on this node lie in a file. */
@@ -299,16 +293,17 @@ static enum error fetch_ask(struct relay *relay, const struct catalog_topic *top
     const struct set_aside_request *body = relay->request->body;
     struct client_request *sent = &relay->sent;
     relay->is_probe = body->offset < 0;
-    enum error error = client_request_init(sent, relay->request->broker, SLICE_NULL,
-                                           relay->is_probe ? API_LIST_OFFSETS : API_FETCH,
-                                           relay->is_probe ? LIST_OFFSETS_VERSION : FETCH_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(sent, relay->request->broker, SLICE_NULL,
+                        relay->is_probe ? API_LIST_OFFSETS : API_FETCH,
+                        relay->is_probe ? LIST_OFFSETS_VERSION : FETCH_VERSION);
     sent->target = client_to_leader(topic->id, body->partition);
     sent->channel = CALL_READ;
     sent->error_of = fetch_error;
     sent->done = fetched;
-    return relay->is_probe ? start_fill(sent, topic->name) : fetch_fill(relay, body->offset);
+    if (relay->is_probe)
+        return start_fill(sent, topic->name);
+    fetch_fill(relay, body->offset);
+    return ERROR_NONE;
 }
 
 /* ---- the request ---- */

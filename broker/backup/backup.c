@@ -28,12 +28,10 @@ static void write_losses(struct backup_service *service, struct text *text)
                  "check: ", PARTITIONS_SHOWN, text);
 }
 
-enum error backup_new(struct broker *broker, struct bucket *bucket,
-                      struct partition_reporter *reporter, struct backup **ret_backup)
+struct backup *backup_new(struct broker *broker, struct bucket *bucket,
+                          struct partition_reporter *reporter)
 {
-    struct backup *backup = memory_allocate(sizeof *backup);
-    if (backup == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct backup *backup = memory_new(sizeof *backup);
     *backup =
         (struct backup){.service.status = {.bucket = bucket,
                                            .started_ms = executor_wall_clock_ms(broker->executor)},
@@ -41,12 +39,10 @@ enum error backup_new(struct broker *broker, struct bucket *bucket,
                         .broker = broker,
                         .bucket = bucket,
                         .reporter = reporter};
-    *ret_backup = backup;
     broker->backup = &backup->service;
-    enum error error = ERROR_NONE;
-    for (size_t i = 0; parts[i] != NULL && error == ERROR_NONE; i++)
-        error = parts[i]->make(backup);
-    return error;
+    for (size_t i = 0; parts[i] != NULL; i++)
+        parts[i]->make(backup);
+    return backup;
 }
 
 void backup_start(struct backup *backup)

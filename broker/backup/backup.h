@@ -37,16 +37,16 @@ struct backup {
 /* One of those parts. `stop`, `idle` and `free` accept a part that `make` has not made. */
 struct backup_part {
     /* The partitions are assigned, but no log is open and nothing may be proposed yet. */
-    enum error (*make)(struct backup *backup);
+    void (*make)(struct backup *backup);
     void (*start)(struct backup *backup); /* The node serves. May be NULL. */
     void (*stop)(struct backup *backup);
     bool (*idle)(const struct backup *backup);
     void (*free)(struct backup *backup); /* Once idle, and before the partitions are stopped. */
 };
 
-/* Sets broker->backup. After an error the stopping functions end what was made. */
-enum error backup_new(struct broker *broker, struct bucket *bucket,
-                      struct partition_reporter *reporter, struct backup **ret_backup);
+/* Sets broker->backup. */
+struct backup *backup_new(struct broker *broker, struct bucket *bucket,
+                          struct partition_reporter *reporter);
 /* These accept NULL. */
 void backup_start(struct backup *backup);
 void backup_stop(struct backup *backup);

@@ -451,11 +451,10 @@ static void command(struct backup_service *service, struct request *request)
 
 /* ---- the part ---- */
 
-static enum error commands_make(struct backup *backup)
+static void commands_make(struct backup *backup)
 {
     backup->service.command = command;
-    backup->commands = memory_allocate(sizeof *backup->commands);
-    return backup->commands == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    backup->commands = memory_take_fixed(sizeof *backup->commands); /* Large, but made once. */
 }
 
 static void commands_stop(struct backup *backup)

@@ -74,33 +74,37 @@ static void *noted(void *block, size_t size)
     return block;
 }
 
+static void *zeroed(size_t size)
+{
+    /* Before glibc 2.41 calloc(3) skips the thread's cache of small blocks and takes a lock. */
+    enum { CACHED_BYTES_MAX = 1032 };
+    if (size > CACHED_BYTES_MAX)
+        return noted(calloc(1, size), size);
+    void *block = noted(malloc(size == 0 ? 1 : size), size);
+    if (block != NULL)
+        explicit_bzero(block, size); /* Of memset(3) the compiler would make calloc again. */
+    return block;
+}
+
 void *memory_take_fixed(size_t size)
 {
-    void *block = malloc(size);
+    void *block = zeroed(size);
     /* Another thread may take the reserve back before this one has its block. */
-    for (bool has_hope = true; block == NULL && has_hope; block = malloc(size))
+    for (bool has_hope = true; block == NULL && has_hope; block = zeroed(size))
         has_hope = shortage_spend_reserve();
     if (block == NULL)
         assertion_failed(__FILE__, __LINE__, "the system grants a small block of memory");
-    explicit_bzero(block, size);
     return block;
 }
 
 void *memory_allocate_optional(size_t size)
 {
-    return is_granted(size) ? noted(calloc(1, size), size) : NULL;
+    return is_granted(size) ? zeroed(size) : NULL;
 }
 
 void *memory_allocate(size_t size)
 {
-    /* Before glibc 2.41 calloc(3) skips the thread's cache of small blocks and takes a lock. */
-    enum { CACHED_BYTES_MAX = 1032 };
-    if (size > CACHED_BYTES_MAX)
-        return refused() ? NULL : memory_allocate_optional(size);
-    void *block = memory_allocate_raw(size);
-    if (block != NULL)
-        explicit_bzero(block, size); /* Of memset(3) the compiler would make calloc again. */
-    return block;
+    return refused() ? NULL : memory_allocate_optional(size);
 }
 
 void *memory_allocate_raw(size_t size)

@@ -43,14 +43,16 @@ enum error agreement_note_read(const struct catalog *catalog, struct catalog_not
                                struct config_set **ret_values)
 {
     const char *text = catalog_note_find(catalog, note);
-    struct config_set *values = NULL;
+    *ret_values = NULL;
+    if (text == NULL)
+        return ERROR_NONE;
+    struct config_set *values = config_set_new();
     uint32_t line;
-    enum error error = text == NULL ? ERROR_NONE : config_set_new(&values);
-    if (values != NULL)
-        error = config_parse_properties(text, strlen(text), entry_put, values, &line);
+    enum error error = config_parse_properties(text, strlen(text), entry_put, values, &line);
     if (error != ERROR_NONE)
         config_set_free(values);
-    *ret_values = error == ERROR_NONE ? values : NULL;
+    else
+        *ret_values = values;
     return error == ERROR_MALFORMED ? ERROR_NONE : error;
 }
 
@@ -111,8 +113,9 @@ enum error agreement_load(const struct catalog *catalog, struct agreement *ret_a
     *agreement = (struct agreement){.catalog = catalog};
     agreement->members =
         memory_allocate((catalog_node_count(catalog) + (size_t)1) * sizeof *agreement->members);
-    if (agreement->members == NULL || config_set_new(&agreement->keys) != ERROR_NONE)
+    if (agreement->members == NULL)
         return ERROR_OUT_OF_MEMORY;
+    agreement->keys = config_set_new();
     agreement->error =
         agreement_note_read(catalog, catalog_cluster_note(AGREEMENT_NOTE), &agreement->agreed);
     config_set_each(agreement->agreed, key_add, agreement);
@@ -292,9 +295,8 @@ enum error agreement_next(const struct agreement *agreement, struct config_set *
     *ret_agreed = NULL;
     if (awaits_any(agreement))
         return ERROR_NONE;
-    next.error = config_set_new(&next.result);
-    if (next.error == ERROR_NONE)
-        next.error = config_set_merge(next.result, agreement->agreed);
+    next.result = config_set_new();
+    next.error = config_set_merge(next.result, agreement->agreed);
     config_set_each(agreement->keys, key_agree, &next);
     if (next.error == ERROR_NONE && !config_set_equals(next.result, agreement->agreed))
         *ret_agreed = next.result;

@@ -10,11 +10,8 @@ enum error config_changed_copy(const struct config_set *present, enum config_sco
                                const struct catalog_pair *pairs, uint32_t count,
                                struct config_set **ret_set)
 {
-    struct config_set *set;
-    enum error error = config_set_new(&set);
-    if (error != ERROR_NONE)
-        return error;
-    error = config_set_merge(set, present);
+    struct config_set *set = config_set_new();
+    enum error error = config_set_merge(set, present);
     for (uint32_t i = 0; i < count && error == ERROR_NONE; i++) {
         const struct catalog_pair *pair = &pairs[i];
         const char *key = (const char *)pair->key.data;

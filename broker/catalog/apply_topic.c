@@ -49,10 +49,7 @@ static enum error topic_begin(struct apply *apply, struct topic_entry *entry)
     enum error error = partitions_begin(apply, NULL, entry);
     if (error != ERROR_NONE || command->pair_count == 0)
         return error;
-    struct config_set *config;
-    error = config_set_new(&config);
-    if (error != ERROR_NONE)
-        return error;
+    struct config_set *config = config_set_new();
     for (uint32_t i = 0; i < command->pair_count && error == ERROR_NONE; i++) {
         const struct catalog_pair *pair = &command->pairs[i];
         error = slice_is_null(pair->value) || pair->key.size == 0

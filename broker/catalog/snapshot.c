@@ -169,8 +169,8 @@ static enum error read_config(struct bytes_reader *reader, enum config_scope sco
                               struct config_set **ret_set)
 {
     uint32_t count = take_count(reader, PAIR_BYTES_LEAST);
-    struct config_set *set = NULL;
-    enum error error = count == 0 ? ERROR_NONE : config_set_new(&set);
+    struct config_set *set = count == 0 ? NULL : config_set_new();
+    enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < count && error == ERROR_NONE; i++) {
         struct slice key = read_text(reader);
         struct slice value = read_text(reader);

@@ -166,11 +166,7 @@ static void batch_write(struct audit_log *log, struct uuid topic_id)
 {
     struct client_produce produce = {
         .topic_id = topic_id, .batch = slice_from(log->batch->data, log->batch->size), .acks = -1};
-    if (client_produce_init(&log->produce, log->broker, SLICE_NULL, &produce) != ERROR_NONE) {
-        client_request_done(&log->produce);
-        write_later(log);
-        return;
-    }
+    client_produce_init(&log->produce, log->broker, SLICE_NULL, &produce);
     log->produce.is_from_node = true;
     log->produce.should_retry = client_never_retry; /* The next round sends it again. */
     log->produce.done = batch_written;
@@ -321,22 +317,18 @@ static void log_add(struct audit *audit, const struct audit_event *told)
 
 /* ---- life ---- */
 
-enum error audit_log_new(struct broker *broker, struct audit **ret_audit)
+struct audit *audit_log_new(struct broker *broker)
 {
     const char *wanted = config_node_value(broker->static_config, "topicfs.audit", NULL);
-    *ret_audit = NULL;
     if (strcmp(wanted, "false") == 0)
-        return ERROR_NONE;
-    struct audit_log *log = memory_allocate(sizeof *log);
-    if (log == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return NULL;
+    struct audit_log *log = memory_new(sizeof *log);
     log->audit.add = log_add;
     log->broker = broker;
     log->is_forced = strcmp(wanted, "true") == 0;
     log->timer.fire = write_due;
     log->written_ms = executor_monotonic_ms(broker->executor) - PAUSE_MS;
-    *ret_audit = &log->audit;
-    return ERROR_NONE;
+    return &log->audit;
 }
 
 bool audit_log_drain(struct audit *audit)

@@ -10,8 +10,8 @@
 
 #include "handle/security/audit.h"
 
-/* NULL in *ret_audit: topicfs.audit is false. OUT_OF_MEMORY. */
-enum error audit_log_new(struct broker *broker, struct audit **ret_audit);
+/* NULL: topicfs.audit is false. */
+struct audit *audit_log_new(struct broker *broker);
 
 /* For a node that is about to stop: from now on events are written without a pause. Returns whether
  * all are stored. */

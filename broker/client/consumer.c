@@ -303,29 +303,24 @@ static bool fetch_should_retry(struct client_request *request, enum error error)
     return now_ms < consumer->retry_until_ms;
 }
 
-static enum error leader_request_init(struct client_request *request,
-                                      const struct client_consumer *consumer, int16_t api_key,
-                                      int16_t version)
+static void leader_request_init(struct client_request *request,
+                                const struct client_consumer *consumer, int16_t api_key,
+                                int16_t version)
 {
-    enum error error =
-        client_request_init(request, consumer->broker, consumer->user, api_key, version);
+    client_request_init(request, consumer->broker, consumer->user, api_key, version);
     request->target = client_to_leader(consumer->topic_id, consumer->partition);
     request->channel = CALL_READ;
     request->attempt_ms = ANSWER_WAIT_MS;
     request->should_retry = should_retry;
-    return error;
 }
 
-enum error client_offset_request_init(struct client_request *request,
-                                      const struct client_consumer *consumer, int64_t which)
+void client_offset_request_init(struct client_request *request,
+                                const struct client_consumer *consumer, int64_t which)
 {
-    enum error error =
-        leader_request_init(request, consumer, API_LIST_OFFSETS, CLIENT_LIST_OFFSETS_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    leader_request_init(request, consumer, API_LIST_OFFSETS, CLIENT_LIST_OFFSETS_VERSION);
     request->error_of = client_offset_error;
     client_request_spare(request);
-    return client_offset_request_fill(request, consumer->topic, consumer->partition, which);
+    client_offset_request_fill(request, consumer->topic, consumer->partition, which);
 }
 
 static enum error fetch_error(struct client_request *request)
@@ -359,12 +354,10 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     return error != ERROR_NONE ? error : client_fetch_prepare(&consumer->fetch, request);
 }
 
-static enum error fetch_request_make(struct client_consumer *consumer)
+static void fetch_request_make(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
-    enum error error = leader_request_init(request, consumer, API_FETCH, CLIENT_FETCH_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    leader_request_init(request, consumer, API_FETCH, CLIENT_FETCH_VERSION);
     consumer->fetch = (struct client_fetch){.offset = consumer->next,
                                             .max_bytes = consumer->fetch_bytes,
                                             .leader_epoch = -1,
@@ -374,7 +367,6 @@ static enum error fetch_request_make(struct client_consumer *consumer)
     request->prepare = fetch_prepare;
     request->error_of = fetch_error;
     request->should_retry = fetch_should_retry;
-    return ERROR_NONE;
 }
 
 static enum error check_prepare(struct client_request *request, int32_t wait_ms)
@@ -385,22 +377,23 @@ static enum error check_prepare(struct client_request *request, int32_t wait_ms)
     return ERROR_NONE;
 }
 
-static enum error request_make(struct client_consumer *consumer)
+static void request_make(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
     struct client_target target = client_to_leader(consumer->topic_id, consumer->partition);
     struct client_route route;
-    if (consumer->next < 0)
-        return client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST);
-    if (!consumer->checks_place ||
-        client_target_find(consumer->broker, &target, &route) != ERROR_NONE ||
-        !client_place_is_due(&consumer->place, route.leader_epoch))
-        return fetch_request_make(consumer);
-    enum error error = client_place_check_init(request, consumer->broker, consumer->topic_id,
-                                               consumer->topic, consumer->partition);
-    request->prepare = check_prepare;
-    request->should_retry = should_retry;
-    return error;
+    if (consumer->next < 0) {
+        client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST);
+    } else if (consumer->checks_place &&
+               client_target_find(consumer->broker, &target, &route) == ERROR_NONE &&
+               client_place_is_due(&consumer->place, route.leader_epoch)) {
+        client_place_check_init(request, consumer->broker, consumer->topic_id, consumer->topic,
+                                consumer->partition);
+        request->prepare = check_prepare;
+        request->should_retry = should_retry;
+    } else {
+        fetch_request_make(consumer);
+    }
 }
 
 /* ---- one step after the other ---- */
@@ -548,24 +541,13 @@ static void answered(struct client_request *request)
     go_on(consumer);
 }
 
-static void memory_awaited(struct timer *timer)
-{
-    client_consumer_fetch(container_of(timer, struct client_consumer, timer));
-}
-
 void client_consumer_ask_leader(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
     supplier_stop(consumer);
-    enum error error = request_make(consumer);
+    request_make(consumer);
     request->done = answered;
-    if (error == ERROR_NONE) {
-        client_request_start(request, CLIENT_NO_DEADLINE);
-        return;
-    }
-    client_request_done(request);
-    consumer->timer.fire = memory_awaited;
-    executor_timer_start(consumer->broker->executor, &consumer->timer, CLIENT_MEMORY_WAIT_MS);
+    client_request_start(request, CLIENT_NO_DEADLINE);
 }
 
 void client_consumer_fetch(struct client_consumer *consumer)
@@ -592,7 +574,6 @@ void client_consumer_end(struct client_consumer *consumer)
     }
     consumer->is_ending = true;
     records_free(&consumer->records);
-    executor_timer_stop(consumer->broker->executor, &consumer->timer);
     if (client_consumer_is_busy(consumer))
         client_request_cancel(&consumer->request);
     else

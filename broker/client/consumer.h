@@ -120,8 +120,7 @@ struct client_consumer {
     bool awaits_supplier;
     const struct fetch_response_partition_data *batches; /* They are being decoded. */
     struct client_route sender;                          /* They came from this leader. */
-    struct timer timer; /* Runs while there is no memory for a request. */
-    bool is_cold;       /* The fetched records are not in the page cache. */
+    bool is_cold; /* The fetched records are not in the page cache. */
     struct work work;
     bool is_decoding;
     bool is_ending;
@@ -178,9 +177,9 @@ struct client_record *client_consumer_take(struct client_consumer *consumer);
 /* Drops its records; `ended` comes at once or later. */
 void client_consumer_end(struct client_consumer *consumer);
 
-/* Initialises a ListOffsets for the consumer's partition; the caller sets `done`. OUT_OF_MEMORY.
+/* Initialises a ListOffsets for the consumer's partition; the caller sets `done`.
  * Call client_request_done in any case. */
-enum error client_offset_request_init(struct client_request *request,
-                                      const struct client_consumer *consumer, int64_t which);
+void client_offset_request_init(struct client_request *request,
+                                const struct client_consumer *consumer, int64_t which);
 
 #endif

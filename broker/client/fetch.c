@@ -20,16 +20,14 @@ int64_t client_offset_found(const struct client_request *request)
     return response->topics[0].partitions[0].offset;
 }
 
-enum error client_offset_request_fill(struct client_request *request, struct slice topic,
-                                      int32_t partition, int64_t which)
+void client_offset_request_fill(struct client_request *request, struct slice topic,
+                                int32_t partition, int64_t which)
 {
     struct list_offsets_request *body = request->body;
     struct {
         struct list_offsets_request_list_offsets_topic topic;
         struct list_offsets_request_list_offsets_partition partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    if (parts == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    } *parts = arena_new(&request->arena, sizeof *parts);
     list_offsets_request_list_offsets_topic_init(&parts->topic);
     list_offsets_request_list_offsets_partition_init(&parts->partition);
     parts->partition.partition_index = partition;
@@ -41,7 +39,6 @@ enum error client_offset_request_fill(struct client_request *request, struct sli
     body->isolation_level = 1;
     body->topics = &parts->topic;
     body->topics_count = 1;
-    return ERROR_NONE;
 }
 
 static enum error start_ask(struct client_fetch *fetch, struct client_request *request)
@@ -53,12 +50,10 @@ static enum error start_ask(struct client_fetch *fetch, struct client_request *r
     fetch->refusals++;
     fetch->refused_by.node_id = -1;
     struct slice name = arena_copy(&request->arena, slice_of(topic->name));
-    if (slice_is_null(name) ||
-        client_request_switch(request, API_LIST_OFFSETS, CLIENT_LIST_OFFSETS_VERSION) !=
-            ERROR_NONE ||
-        client_offset_request_fill(request, name, request->target.partition,
-                                   CLIENT_OFFSET_EARLIEST) != ERROR_NONE)
+    if (slice_is_null(name))
         return ERROR_OUT_OF_MEMORY;
+    client_request_switch(request, API_LIST_OFFSETS, CLIENT_LIST_OFFSETS_VERSION);
+    client_offset_request_fill(request, name, request->target.partition, CLIENT_OFFSET_EARLIEST);
     fetch->refused_by = request->route;
     return ERROR_NONE;
 }
@@ -72,8 +67,10 @@ static enum error start_take(struct client_fetch *fetch, struct client_request *
     if (start < 0)
         return ERROR_OFFSET_NOT_AVAILABLE;
     fetch->log_start = start;
-    return start <= refused ? ERROR_OFFSET_OUT_OF_RANGE
-                            : client_request_switch(request, API_FETCH, CLIENT_FETCH_VERSION);
+    if (start <= refused)
+        return ERROR_OFFSET_OUT_OF_RANGE;
+    client_request_switch(request, API_FETCH, CLIENT_FETCH_VERSION);
+    return ERROR_NONE;
 }
 
 enum error client_fetch_prepare(struct client_fetch *fetch, struct client_request *request)
@@ -86,16 +83,15 @@ enum error client_fetch_prepare(struct client_fetch *fetch, struct client_reques
         fetch->refused_by.node_id = -1;
         if (follows_refusal)
             return ERROR_NONE;
-        if (client_request_switch(request, API_FETCH, CLIENT_FETCH_VERSION) != ERROR_NONE)
-            return ERROR_OUT_OF_MEMORY;
+        client_request_switch(request, API_FETCH, CLIENT_FETCH_VERSION);
     }
     struct fetch_request *body = request->body;
     struct {
         struct fetch_request_fetch_topic topic;
         struct fetch_request_fetch_partition partition;
     } *parts = (void *)body->topics; /* An earlier attempt has left them. */
-    if (parts == NULL && (parts = arena_allocate(&request->arena, sizeof *parts)) == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    if (parts == NULL)
+        parts = arena_new(&request->arena, sizeof *parts);
     fetch_request_fetch_topic_init(&parts->topic);
     fetch_request_fetch_partition_init(&parts->partition);
     parts->partition.partition = request->target.partition;

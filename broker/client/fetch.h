@@ -55,8 +55,8 @@ client_fetch_data(const struct client_request *request)
 #define CLIENT_OFFSET_EARLIEST ((int64_t)-2)
 
 /* The body and the error_of for a ListOffsets that the caller has made. `topic` is borrowed. */
-enum error client_offset_request_fill(struct client_request *request, struct slice topic,
-                                      int32_t partition, int64_t which);
+void client_offset_request_fill(struct client_request *request, struct slice topic,
+                                int32_t partition, int64_t which);
 enum error client_offset_error(struct client_request *request);
 /* After a success. */
 int64_t client_offset_found(const struct client_request *request);

@@ -29,16 +29,9 @@ static void request_ended(struct client_request *request)
 struct client_request *client_gather_add(struct client_gather *gather, int16_t api_key,
                                          int16_t version)
 {
-    struct gathered_request *added = memory_allocate(sizeof *added);
-    if (added == NULL)
-        return NULL;
+    struct gathered_request *added = memory_new(sizeof *added);
     struct client_request *request = &added->request;
-    if (client_request_init(request, gather->broker, gather->user, api_key, version) !=
-        ERROR_NONE) {
-        client_request_done(request);
-        memory_free(added);
-        return NULL;
-    }
+    client_request_init(request, gather->broker, gather->user, api_key, version);
     added->gather = gather;
     request->done = request_ended;
     list_push(&gather->requests, &request->link);

@@ -25,7 +25,7 @@ struct client_gather {
 
 void client_gather_init(struct client_gather *gather, struct broker *broker, struct slice user);
 
-/* An initialised request that the gather owns; its `done` is the gather's. NULL: out of memory. */
+/* An initialised request that the gather owns; its `done` is the gather's. */
 struct client_request *client_gather_add(struct client_gather *gather, int16_t api_key,
                                          int16_t version);
 void client_gather_send(struct client_request *request, int64_t timeout_ms);

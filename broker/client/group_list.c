@@ -86,8 +86,7 @@ static void node_answered(struct client_gather *gather, struct client_request *r
     struct client_request *fetch =
         client_gather_add(gather, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
     struct offset_fetch_request_group *groups =
-        fetch == NULL ? NULL
-                      : arena_allocate_array(&fetch->arena, listing->groups_count, sizeof *groups);
+        arena_allocate_array(&fetch->arena, listing->groups_count, sizeof *groups);
     if (groups == NULL) {
         list->error = ERROR_OUT_OF_MEMORY;
         return;
@@ -126,10 +125,6 @@ static void node_request(struct client_group_list *list, int32_t node_id)
             return;
     struct client_request *request =
         client_gather_add(&list->gather, API_LIST_GROUPS, LIST_GROUPS_VERSION);
-    if (request == NULL) {
-        list->error = ERROR_OUT_OF_MEMORY;
-        return;
-    }
     request->target = client_to_node(node_id);
     request->channel = CALL_READ;
     request->error_of = listing_error;

@@ -137,9 +137,7 @@ static struct question *question_find(struct node_logs *node, const struct quest
 /* NULL: out of memory. */
 static struct question *question_add(struct node_logs *node, const struct question_key *key)
 {
-    struct question *question = memory_allocate(sizeof *question);
-    if (question == NULL)
-        return NULL;
+    struct question *question = memory_new(sizeof *question);
     question->key = *key;
     question->answer.offset = -1;
     HASH_ADD(hh, node->questions, key, sizeof *key, question);
@@ -358,12 +356,9 @@ static void setback_heard(struct setback_listener *listener)
     logs_wake(&container_of(listener, struct node_logs, listener)->logs);
 }
 
-enum error group_logs_new(struct broker *broker, struct partition_reporter *reporter,
-                          struct group_logs **ret_logs)
+struct group_logs *group_logs_new(struct broker *broker, struct partition_reporter *reporter)
 {
-    struct node_logs *node = memory_allocate(sizeof *node);
-    if (node == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct node_logs *node = memory_new(sizeof *node);
     node->logs = (struct group_logs){.find = logs_find,
                                      .has_topic = logs_has_topic,
                                      .epoch_end = logs_epoch_end,
@@ -378,8 +373,7 @@ enum error group_logs_new(struct broker *broker, struct partition_reporter *repo
     list_init(&node->askings);
     setback_listen(broker->catalog, &node->listener, setback_heard);
     group_coordinator_set_logs(broker->groups, &node->logs);
-    *ret_logs = &node->logs;
-    return ERROR_NONE;
+    return &node->logs;
 }
 
 void group_logs_stop(struct group_logs *logs)

@@ -8,9 +8,8 @@
 
 struct group_logs;
 
-/* `reporter` may be NULL. OUT_OF_MEMORY. */
-enum error group_logs_new(struct broker *broker, struct partition_reporter *reporter,
-                          struct group_logs **ret_logs);
+/* `reporter` may be NULL. */
+struct group_logs *group_logs_new(struct broker *broker, struct partition_reporter *reporter);
 /* These three accept NULL. Stop it together with the coordinator, and free it once it is idle. */
 void group_logs_stop(struct group_logs *logs);
 bool group_logs_idle(struct group_logs *logs);

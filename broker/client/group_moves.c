@@ -204,11 +204,11 @@ static void ask(struct group_moves *moves)
         propose_note(moves); /* It exchanges groups with none. */
         return;
     }
-    if (topic == NULL || client_request_init(request, moves->broker, SLICE_NULL, API_GROUP_TAKEOVER,
-                                             0) != ERROR_NONE) {
+    if (topic == NULL) {
         page_end(moves, false);
         return;
     }
+    client_request_init(request, moves->broker, SLICE_NULL, API_GROUP_TAKEOVER, 0);
     struct group_takeover_request *body = request->body;
     body->partition = before;
     body->after = moves->after == NULL ? SLICE_EMPTY : slice_from(moves->after, moves->after_size);
@@ -254,11 +254,9 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
 
 /* ---- life ---- */
 
-enum error group_moves_new(struct broker *broker, struct group_moves **ret_moves)
+struct group_moves *group_moves_new(struct broker *broker)
 {
-    struct group_moves *moves = memory_allocate(sizeof *moves);
-    if (moves == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct group_moves *moves = memory_new(sizeof *moves);
     moves->broker = broker;
     moves->partition = -1;
     arena_init(&moves->page, REQUEST_ARENA_BYTES_MAX);
@@ -266,8 +264,7 @@ enum error group_moves_new(struct broker *broker, struct group_moves **ret_moves
     moves->watcher.applied = applied;
     catalog_watch(broker->catalog, &moves->watcher);
     look_in(moves, 0);
-    *ret_moves = moves;
-    return ERROR_NONE;
+    return moves;
 }
 
 void group_moves_stop(struct group_moves *moves)

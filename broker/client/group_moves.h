@@ -15,7 +15,7 @@
 struct group_moves;
 
 /* Watches the rule, and takes over for the partitions that this node leads. */
-enum error group_moves_new(struct broker *broker, struct group_moves **ret_moves);
+struct group_moves *group_moves_new(struct broker *broker);
 /* Accepts NULL; again is harmless. Before the group coordinator stops. */
 void group_moves_stop(struct group_moves *moves);
 /* After group_moves_stop: nothing is under way. Accepts NULL. */

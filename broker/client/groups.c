@@ -14,13 +14,11 @@ const group_description *client_group_description(const struct client_request *r
     return request->result;
 }
 
-static enum error describe_as(struct client_request *request, enum group_type type)
+static void describe_as(struct client_request *request, enum group_type type)
 {
     const struct client_describe_api *api = &client_describe_apis[type];
-    enum error error = client_request_switch(request, api->key, api->version);
-    if (error == ERROR_NONE)
-        client_describe_name(request, &request->target.key, 1);
-    return error;
+    client_request_switch(request, api->key, api->version);
+    client_describe_name(request, &request->target.key, 1);
 }
 
 static enum error described_error(struct client_request *request)
@@ -48,22 +46,25 @@ static enum error describe_error(struct client_request *request)
     if (error != ERROR_GROUP_ID_NOT_FOUND)
         return error;
     while (++type < GROUP_TYPE_COUNT) {
-        if (client_may_serve_groups(request->broker, type) &&
-            handle_supports(client_describe_apis[type].key))
-            return describe_as(request, type);
+        if (client_may_serve_groups(request->broker, type)) {
+            describe_as(request, type);
+            return ERROR_NONE;
+        }
     }
     if (client_group_type(request) == GROUP_CLASSIC)
         return error;
     /* The group may have become a classic one between two of the requests. */
     request->error_of = described_error;
-    return describe_as(request, GROUP_CLASSIC);
+    describe_as(request, GROUP_CLASSIC);
+    return ERROR_NONE;
 }
 
 bool client_group_describe_fill(struct client_request *request, struct slice group_id)
 {
     request->target = client_to_group(arena_copy(&request->arena, group_id));
     request->error_of = describe_error;
-    return !slice_is_null(request->target.key) && describe_as(request, GROUP_CLASSIC) == ERROR_NONE;
+    describe_as(request, GROUP_CLASSIC);
+    return !slice_is_null(request->target.key);
 }
 
 /* ---- committed offsets ---- */
@@ -98,17 +99,16 @@ static enum error offsets_error(struct client_request *request)
 bool client_group_offsets_fill(struct client_request *request, struct slice group_id,
                                struct slice topic, int32_t partition)
 {
-    if (client_request_switch(request, API_OFFSET_FETCH, OFFSET_FETCH_VERSION) != ERROR_NONE)
-        return false;
+    client_request_switch(request, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
     struct offset_fetch_request *body = request->body;
     struct {
         struct offset_fetch_request_group group;
         struct offset_fetch_request_topics topic;
         int32_t partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
+    } *parts = arena_new(&request->arena, sizeof *parts);
     request->target = client_to_group(arena_copy(&request->arena, group_id));
     request->error_of = offsets_error;
-    if (parts == NULL || slice_is_null(request->target.key))
+    if (slice_is_null(request->target.key))
         return false;
     offset_fetch_request_group_init(&parts->group);
     parts->group.group_id = request->target.key;
@@ -204,20 +204,15 @@ static enum error start_offsets_error(struct client_request *request)
     return ERROR_NONE;
 }
 
-static enum error start_offsets_ask(struct client_request *request,
-                                    const struct offset_fetch_request_topics *asked,
-                                    bool with_times)
+static void start_offsets_ask(struct client_request *request,
+                              const struct offset_fetch_request_topics *asked, bool with_times)
 {
     struct {
         struct describe_share_group_offsets_request_group group;
         struct describe_share_group_offsets_request_topic topic;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    enum error error = parts == NULL
-                           ? ERROR_OUT_OF_MEMORY
-                           : client_request_switch(request, API_DESCRIBE_SHARE_GROUP_OFFSETS,
-                                                   DESCRIBE_SHARE_OFFSETS_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    } *parts = arena_new(&request->arena, sizeof *parts);
+    client_request_switch(request, API_DESCRIBE_SHARE_GROUP_OFFSETS,
+                          DESCRIBE_SHARE_OFFSETS_VERSION);
     struct describe_share_group_offsets_request *body = request->body;
     body->groups = &parts->group;
     body->groups_count = 1;
@@ -225,13 +220,12 @@ static enum error start_offsets_ask(struct client_request *request,
     parts->group.group_id = request->target.key;
     request->error_of = start_offsets_error;
     if (asked == NULL)
-        return ERROR_NONE;
+        return;
     parts->topic.topic_name = asked->name;
     parts->topic.partitions = asked->partition_indexes;
     parts->topic.partitions_count = 1;
     parts->group.topics = &parts->topic;
     parts->group.topics_count = 1;
-    return ERROR_NONE;
 }
 
 /* OffsetFetch answers for a share group as for one that has committed nothing. The request for
@@ -249,9 +243,10 @@ static enum error positions_error(struct client_request *request)
     }
     /* Only a classic group can have the empty id. */
     has_none = has_none && request->target.key.size > 0;
-    return has_none && share_state_exists(request->broker)
-               ? start_offsets_ask(request, asked, body->with_times)
-               : error;
+    if (!has_none || !share_state_exists(request->broker))
+        return error;
+    start_offsets_ask(request, asked, body->with_times);
+    return ERROR_NONE;
 }
 
 bool client_group_positions_fill(struct client_request *request, struct slice group_id,

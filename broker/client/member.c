@@ -56,12 +56,11 @@ static enum error response_error(struct client_request *request)
     return ERROR_NONE;
 }
 
-/* Returns the body. NULL: out of memory. */
+/* Returns the body. */
 static void *request_make(struct client_member *member, struct client_request *request,
                           int16_t api_key, int16_t version)
 {
-    if (client_request_init(request, member->broker, member->user, api_key, version) != ERROR_NONE)
-        return NULL;
+    client_request_init(request, member->broker, member->user, api_key, version);
     request->context = member;
     request->target = client_to_group(member->group);
     /* Some wait for other members. Where those have a lane, the others must not queue up
@@ -252,9 +251,8 @@ static void sync_group(struct client_member *member, const struct join_group_res
     struct sync_group_request *body =
         request_make(member, &member->request, API_SYNC_GROUP, SYNC_GROUP_VERSION);
     bool assigns = slice_equals(joined->leader, joined->member_id) && !joined->skip_assignment;
-    if (body != NULL)
-        body->assignments = WIRE_EMPTY;
-    if (body == NULL || (assigns && !assign(member, joined, body))) {
+    body->assignments = WIRE_EMPTY;
+    if (assigns && !assign(member, joined, body)) {
         member->generation = -1;
         await_memory(member, &member->request);
         return;
@@ -323,14 +321,12 @@ static void join(struct client_member *member)
     }
     struct join_group_request *body =
         request_make(member, request, API_JOIN_GROUP, JOIN_GROUP_VERSION);
-    struct join_group_request_protocol *protocol =
-        body == NULL ? NULL : arena_allocate(&request->arena, sizeof *protocol);
-    if (protocol != NULL)
-        protocol->metadata = member->subscribed == NULL
-                                 ? assignor_subscription(&member->topic, 1, &request->arena)
-                                 : assignor_subscription(member->subscribed,
-                                                         member->subscribed_count, &request->arena);
-    if (protocol == NULL || slice_is_null(protocol->metadata)) {
+    struct join_group_request_protocol *protocol = arena_new(&request->arena, sizeof *protocol);
+    protocol->metadata =
+        member->subscribed == NULL
+            ? assignor_subscription(&member->topic, 1, &request->arena)
+            : assignor_subscription(member->subscribed, member->subscribed_count, &request->arena);
+    if (slice_is_null(protocol->metadata)) {
         await_memory(member, request);
         return;
     }
@@ -395,10 +391,6 @@ static void heartbeat(struct client_member *member)
 {
     struct heartbeat_request *body =
         request_make(member, &member->request, API_HEARTBEAT, HEARTBEAT_VERSION);
-    if (body == NULL) {
-        await_memory(member, &member->request);
-        return;
-    }
     body->group_id = member->group;
     body->generation_id = member->generation;
     body->member_id = member->member_id;
@@ -426,18 +418,16 @@ static void left(struct client_request *request)
 static void leave(struct client_member *member)
 {
     struct client_request *request = &member->request;
-    struct leave_group_request *body = NULL;
     client_lane_give(member->broker, &member->lane);
     text_done(&member->led_topics);
-    if (member->leaves && member->member_id.size > 0)
-        body = request_make(member, request, API_LEAVE_GROUP, LEAVE_GROUP_VERSION);
-    struct leave_group_request_member_identity *self =
-        body == NULL ? NULL : arena_allocate(&request->arena, sizeof *self);
-    if (self == NULL) {
+    if (!member->leaves || member->member_id.size == 0) {
         client_request_done(request);
         member->ended(member);
         return;
     }
+    struct leave_group_request *body =
+        request_make(member, request, API_LEAVE_GROUP, LEAVE_GROUP_VERSION);
+    struct leave_group_request_member_identity *self = arena_new(&request->arena, sizeof *self);
     leave_group_request_member_identity_init(self);
     self->member_id = member->member_id;
     body->group_id = member->group;

@@ -44,20 +44,15 @@ static enum error check_error(struct client_request *request)
     return error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_NOT_LEADER_OR_FOLLOWER : error;
 }
 
-enum error client_place_check_init(struct client_request *request, struct broker *broker,
-                                   struct uuid topic_id, struct slice topic, int32_t partition)
+void client_place_check_init(struct client_request *request, struct broker *broker,
+                             struct uuid topic_id, struct slice topic, int32_t partition)
 {
-    enum error error = client_request_init(request, broker, SLICE_NULL, API_OFFSET_FOR_LEADER_EPOCH,
-                                           CHECK_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, broker, SLICE_NULL, API_OFFSET_FOR_LEADER_EPOCH, CHECK_VERSION);
     struct offset_for_leader_epoch_request *body = request->body;
     struct {
         struct offset_for_leader_epoch_request_offset_for_leader_topic topic;
         asked_partition partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    if (parts == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    } *parts = arena_new(&request->arena, sizeof *parts);
     parts->partition.partition = partition;
     parts->topic.topic = topic;
     parts->topic.partitions = &parts->partition;
@@ -70,7 +65,6 @@ enum error client_place_check_init(struct client_request *request, struct broker
     request->attempt_ms = CHECK_WAIT_MS;
     request->error_of = check_error;
     client_request_spare(request);
-    return ERROR_NONE;
 }
 
 void client_place_check_fill(struct client_request *request, const struct client_place *place,

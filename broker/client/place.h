@@ -28,9 +28,9 @@ static inline bool client_place_is_due(const struct client_place *place, int32_t
 }
 
 /* Initialises the check. The caller sets `done`, and a `prepare` that calls
- * client_place_check_fill. Errors as of client_request_init. */
-enum error client_place_check_init(struct client_request *request, struct broker *broker,
-                                   struct uuid topic_id, struct slice topic, int32_t partition);
+ * client_place_check_fill. */
+void client_place_check_init(struct client_request *request, struct broker *broker,
+                             struct uuid topic_id, struct slice topic, int32_t partition);
 
 void client_place_check_fill(struct client_request *request, const struct client_place *place,
                              int32_t leader_epoch);

@@ -55,19 +55,14 @@ static enum error produce_error(struct client_request *request)
                           : mirrored_error_from_kafka(answer->error_code, answer->error_message);
 }
 
-enum error client_produce_init(struct client_request *request, struct broker *broker,
-                               struct slice user, const struct client_produce *produce)
+void client_produce_init(struct client_request *request, struct broker *broker, struct slice user,
+                         const struct client_produce *produce)
 {
-    enum error error = client_request_init(request, broker, user, API_PRODUCE, PRODUCE_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, broker, user, API_PRODUCE, PRODUCE_VERSION);
     struct produce_request *body = request->body;
-    struct produce_request_topic_produce_data *topic =
-        arena_allocate(&request->arena, sizeof *topic);
+    struct produce_request_topic_produce_data *topic = arena_new(&request->arena, sizeof *topic);
     struct produce_request_partition_produce_data *partition =
-        arena_allocate(&request->arena, sizeof *partition);
-    if (topic == NULL || partition == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        arena_new(&request->arena, sizeof *partition);
     produce_request_partition_produce_data_init(partition);
     partition->index = produce->partition;
     partition->records.data = produce->batch;
@@ -86,7 +81,6 @@ enum error client_produce_init(struct client_request *request, struct broker *br
     request->grace_ms = CLIENT_GRACE_MS;
     request->prepare = produce_prepare;
     request->error_of = produce_error;
-    return ERROR_NONE;
 }
 
 const struct produce_response_partition_produce_response *
@@ -131,13 +125,11 @@ static enum error sync_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-bool client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
+void client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
 {
     struct text_stat_request *body = request->body;
-    struct text_stat_request_partition *synced = arena_allocate(&request->arena, sizeof *synced);
-    body->topics = arena_allocate(&request->arena, sizeof *body->topics);
-    if (synced == NULL || body->topics == NULL)
-        return false;
+    struct text_stat_request_partition *synced = arena_new(&request->arena, sizeof *synced);
+    body->topics = arena_new(&request->arena, sizeof *body->topics);
     text_stat_request_partition_init(synced);
     synced->partition_index = partition;
     text_stat_request_topic_init(body->topics);
@@ -151,5 +143,4 @@ bool client_sync_fill(struct client_request *request, struct uuid topic_id, int3
     request->grace_ms = CLIENT_GRACE_MS;
     request->prepare = sync_prepare;
     request->error_of = sync_error;
-    return true;
 }

@@ -16,8 +16,8 @@ struct client_produce {
 };
 
 /* client_request_init, and sets the body, target, channel, grace_ms, prepare and error_of. */
-enum error client_produce_init(struct client_request *request, struct broker *broker,
-                               struct slice user, const struct client_produce *produce);
+void client_produce_init(struct client_request *request, struct broker *broker, struct slice user,
+                         const struct client_produce *produce);
 
 /* Whether another attempt of a write may succeed. A leader with a disk fault hands the partition
  * over or is repaired, if there is another replica. */
@@ -35,7 +35,7 @@ client_produce_answer(const struct client_request *request);
 void client_produce_refusal(const struct client_request *request, struct text *reason);
 
 /* Fills a TextStat request that succeeds once all records that the partition has now are committed
- * and on stable storage. False: out of memory. */
-bool client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition);
+ * and on stable storage. */
+void client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition);
 
 #endif

@@ -76,14 +76,12 @@ static enum error store_error(struct client_request *request)
 }
 
 /* Produce does not take a batch that was copied from a log. */
-static enum error store_init(struct client_request *request, const struct client_batch *batch,
-                             int32_t timeout_ms)
+static void store_init(struct client_request *request, const struct client_batch *batch,
+                       int32_t timeout_ms)
 {
     const struct partition_append *append = &batch->append;
-    enum error error = client_request_init(request, batch->broker, batch->user, API_STORE_BATCH,
-                                           api_find(API_STORE_BATCH)->version_max);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, batch->broker, batch->user, API_STORE_BATCH,
+                        api_find(API_STORE_BATCH)->version_max);
     struct store_batch_request *body = request->body;
     body->topic_id = batch->topic_id;
     body->partition_index = batch->partition;
@@ -96,7 +94,6 @@ static enum error store_init(struct client_request *request, const struct client
     request->channel = CALL_PRODUCE;
     request->grace_ms = CLIENT_GRACE_MS;
     request->error_of = store_error;
-    return ERROR_NONE;
 }
 
 /* A direct append leaves its offset in the batch, also when it fails, and Produce demands offset 0.
@@ -108,10 +105,9 @@ static enum error produce_init(struct client_request *request, struct client_bat
                                            .partition = batch->partition,
                                            .batch = bytes_of(batch),
                                            .acks = batch->append.acks};
-    enum error error = client_produce_init(request, batch->broker, batch->user, &produce);
-    if (error != ERROR_NONE ||
-        (load_be64(produce.batch.data) == 0 && batch_timestamp_type(header) == TIMESTAMP_CREATE))
-        return error;
+    client_produce_init(request, batch->broker, batch->user, &produce);
+    if (load_be64(produce.batch.data) == 0 && batch_timestamp_type(header) == TIMESTAMP_CREATE)
+        return ERROR_NONE;
     struct slice copy = arena_copy(&request->arena, produce.batch);
     if (slice_is_null(copy))
         return ERROR_OUT_OF_MEMORY;
@@ -156,14 +152,12 @@ static void request_answered(struct client_request *request)
 
 static enum error request_start(struct client_batch *batch, int32_t timeout_ms)
 {
-    struct client_request *request = batch->request = memory_allocate(sizeof *request);
-    if (request == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    enum error error = batch->append.is_stored ? store_init(request, batch, timeout_ms)
-                                               : produce_init(request, batch);
-    if (error != ERROR_NONE) {
+    struct client_request *request = batch->request = memory_new(sizeof *request);
+    if (batch->append.is_stored) {
+        store_init(request, batch, timeout_ms);
+    } else if (produce_init(request, batch) != ERROR_NONE) {
         request_free(batch);
-        return error;
+        return ERROR_OUT_OF_MEMORY;
     }
     request->context = batch;
     request->should_retry = client_never_retry;

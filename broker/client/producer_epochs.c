@@ -95,14 +95,11 @@ static void init_answered(struct client_request *request)
         epochs->given(epochs->context, error, init_refusal(error));
 }
 
-static bool init_start(struct producer_epochs *epochs)
+static void init_start(struct producer_epochs *epochs)
 {
     struct client_request *request = &epochs->request;
-    if (client_request_init(request, epochs->broker, SLICE_NULL, API_INIT_PRODUCER_ID,
-                            INIT_PRODUCER_ID_VERSION) != ERROR_NONE) {
-        client_request_done(request);
-        return false;
-    }
+    client_request_init(request, epochs->broker, SLICE_NULL, API_INIT_PRODUCER_ID,
+                        INIT_PRODUCER_ID_VERSION);
     struct init_producer_id_request *body = request->body;
     body->transactional_id = SLICE_NULL;
     body->transaction_timeout_ms = INT32_MAX;
@@ -111,7 +108,6 @@ static bool init_start(struct producer_epochs *epochs)
     request->should_retry = init_should_retry;
     request->done = init_answered;
     client_request_start(request, REQUEST_MS);
-    return true;
 }
 
 /* ---- the owner's calls ---- */
@@ -153,7 +149,7 @@ void producer_epochs_prepare(struct producer_epochs *epochs)
     if (epochs->broker->producer_ids != NULL)
         producer_ids_take(epochs->broker->producer_ids, &epochs->wait);
     else
-        epochs->is_asking = init_start(epochs);
+        init_start(epochs);
 }
 
 bool producer_epochs_take(struct producer_epochs *epochs, struct client_sequence *ret_first,

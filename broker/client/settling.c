@@ -195,8 +195,6 @@ static void node_ask(struct settling *settling, const struct catalog_node *node)
     if (node->fenced && node->id != settling->broker->node_id)
         return;
     struct client_request *request = client_gather_add(&settling->gather, API_TRANSACTION_FATES, 0);
-    if (request == NULL)
-        return;
     struct transaction_fates_request *body = request->body;
     body->transactions = settling->asked;
     body->transactions_count = settling->count;
@@ -261,12 +259,9 @@ static void catalog_follow(struct catalog_watcher *watcher, int64_t index)
     partition_table_settler(settling->broker->partitions, &settling->settler);
 }
 
-enum error settling_new(struct broker *broker, struct partition_reporter *reporter,
-                        struct settling **ret_settling)
+struct settling *settling_new(struct broker *broker, struct partition_reporter *reporter)
 {
-    struct settling *settling = *ret_settling = memory_allocate(sizeof *settling);
-    if (settling == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct settling *settling = memory_new(sizeof *settling);
     *settling = (struct settling){.settler.wanted = round_want,
                                   .broker = broker,
                                   .reporter = reporter,
@@ -274,10 +269,10 @@ enum error settling_new(struct broker *broker, struct partition_reporter *report
                                   .timer.fire = round_begin,
                                   .is_stopped = broker->only_reads};
     if (settling->is_stopped)
-        return ERROR_NONE;
+        return settling;
     catalog_watch(broker->catalog, &settling->watcher);
     catalog_follow(&settling->watcher, 0);
-    return ERROR_NONE;
+    return settling;
 }
 
 /* The partitions keep their settler, so that they hold the producers back to the end. */

@@ -9,8 +9,7 @@
 struct settling;
 
 /* `reporter` may be NULL. */
-enum error settling_new(struct broker *broker, struct partition_reporter *reporter,
-                        struct settling **ret_settling);
+struct settling *settling_new(struct broker *broker, struct partition_reporter *reporter);
 /* These accept NULL. Markers that are being written end with their partitions. */
 void settling_stop(struct settling *settling);
 bool settling_idle(const struct settling *settling);

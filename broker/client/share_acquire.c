@@ -207,8 +207,6 @@ static bool fetch_send(struct share_peer *peer, int32_t only, uint32_t count, in
     struct client_request *request = &fetching->request;
     struct share_fetch_request *body =
         share_request_make(share, request, API_SHARE_FETCH, SHARE_VERSION);
-    if (body == NULL)
-        return false;
     if (!partitions_fill(share, peer, only)) {
         share_await_memory(share, request);
         return false;

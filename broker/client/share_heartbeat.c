@@ -45,8 +45,6 @@ static void heartbeat_send(struct client_share *share, int32_t epoch)
     struct client_request *request = &membership->request;
     struct share_group_heartbeat_request *body =
         share_request_make(share, request, API_SHARE_GROUP_HEARTBEAT, HEARTBEAT_VERSION);
-    if (body == NULL)
-        return;
     body->group_id = share->group;
     body->member_id = share->member_id;
     body->member_epoch = epoch;

@@ -85,16 +85,9 @@ static void request_begin(struct client_request *request, struct share_call *cal
 static enum error link_ask(struct share_link *link, const struct share_key *key, int16_t api_key,
                            void *body, struct share_call *call)
 {
-    struct client_request *request = memory_allocate(sizeof *request);
-    if (request == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    enum error error =
-        client_request_init(request, broker_of(link), SLICE_NULL, api_key,
-                            api_key == API_WRITE_SHARE_GROUP_STATE ? WRITE_STATE_VERSION : 0);
-    if (error != ERROR_NONE) {
-        request_free(request);
-        return error;
-    }
+    struct client_request *request = memory_new(sizeof *request);
+    client_request_init(request, broker_of(link), SLICE_NULL, api_key,
+                        api_key == API_WRITE_SHARE_GROUP_STATE ? WRITE_STATE_VERSION : 0);
     request->body = body;
     request->target = target_of(key);
     /* The partitions of one request may have different coordinators by the next attempt. */
@@ -108,14 +101,8 @@ static enum error link_produce(struct share_link *link, const struct dead_letter
 {
     struct client_produce produce = {
         .topic_id = target->topic_id, .partition = target->partition, .batch = batch, .acks = -1};
-    struct client_request *request = memory_allocate(sizeof *request);
-    if (request == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    enum error error = client_produce_init(request, broker_of(link), SLICE_NULL, &produce);
-    if (error != ERROR_NONE) {
-        request_free(request);
-        return error;
-    }
+    struct client_request *request = memory_new(sizeof *request);
+    client_produce_init(request, broker_of(link), SLICE_NULL, &produce);
     request_begin(request, call, PRODUCE_MS);
     return ERROR_NONE;
 }
@@ -218,11 +205,9 @@ static enum error link_dead_letter_target(struct share_link *link,
 
 /* ---- life ---- */
 
-enum error share_link_new(struct broker *broker, struct partition_reporter *reporter)
+void share_link_new(struct broker *broker, struct partition_reporter *reporter)
 {
-    struct node_link *link = memory_allocate(sizeof *link);
-    if (link == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct node_link *link = memory_new(sizeof *link);
     link->link = (struct share_link){
         .settings = link_settings,
         .coordinator = link_coordinator,
@@ -240,7 +225,6 @@ enum error share_link_new(struct broker *broker, struct partition_reporter *repo
     };
     share_leader_init(&link->leader);
     broker->share_leader = &link->leader;
-    return ERROR_NONE;
 }
 
 void share_link_stop(struct broker *broker)

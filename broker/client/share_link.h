@@ -6,8 +6,8 @@
 
 #include "handle/broker.h"
 
-/* Sets broker->share_leader. `reporter` may be NULL. OUT_OF_MEMORY. */
-enum error share_link_new(struct broker *broker, struct partition_reporter *reporter);
+/* Sets broker->share_leader. `reporter` may be NULL. */
+void share_link_new(struct broker *broker, struct partition_reporter *reporter);
 
 /* Free it once it is stopped and idle. These three accept a broker without a share leader. */
 void share_link_stop(struct broker *broker);

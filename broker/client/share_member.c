@@ -50,13 +50,7 @@ void share_await_memory(struct client_share *share, struct client_request *reque
 void *share_request_make(struct client_share *share, struct client_request *request,
                          int16_t api_key, int16_t version)
 {
-    enum error error = client_request_init(request, share->broker, share->user, api_key, version);
-    if (error != ERROR_NONE) {
-        if (error != ERROR_OUT_OF_MEMORY)
-            share_fail(share, error);
-        share_await_memory(share, request);
-        return NULL;
-    }
+    client_request_init(request, share->broker, share->user, api_key, version);
     request->context = share;
     request->channel = CALL_READ;
     request->lane = share->state->lane.number;

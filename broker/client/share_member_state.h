@@ -137,8 +137,7 @@ bool share_is_due(struct client_share *share, int64_t due_ms);
 
 void share_fail(struct client_share *share, enum error error);
 
-/* Prepares a request that is tried once. Returns the body. NULL: out of memory, and a turn follows
- * after a while. */
+/* Prepares a request that is tried once. Returns the body. */
 void *share_request_make(struct client_share *share, struct client_request *request,
                          int16_t api_key, int16_t version);
 /* Ends the request. A turn follows after a while. */

@@ -111,8 +111,6 @@ static void peer_open(struct share_peer *peer)
     struct client_share *share = peer->share;
     struct share_fetch_request *body =
         share_request_make(share, &peer->request, API_SHARE_FETCH, SHARE_VERSION);
-    if (body == NULL)
-        return;
     body->group_id = share->group;
     body->member_id = share->member_id;
     body->max_records = body->batch_size = 1;
@@ -126,11 +124,9 @@ static struct share_acknowledge_request *acknowledge_make(struct share_peer *pee
 {
     struct share_acknowledge_request *body =
         share_request_make(peer->share, &peer->request, API_SHARE_ACKNOWLEDGE, SHARE_VERSION);
-    if (body != NULL) {
-        body->group_id = peer->share->group;
-        body->member_id = peer->share->member_id;
-        body->topics = WIRE_EMPTY;
-    }
+    body->group_id = peer->share->group;
+    body->member_id = peer->share->member_id;
+    body->topics = WIRE_EMPTY;
     return body;
 }
 
@@ -145,11 +141,8 @@ bool share_peers_close(struct client_share *share)
 {
     struct share_member_state *state = share->state;
     list_each_safe(struct share_peer, peer, &state->peers, link) {
-        struct share_acknowledge_request *body = NULL;
-        if (peer->epoch != 0 && state->leaves && !peer->request.is_running)
-            body = acknowledge_make(peer);
-        if (body != NULL) {
-            body->share_session_epoch = EPOCH_CLOSE;
+        if (peer->epoch != 0 && state->leaves && !peer->request.is_running) {
+            acknowledge_make(peer)->share_session_epoch = EPOCH_CLOSE;
             /* Kafka keeps a partition's state until the last member's connection is closed. It
              * would not see offsets that are set meanwhile. */
             peer->request.ends_lane = true;
@@ -394,13 +387,11 @@ static void acknowledge(struct share_peer *peer, uint32_t count)
 {
     struct arena *arena = &peer->request.arena;
     struct share_acknowledge_request *body = acknowledge_make(peer);
-    if (body == NULL)
-        return;
     struct client_delivery **due = arena_allocate_array(arena, count, sizeof(void *));
     acknowledged_range *ranges = arena_allocate_array(arena, count, sizeof *ranges);
     acknowledged_partition *partitions = arena_allocate_array(arena, count, sizeof *partitions);
-    acknowledged_topic *topic = arena_allocate(arena, sizeof *topic);
-    if (due == NULL || ranges == NULL || partitions == NULL || topic == NULL) {
+    acknowledged_topic *topic = arena_new(arena, sizeof *topic);
+    if (due == NULL || ranges == NULL || partitions == NULL) {
         share_await_memory(peer->share, &peer->request);
         return;
     }

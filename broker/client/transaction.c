@@ -109,12 +109,12 @@ static void epoch_begin(struct client_transaction *transaction, int64_t producer
     text_done(&transaction->added_group);
 }
 
-static enum error request_make(struct client_transaction *transaction, int16_t key, int16_t version)
+static void request_make(struct client_transaction *transaction, int16_t key, int16_t version)
 {
     if (transaction->is_before_kip_890)
         version = OLD_VERSION;
-    return client_request_init(&transaction->request, transaction->broker, transaction->user, key,
-                               version);
+    client_request_init(&transaction->request, transaction->broker, transaction->user, key,
+                        version);
 }
 
 /* ---- InitProducerId ---- */
@@ -158,9 +158,7 @@ static void init_done(struct client_request *request)
 static enum error init_send(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = request_make(transaction, API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    request_make(transaction, API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION);
     struct init_producer_id_request *body = request->body;
     int64_t most_ms = config_node_number(transaction->broker->config, "transaction.max.timeout.ms");
     body->transactional_id = slice_of(transaction->id);
@@ -194,14 +192,10 @@ static void add_done(struct client_request *request)
         finish(transaction, error);
 }
 
-/* `error` is that of making the request. */
-static enum error add_send(struct client_transaction *transaction, enum error error)
+static void add_send(struct client_transaction *transaction)
 {
-    if (error != ERROR_NONE)
-        return error;
     transaction->is_open = true;
     request_send(transaction, add_done);
-    return ERROR_NONE;
 }
 
 /* ---- Produce ---- */
@@ -283,12 +277,13 @@ static enum error batch_send(struct client_transaction *transaction)
         return error;
     const struct transaction_sequence *sequence =
         &transaction->sequences[transaction->sequence_index];
-    if (!sequence->is_added)
-        return add_send(transaction, transaction_add_partition_init(transaction));
-    error = client_produce_init(&transaction->request, transaction->broker, transaction->user,
-                                &produce);
-    if (error != ERROR_NONE)
+    if (!sequence->is_added) {
+        error = transaction_add_partition_init(transaction);
+        if (error == ERROR_NONE)
+            add_send(transaction);
         return error;
+    }
+    client_produce_init(&transaction->request, transaction->broker, transaction->user, &produce);
     if (transaction->is_before_kip_890)
         transaction->request.version = OLD_PRODUCE_VERSION;
     batch_set_producer((uint8_t *)part.bytes, part.size, transaction->producer_id,
@@ -382,11 +377,12 @@ static enum error offset_send(struct client_transaction *transaction)
     struct client_request *request = &transaction->request;
     const struct text *added = &transaction->added_group;
     if (transaction->is_before_kip_890 &&
-        !slice_equals(slice_from(added->bytes, added->size), transaction->offset.group))
-        return add_send(transaction, transaction_add_group_init(transaction));
-    enum error error = request_make(transaction, API_TXN_OFFSET_COMMIT, TXN_OFFSET_COMMIT_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+        !slice_equals(slice_from(added->bytes, added->size), transaction->offset.group)) {
+        transaction_add_group_init(transaction);
+        add_send(transaction);
+        return ERROR_NONE;
+    }
+    request_make(transaction, API_TXN_OFFSET_COMMIT, TXN_OFFSET_COMMIT_VERSION);
     struct txn_offset_commit_request *body = request->body;
     if (!offsets_fill(transaction))
         return ERROR_OUT_OF_MEMORY;
@@ -464,9 +460,7 @@ static void commit_done(struct client_request *request)
 static enum error commit_send(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = request_make(transaction, API_END_TXN, END_TXN_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    request_make(transaction, API_END_TXN, END_TXN_VERSION);
     struct end_txn_request *body = request->body;
     body->transactional_id = slice_of(transaction->id);
     body->producer_id = transaction->producer_id;

@@ -39,14 +39,12 @@ enum error transaction_add_partition_init(struct client_transaction *transaction
         catalog_topic_find_id(transaction->broker->catalog, &transaction->batch.topic_id);
     if (known == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    enum error error = client_request_init(request, transaction->broker, transaction->user,
-                                           API_ADD_PARTITIONS_TO_TXN, ADD_PARTITIONS_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, transaction->broker, transaction->user, API_ADD_PARTITIONS_TO_TXN,
+                        ADD_PARTITIONS_VERSION);
     struct add_partitions_to_txn_request *body = request->body;
-    body->v3_and_below_topics = arena_allocate(&request->arena, sizeof *body->v3_and_below_topics);
+    body->v3_and_below_topics = arena_new(&request->arena, sizeof *body->v3_and_below_topics);
     struct slice name = arena_copy(&request->arena, slice_of(known->name));
-    if (body->v3_and_below_topics == NULL || slice_is_null(name))
+    if (slice_is_null(name))
         return ERROR_OUT_OF_MEMORY;
     body->v3_and_below_topics->name = name;
     body->v3_and_below_topics->partitions = &transaction->batch.partition;
@@ -66,13 +64,11 @@ static enum error group_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-enum error transaction_add_group_init(struct client_transaction *transaction)
+void transaction_add_group_init(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = client_request_init(request, transaction->broker, transaction->user,
-                                           API_ADD_OFFSETS_TO_TXN, ADD_OFFSETS_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, transaction->broker, transaction->user, API_ADD_OFFSETS_TO_TXN,
+                        ADD_OFFSETS_VERSION);
     struct add_offsets_to_txn_request *body = request->body;
     body->transactional_id = slice_of(transaction->id);
     body->producer_id = transaction->producer_id;
@@ -80,5 +76,4 @@ enum error transaction_add_group_init(struct client_transaction *transaction)
     body->group_id = transaction->offset.group;
     request->target = client_to_transaction(body->transactional_id);
     request->error_of = group_error;
-    return ERROR_NONE;
 }

@@ -9,6 +9,6 @@
 /* Both make transaction->request with its body, target and error_of: the first for the partition of
  * transaction->batch, the second for the group of transaction->offset. */
 enum error transaction_add_partition_init(struct client_transaction *transaction);
-enum error transaction_add_group_init(struct client_transaction *transaction);
+void transaction_add_group_init(struct client_transaction *transaction);
 
 #endif

@@ -38,17 +38,14 @@ static enum error creation_await(struct procedure *self, struct broker *broker,
                                  int64_t timeout_ms, int64_t *ret_retention_ms)
 {
     struct client_request request;
-    enum error error =
-        client_request_init(&request, broker, SLICE_NULL, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
-    if (error == ERROR_NONE) {
-        struct create_topics_request *body = request.body;
-        body->topics = topic;
-        body->topics_count = 1;
-        body->timeout_ms = (int32_t)timeout_ms;
-        body->validate_only = ret_retention_ms != NULL;
-        request.error_of = creation_error;
-        error = client_request_await(self, &request, timeout_ms);
-    }
+    client_request_init(&request, broker, SLICE_NULL, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
+    struct create_topics_request *body = request.body;
+    body->topics = topic;
+    body->topics_count = 1;
+    body->timeout_ms = (int32_t)timeout_ms;
+    body->validate_only = ret_retention_ms != NULL;
+    request.error_of = creation_error;
+    enum error error = client_request_await(self, &request, timeout_ms);
     if (error == ERROR_NONE && ret_retention_ms != NULL)
         *ret_retention_ms = retention_ms_of(request.response);
     client_request_done(&request);

@@ -97,7 +97,7 @@ static enum error cluster_open(struct client_process *process)
                                                      .timeout_ms = ANSWER_WAIT_MS,
                                                      .is_read_only = true};
     if (process->uses_registry && client->registry != NULL)
-        error = remote_registry_new(&registry, &process->registry);
+        process->registry = remote_registry_new(&registry);
     process->broker->registry = process->registry;
     return error;
 }

@@ -122,7 +122,7 @@ enum error config_check(const struct config_row *row, const char *value,
 /* A set of key = value, each checked when it went in. Wherever a set is only read, NULL is an empty
  * one. */
 struct config_set;
-enum error config_set_new(struct config_set **ret_set);
+struct config_set *config_set_new(void);
 void config_set_free(struct config_set *set);
 uint32_t config_set_count(const struct config_set *set);
 /* INVALID_CONFIG (with `ret_reason`) when the key is unknown in that scope or the value does not

@@ -44,13 +44,9 @@ struct config_set {
     uint32_t capacity;
 };
 
-enum error config_set_new(struct config_set **ret_set)
+struct config_set *config_set_new(void)
 {
-    struct config_set *set = memory_allocate(sizeof *set);
-    if (set == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    *ret_set = set;
-    return ERROR_NONE;
+    return memory_new(sizeof(struct config_set));
 }
 
 void config_set_free(struct config_set *set)

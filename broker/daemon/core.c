@@ -41,7 +41,7 @@ static uint32_t offsets_partition_count(void *context, bool create)
     return offsets_topic_partitions(context, create);
 }
 
-static enum error partitions_make(struct core *core)
+static void partitions_make(struct core *core)
 {
     const struct core_options *options = &core->options;
     const struct config_set *config = options->config;
@@ -63,7 +63,7 @@ static enum error partitions_make(struct core *core)
         .scrub_interval_ms = config_node_number(config, "topicfs.scrub.interval.ms"),
         .journal_bytes = config_node_number(config, "topicfs.journal.bytes"),
     };
-    return partition_table_new(&table, &core->broker.partitions);
+    core->broker.partitions = partition_table_new(&table);
 }
 
 static enum group_rule group_rule(void *context)
@@ -82,7 +82,7 @@ static int64_t groups_trash_retention_ms(void *context)
     return trash_retention_ms(context);
 }
 
-static enum error groups_make(struct core *core)
+static void groups_make(struct core *core)
 {
     const struct config_set *config = core->options.config;
     struct group_coordinator_options groups = {
@@ -112,54 +112,39 @@ static enum error groups_make(struct core *core)
         .member_removed = core->options.member_removed,
         .context = &core->broker,
     };
-    enum error error = group_coordinator_new(&groups, &core->broker.groups);
-    if (error == ERROR_NONE)
-        error = group_logs_new(&core->broker, core->options.reporter, &core->group_logs);
-    return error == ERROR_NONE ? group_moves_new(&core->broker, &core->group_moves) : error;
+    core->broker.groups = group_coordinator_new(&groups);
+    core->group_logs = group_logs_new(&core->broker, core->options.reporter);
+    core->group_moves = group_moves_new(&core->broker);
 }
 
 static enum error parts_make(struct core *core)
 {
     struct broker *broker = &core->broker;
     broker->set_aside = aside_serve;
-    enum error error = partitions_make(core);
-    if (error == ERROR_NONE)
-        error = groups_make(core);
-    if (error == ERROR_NONE)
-        error = transactions_make(broker);
-    if (error == ERROR_NONE && core->options.takeover != NULL)
+    partitions_make(core);
+    groups_make(core);
+    transactions_make(broker);
+    if (core->options.takeover != NULL)
         transaction_coordinator_take_over(broker->transactions);
-    if (error == ERROR_NONE)
-        error = settling_new(broker, core->options.reporter, &core->settling);
-    if (error == ERROR_NONE)
-        error = share_state_make(broker, core->options.reporter);
-    if (error == ERROR_NONE)
-        error = fetch_sessions_new(
-            broker->executor,
-            (uint32_t)config_node_number(core->options.config,
-                                         "max.incremental.fetch.session.cache.slots"),
-            &broker->fetch_sessions);
-    if (error == ERROR_NONE)
-        error =
-            replica_sessions_new(broker->executor, broker->partitions, &broker->replica_sessions);
-    if (error == ERROR_NONE)
-        error = broker_follow_catalog(broker, &core->follower);
-    if (error == ERROR_NONE)
-        error = audit_log_new(broker, &broker->audit);
-    if (error == ERROR_NONE)
-        error = share_link_new(broker, core->options.reporter);
-    if (error == ERROR_NONE)
-        error = registry_new(broker, &broker->registry);
-    if (error == ERROR_NONE)
-        error = schema_checks_new(broker, &broker->write_checks);
-    if (error == ERROR_NONE)
-        error = trash_keeper_new(broker, &core->trash_keeper);
-    if (error == ERROR_NONE && core->options.bucket != NULL)
-        error = backup_new(broker, core->options.bucket, core->options.reporter, &core->backup);
-    if (error == ERROR_NONE && core->options.mirror_dialer != NULL)
-        error = mirrors_new(broker, core->options.mirror_dialer, core->options.reporter,
-                            &core->mirrors);
-    return error;
+    core->settling = settling_new(broker, core->options.reporter);
+    share_state_make(broker, core->options.reporter);
+    broker->fetch_sessions = fetch_sessions_new(
+        broker->executor, (uint32_t)config_node_number(
+                              core->options.config, "max.incremental.fetch.session.cache.slots"));
+    broker->replica_sessions = replica_sessions_new(broker->executor, broker->partitions);
+    enum error error = broker_follow_catalog(broker, &core->follower);
+    if (error != ERROR_NONE)
+        return error;
+    broker->audit = audit_log_new(broker);
+    share_link_new(broker, core->options.reporter);
+    broker->registry = registry_new(broker);
+    broker->write_checks = schema_checks_new(broker);
+    core->trash_keeper = trash_keeper_new(broker);
+    if (core->options.bucket != NULL)
+        core->backup = backup_new(broker, core->options.bucket, core->options.reporter);
+    if (core->options.mirror_dialer != NULL)
+        core->mirrors = mirrors_new(broker, core->options.mirror_dialer, core->options.reporter);
+    return ERROR_NONE;
 }
 
 enum error core_open(struct core *core)
@@ -174,16 +159,14 @@ enum error core_open(struct core *core)
 
 /* ---- replication ---- */
 
-enum error core_route_make(struct core *core)
+void core_route_make(struct core *core)
 {
     const struct core_options *options = &core->options;
     struct handovers_options handovers = {.broker = &core->broker,
                                           .caller = options->caller,
                                           .quorum = options->quorum,
                                           .local = &core->gate.proposer};
-    enum error error = handovers_new(&handovers, &core->handovers);
-    if (error != ERROR_NONE)
-        return error;
+    core->handovers = handovers_new(&handovers);
     struct route_options route = {
         .executor = options->executor,
         .caller = options->caller,
@@ -192,11 +175,8 @@ enum error core_route_make(struct core *core)
         .local = handovers_proposer(core->handovers),
         .node_id = options->node_id,
     };
-    error = route_new(&route, &core->route);
-    if (error != ERROR_NONE)
-        return error;
+    core->route = route_new(&route);
     catalog_set_proposer(options->catalog, route_proposer(core->route));
-    return ERROR_NONE;
 }
 
 static int64_t own_epoch(void *context)

@@ -292,6 +292,6 @@ enum error core_open(struct core *core);
 /* Fetchers and the lease, once the partitions are there. */
 enum error core_join_replication(struct core *core);
 /* From now on the catalog's proposals go to the controller. */
-enum error core_route_make(struct core *core);
+void core_route_make(struct core *core);
 
 #endif

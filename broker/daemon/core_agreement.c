@@ -63,10 +63,8 @@ static enum error own_store_await(struct procedure *self, struct core *core)
 {
     char name[AGREEMENT_NAME_BYTES];
     struct catalog_note note = agreement_note_of(core->options.node_id, name);
-    struct config_set *values = NULL;
-    enum error error = config_set_new(&values);
-    if (error == ERROR_NONE)
-        error = config_set_merge(values, core->options.shared_keys);
+    struct config_set *values = config_set_new();
+    enum error error = config_set_merge(values, core->options.shared_keys);
     if (error == ERROR_NONE)
         error = joining_mark(core, note, values);
     if (error == ERROR_NONE)

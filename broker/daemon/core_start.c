@@ -408,13 +408,11 @@ static struct cluster_standing standing(const struct broker *broker)
                                    : (struct cluster_standing){.fenced = true};
 }
 
-static enum error cluster_parts_make(struct core *core)
+static void cluster_parts_make(struct core *core)
 {
     struct broker *broker = &core->broker;
     const struct core_options *options = &core->options;
-    enum error error = core_route_make(core);
-    if (error != ERROR_NONE)
-        return error;
+    core_route_make(core);
     struct controller_options controller = {
         .executor = options->executor,
         .quorum = options->quorum,
@@ -428,9 +426,7 @@ static enum error cluster_parts_make(struct core *core)
         .node_id = options->node_id,
         .session_timeout_ms = config_node_number(options->config, "broker.session.timeout.ms"),
     };
-    error = controller_new(&controller, &core->controller);
-    if (error != ERROR_NONE)
-        return error;
+    core->controller = controller_new(&controller);
     struct listeners_options listeners = {
         .executor = options->executor,
         .catalog = options->catalog,
@@ -439,18 +435,15 @@ static enum error cluster_parts_make(struct core *core)
         .node_id = options->node_id,
     };
     listeners_start(&core->listeners, &listeners);
-    error = catch_up_new(broker, &broker->catch_up);
-    if (error != ERROR_NONE)
-        return error;
+    broker->catch_up = catch_up_new(broker);
     broker->caller = options->caller;
     broker->membership = controller_membership(core->controller);
     broker->controller_id = controller_id;
     broker->standing = standing;
     broker->controller_context = options->quorum;
-    return ERROR_NONE;
 }
 
-static enum error timekeeper_make(struct core *core)
+static void timekeeper_make(struct core *core)
 {
     struct timekeeper_options options = {
         .executor = core->options.executor,
@@ -461,10 +454,8 @@ static enum error timekeeper_make(struct core *core)
         .node_id = core->options.node_id,
         .call_timeout_ms = config_node_number(core->options.config, "broker.session.timeout.ms"),
     };
-    enum error error = timekeeper_new(&options, &core->timekeeper);
-    if (error == ERROR_NONE)
-        core->broker.clock = timekeeper_state(core->timekeeper);
-    return error;
+    core->timekeeper = timekeeper_new(&options);
+    core->broker.clock = timekeeper_state(core->timekeeper);
 }
 
 void core_init(struct core *core, struct executor *executor, struct catalog *catalog,
@@ -489,13 +480,13 @@ enum error core_start(struct core *core, const struct core_options *options)
     room_gate_init(&core->gate, options->local);
     catalog_set_proposer(options->catalog, &core->gate.proposer);
     enum error error = cluster_view_new(options->executor, options->catalog, &broker->cluster_view);
-    if (error == ERROR_NONE && options->caller != NULL)
-        error = cluster_parts_make(core);
-    if (error == ERROR_NONE && options->caller != NULL)
-        error = prober_new(broker, &core->prober);
-    if (error == ERROR_NONE)
-        error = timekeeper_make(core);
-    if (error == ERROR_NONE)
-        procedure_start(&core->start, options->executor, start_run, NULL);
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    if (options->caller != NULL) {
+        cluster_parts_make(core);
+        core->prober = prober_new(broker);
+    }
+    timekeeper_make(core);
+    procedure_start(&core->start, options->executor, start_run, NULL);
+    return ERROR_NONE;
 }

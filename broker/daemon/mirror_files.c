@@ -111,7 +111,7 @@ static void connections_open(void *context)
                                                      .timeout_ms = MIRROR_LOGIN_TIMEOUT_MS,
                                                      .is_read_only = true};
     if (error == ERROR_NONE && registry.access != NULL)
-        error = remote_registry_new(&registry, &link->registry);
+        link->registry = remote_registry_new(&registry);
     if (error == ERROR_NONE)
         error = client_link_open(&link->client, link->files->monitor, &link->failure);
     if (error == ERROR_NONE)

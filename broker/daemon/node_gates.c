@@ -96,7 +96,7 @@ enum error node_gates_describe(struct node *node)
         .cluster_id = &log_directory_identity(node->data.directory)->cluster_id};
     if (gates->file->cluster.node_count == 0)
         return ERROR_NONE;
-    description.error = config_set_new(&description.values);
+    description.values = config_set_new();
     config_set_each(gates->file->config, key_describe, &description);
     listeners_describe(&description, gates->file);
     if (gates->file->mount_point != NULL)
@@ -120,7 +120,7 @@ enum error node_gates_compare(struct node *node, bool *ret_are_right)
     enum error error = agreement_note_read(node->core.broker.catalog,
                                            catalog_cluster_note(AGREEMENT_NOTE), &agreed);
     if (error == ERROR_NONE)
-        error = config_set_new(&wanted);
+        wanted = config_set_new();
     if (error == ERROR_NONE)
         error = agreement_gates(agreed, gates->described, wanted);
     config_set_free(agreed);
@@ -157,9 +157,8 @@ enum error node_gates_apply(struct node *node)
     node->settings = gates->file;
     if (config_set_count(gates->held) == 0)
         return ERROR_NONE;
-    enum error error = config_set_new(&gates->settings.config);
-    if (error == ERROR_NONE)
-        error = config_set_merge(gates->settings.config, gates->file->config);
+    gates->settings.config = config_set_new();
+    enum error error = config_set_merge(gates->settings.config, gates->file->config);
     if (error == ERROR_NONE)
         error = config_set_merge(gates->settings.config, gates->held);
     if (error == ERROR_NONE)

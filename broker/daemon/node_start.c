@@ -368,10 +368,9 @@ static void serve(struct node *node)
 {
     reserve_take_back(node->settings->data_directory);
     admitted_decide(node);
-    enum error error = files_door_open(node->control.monitor, &node->core.broker,
-                                       &node->settings->mount_options, &node->files);
-    if (error == ERROR_NONE && !node->net_started)
-        error = port_serve(node);
+    node->files =
+        files_door_open(node->control.monitor, &node->core.broker, &node->settings->mount_options);
+    enum error error = node->net_started ? ERROR_NONE : port_serve(node);
     if (error == ERROR_NONE)
         error = registry_port_serve(node);
     if (error == ERROR_NONE)

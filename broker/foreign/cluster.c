@@ -289,14 +289,12 @@ static enum error broker_init(struct foreign_cluster *cluster)
     broker->caller = &cluster->caller;
     broker->controller_id = controller_id;
     enum error error = catalog_new(broker->executor, &broker->catalog);
-    if (error == ERROR_NONE)
-        error = config_set_new(&cluster->config);
-    broker->config = broker->static_config = cluster->config;
-    if (error == ERROR_NONE)
-        error = partition_table_new(&table, &broker->partitions);
-    if (error == ERROR_NONE) /* It stays empty, so it needs no timers. */
-        partition_table_stop(broker->partitions);
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    broker->config = broker->static_config = cluster->config = config_set_new();
+    broker->partitions = partition_table_new(&table);
+    partition_table_stop(broker->partitions); /* It stays empty, so it needs no timers. */
+    return ERROR_NONE;
 }
 
 enum error foreign_open(const struct foreign_options *options, struct foreign_cluster **ret_cluster)

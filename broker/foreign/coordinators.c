@@ -139,18 +139,11 @@ static void answered(struct client_request *request)
     memory_free(request);
 }
 
-/* Without memory nothing is asked, and the next attempt of the client comes here again. */
 static void ask(struct foreign_coordinator *entry, const struct client_target *target)
 {
-    struct client_request *request = memory_allocate(sizeof *request);
-    if (request == NULL)
-        return;
-    if (client_request_init(request, &entry->cluster->broker, SLICE_NULL, API_FIND_COORDINATOR,
-                            FIND_VERSION) != ERROR_NONE) {
-        client_request_done(request);
-        memory_free(request);
-        return;
-    }
+    struct client_request *request = memory_new(sizeof *request);
+    client_request_init(request, &entry->cluster->broker, SLICE_NULL, API_FIND_COORDINATOR,
+                        FIND_VERSION);
     struct find_coordinator_request *body = request->body;
     body->key = slice_from(entry->key, target->key.size);
     body->key_type = target->kind == CLIENT_TO_GROUP ? KEY_GROUP : KEY_TRANSACTION;

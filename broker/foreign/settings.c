@@ -153,13 +153,15 @@ enum error settings_take(struct foreign_cluster *cluster, enum catalog_resource 
                          const struct describe_configs_response_describe_configs_result *result,
                          uint64_t order)
 {
-    struct config_set *set = NULL;
     struct foreign_settings *entry = entry_get(cluster, resource, name);
     if (entry == NULL)
         return ERROR_OUT_OF_MEMORY;
     if (order < entry->shown_order)
         return ERROR_NONE;
-    enum error error = result->configs_count > KEYS_MAX ? ERROR_TOO_LARGE : config_set_new(&set);
+    if (result->configs_count > KEYS_MAX)
+        return ERROR_TOO_LARGE;
+    struct config_set *set = config_set_new();
+    enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < result->configs_count && error == ERROR_NONE; i++)
         if (is_file_name(result->configs[i].name))
             error =
@@ -193,7 +195,7 @@ static enum error describe_error(struct client_request *request)
     return ERROR_LEADER_NOT_AVAILABLE;
 }
 
-static enum error ask(struct foreign_settings *entry);
+static void ask(struct foreign_settings *entry);
 
 static void answered(struct client_request *request)
 {
@@ -214,13 +216,8 @@ static void answered(struct client_request *request)
     if (!error_is_retriable(error))
         refreshes_end(&entry->served,
                       error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_NONE : error);
-    if (list_empty(&entry->served) && list_empty(&entry->waiting))
-        return;
-    error = ask(entry);
-    if (error != ERROR_NONE) {
-        refreshes_end(&entry->served, error);
-        refreshes_end(&entry->waiting, error);
-    }
+    if (!list_empty(&entry->served) || !list_empty(&entry->waiting))
+        ask(entry);
 }
 
 /* ---- requests ---- */
@@ -236,20 +233,13 @@ static enum error attempt_prepare(struct client_request *request, int32_t wait_m
     return ERROR_NONE;
 }
 
-static enum error ask(struct foreign_settings *entry)
+static void ask(struct foreign_settings *entry)
 {
-    struct client_request *request = memory_allocate(sizeof *request);
-    if (request == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    enum error error = client_request_init(request, &entry->cluster->broker, SLICE_NULL,
-                                           API_DESCRIBE_CONFIGS, DESCRIBE_VERSION);
+    struct client_request *request = memory_new(sizeof *request);
+    client_request_init(request, &entry->cluster->broker, SLICE_NULL, API_DESCRIBE_CONFIGS,
+                        DESCRIBE_VERSION);
     struct describe_configs_request *body = request->body;
-    if (error != ERROR_NONE ||
-        (body->resources = arena_allocate(&request->arena, sizeof *body->resources)) == NULL) {
-        client_request_done(request);
-        memory_free(request);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    body->resources = arena_new(&request->arena, sizeof *body->resources);
     body->resources_count = 1;
     body->resources->resource_type = (int8_t)entry->resource;
     body->resources->resource_name = name_of(entry);
@@ -261,7 +251,6 @@ static enum error ask(struct foreign_settings *entry)
     entry->request = request;
     entry->cluster->busy++;
     client_request_start(request, DESCRIBE_MS);
-    return ERROR_NONE;
 }
 
 enum error settings_ask(struct foreign_cluster *cluster, enum catalog_resource resource,
@@ -272,5 +261,7 @@ enum error settings_ask(struct foreign_cluster *cluster, enum catalog_resource r
         return ERROR_OUT_OF_MEMORY;
     if (refreshing != NULL)
         list_push(&entry->waiting, &refreshing->link);
-    return entry->request != NULL ? ERROR_NONE : ask(entry);
+    if (entry->request == NULL)
+        ask(entry);
+    return ERROR_NONE;
 }

@@ -190,12 +190,9 @@ int32_t group_coordinator_partition(const struct group_coordinator *coordinator,
     return group_place(coordinator, group_id);
 }
 
-enum error group_coordinator_new(const struct group_coordinator_options *options,
-                                 struct group_coordinator **ret_coordinator)
+struct group_coordinator *group_coordinator_new(const struct group_coordinator_options *options)
 {
-    struct group_coordinator *coordinator = memory_allocate(sizeof *coordinator);
-    if (coordinator == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct group_coordinator *coordinator = memory_new(sizeof *coordinator);
     coordinator->options = *options;
     coordinator->old_places = group_rule(coordinator) == GROUP_RULE_OLD;
     group_shards_init(coordinator);
@@ -207,8 +204,7 @@ enum error group_coordinator_new(const struct group_coordinator_options *options
     coordinator->expiry_timer.fire = group_offsets_expire;
     executor_timer_start(options->executor, &coordinator->expiry_timer,
                          options->config.offsets_retention_check_interval_ms);
-    *ret_coordinator = coordinator;
-    return ERROR_NONE;
+    return coordinator;
 }
 
 void group_coordinator_stop(struct group_coordinator *coordinator)

@@ -11,8 +11,6 @@ static void topic_forget(struct group *group, struct slice topic)
     if (reading != NULL)
         list_remove(&reading->deleted_link);
     struct group_write *write = group_write_new(group);
-    if (write == NULL)
-        return;
     write->forgets_topic = true;
     enum error error = group_write_tombstones_of_topic(write, topic);
     group->coordinator->deletion_spent +=

@@ -201,8 +201,6 @@ static void remove_expired(struct group *group, int64_t now_ms)
     bool group_too = group->epochs == NULL && group->state == GROUP_EMPTY &&
                      group->pending == NULL && group->writes == 0;
     struct group_write *write = group_write_new(group);
-    if (write == NULL)
-        return;
     struct expired expired = {.count = 0};
     bool makes_room = group->coordinator->relief.lacking_bytes > 0;
     enum error error = ERROR_NONE;

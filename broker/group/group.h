@@ -58,8 +58,7 @@ struct group_coordinator_options {
     void *context;
 };
 
-enum error group_coordinator_new(const struct group_coordinator_options *options,
-                                 struct group_coordinator **ret_coordinator);
+struct group_coordinator *group_coordinator_new(const struct group_coordinator_options *options);
 /* Parked joins and syncs end with NOT_COORDINATOR; nothing new is taken. Writes go on until
  * group_coordinator_idle. */
 void group_coordinator_stop(struct group_coordinator *coordinator);

@@ -147,9 +147,8 @@ static void replacement_stored(struct group_write *write, enum error error)
 static enum error replacement_store(struct group_member *member, struct group_join *join)
 {
     struct group_write *write = group_write_new(member->group);
-    if (write == NULL || group_write_metadata(write, false) != ERROR_NONE) {
-        if (write != NULL)
-            group_write_free(write);
+    if (group_write_metadata(write, false) != ERROR_NONE) {
+        group_write_free(write);
         member_session_restart(member);
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     }

@@ -169,12 +169,8 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
 {
     if (!group_deletion_precede(group, commit))
         return ERROR_COORDINATOR_LOAD_IN_PROGRESS;
-    struct group_commit_write *context = memory_allocate(sizeof *context);
-    struct group_write *write = context == NULL ? NULL : group_write_new(group);
-    if (write == NULL) {
-        memory_free(context);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct group_commit_write *context = memory_new(sizeof *context);
+    struct group_write *write = group_write_new(group);
     context->commit = commit;
     write->context = context;
     write->done = commit_stored;
@@ -431,8 +427,6 @@ static enum error delete_now(struct group_coordinator *coordinator, struct group
     if (group_member_count(group) > 0 || group->pending != NULL)
         return ERROR_NON_EMPTY_GROUP;
     struct group_write *write = group_write_new(group);
-    if (write == NULL)
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
     write->context = deletion;
     write->done = delete_stored;
     error = group_trash_write_offsets(write, NULL, deletion->deleted_by);

@@ -148,8 +148,6 @@ static void group_stored(struct group_write *write, enum error error)
 void group_store(struct group *group)
 {
     struct group_write *write = group_write_new(group);
-    if (write == NULL)
-        return;
     write->done = group_stored;
     if (group_write_metadata(write, false) != ERROR_NONE) {
         group_write_free(write);
@@ -369,9 +367,9 @@ enum error group_sync_begin(struct group *group, const struct group_sync *sync)
     list_each(struct group_member, member, &group->members, link)
         if (error == ERROR_NONE)
             error = member_set_assignment(member, assignment_for(sync, member->id));
-    struct group_write *write = error == ERROR_NONE ? group_write_new(group) : NULL;
-    if (write == NULL)
+    if (error != ERROR_NONE)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
+    struct group_write *write = group_write_new(group);
     write->done = assignment_stored;
     write->generation_id = group->generation_id;
     error = group_write_metadata(write, false);

@@ -72,8 +72,6 @@ struct group_write *group_sequence_tail(struct group *group)
             return last;
     }
     struct group_write *write = group_write_new(group);
-    if (write == NULL)
-        return NULL;
     write->is_barrier = true;
     write->done = barrier_done;
     write->task.run = advance_task;

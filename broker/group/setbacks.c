@@ -191,10 +191,10 @@ static void results_stored(struct group_write *write, enum error error)
  * group's other writes, and for open transactions. */
 static void results_store(struct group *group)
 {
-    struct group_write *write = group->writes > 0 ? NULL : group_write_new(group);
-    enum error error = ERROR_NONE;
-    if (write == NULL)
+    if (group->writes > 0)
         return;
+    struct group_write *write = group_write_new(group);
+    enum error error = ERROR_NONE;
     for (struct group_offset_entry *entry = group->offsets;
          entry != NULL && error == ERROR_NONE &&
          batch_builder_size(&write->log.builder) < STORE_BATCH_BYTES;

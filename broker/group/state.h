@@ -360,7 +360,7 @@ enum error group_store_apply(struct group_coordinator *coordinator, int32_t shar
  * them. */
 void group_write_submit(struct group_write *write);
 /* The barrier that takes the next records; the caller must add one. It is submitted by itself,
- * after the caller has returned. NULL: out of memory. */
+ * after the caller has returned. */
 struct group_write *group_sequence_tail(struct group *group);
 /* Posts the call's task once all barriers so far have ended. `call` may be NULL. */
 void group_sequence_end_change(struct group *group, struct group_call *call);

@@ -27,9 +27,7 @@ static const char stamp_key[] = "topicfs";
 
 struct group_write *group_write_new(struct group *group)
 {
-    struct group_write *write = memory_allocate(sizeof *write);
-    if (write == NULL)
-        return NULL;
+    struct group_write *write = memory_new(sizeof *write);
     state_log_write_init(&write->log);
     write->coordinator = group->coordinator;
     write->group = group;

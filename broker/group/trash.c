@@ -309,9 +309,7 @@ struct discard {
 
 static struct discard *discard_new(struct group_coordinator *coordinator)
 {
-    struct discard *discard = memory_allocate(sizeof *discard);
-    if (discard == NULL)
-        return NULL;
+    struct discard *discard = memory_new(sizeof *discard);
     discard->coordinator = coordinator;
     state_log_write_init(&discard->log);
     arena_init(&discard->arena, ARENA_BYTES);
@@ -355,8 +353,6 @@ enum error group_trash_discard_start(struct group_coordinator *coordinator, stru
     if (error != ERROR_NONE)
         return error;
     struct discard *discard = discard_new(coordinator);
-    if (discard == NULL)
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
     discard->done = done;
     discard->context = context;
     if (key_make(group_id, deleted_ms, &discard->arena, &discard->key) != ERROR_NONE ||
@@ -380,8 +376,8 @@ static void shard_expire(struct group_coordinator *coordinator, int32_t shard, i
         next = entry->hh.next;
         if (entry->shard != shard || !is_over(coordinator, entry, kept_ms))
             continue;
-        if (discard == NULL && (discard = discard_new(coordinator)) == NULL)
-            return;
+        if (discard == NULL)
+            discard = discard_new(coordinator);
         if (batch_builder_size(&discard->log.builder) >= EXPIRY_BATCH_BYTES ||
             record_append(coordinator, &discard->log, entry->key, SLICE_NULL) != ERROR_NONE)
             break;

@@ -248,12 +248,7 @@ static void purge_start(struct group_coordinator *coordinator)
     while (coordinator->purge == NULL && !list_empty(&coordinator->purges_waiting)) {
         struct group_delete *first =
             container_of(coordinator->purges_waiting.next, struct group_delete, link);
-        struct group_purge *purge = memory_allocate(sizeof *purge);
-        if (purge == NULL) {
-            list_remove(&first->link);
-            deletion_answer(coordinator, first, ERROR_OUT_OF_MEMORY);
-            continue;
-        }
+        struct group_purge *purge = memory_new(sizeof *purge);
         purge->coordinator = coordinator;
         purge->timer.fire = purge_step;
         purge->deadline_ms =

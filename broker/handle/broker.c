@@ -526,24 +526,19 @@ static enum error follower_make(struct broker *broker, struct broker_follower *f
 {
     broker->static_config = broker->config;
     enum error error = config_layers(broker, &follower->config);
-    if (error == ERROR_NONE)
-        error = access_new(broker, &broker->access);
-    if (error == ERROR_NONE)
-        error = rehearsal_start(broker);
-    if (error == ERROR_NONE)
-        error = quotas_new(broker, &broker->quotas);
-    if (error == ERROR_NONE)
-        error = producer_ids_new(broker, &broker->producer_ids);
-    if (error == ERROR_NONE)
-        broker->config = follower->config;
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    broker->access = access_new(broker);
+    rehearsal_start(broker);
+    broker->quotas = quotas_new(broker);
+    broker->producer_ids = producer_ids_new(broker);
+    broker->config = follower->config;
+    return ERROR_NONE;
 }
 
 enum error broker_follow_catalog(struct broker *broker, struct broker_follower **ret_follower)
 {
-    struct broker_follower *follower = memory_allocate(sizeof *follower);
-    if (follower == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct broker_follower *follower = memory_new(sizeof *follower);
     follower->broker = broker;
     enum error error = follower_make(broker, follower);
     if (error != ERROR_NONE) {

@@ -18,11 +18,8 @@ static enum error held_merge(const struct broker *broker, struct config_set *con
 
 enum error config_layers(const struct broker *broker, struct config_set **ret_config)
 {
-    struct config_set *config;
-    enum error error = config_set_new(&config);
-    if (error != ERROR_NONE)
-        return error;
-    error = config_set_merge(config, broker->static_config);
+    struct config_set *config = config_set_new();
+    enum error error = config_set_merge(config, broker->static_config);
     if (error == ERROR_NONE)
         error = held_merge(broker, config);
     if (error == ERROR_NONE)

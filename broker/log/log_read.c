@@ -97,7 +97,7 @@ static enum error locate_next(struct log *log, int64_t offset, struct log_lookup
         return ERROR_NONE;
     enum { LEFT_FOR_LOGS_BYTES = 8 << 20 }; /* Logs that are still closed come first. */
     if (log->recent == NULL && account_may_load(LEFT_FOR_LOGS_BYTES))
-        log->recent = memory_allocate(sizeof *log->recent);
+        log->recent = memory_new(sizeof *log->recent);
     return log_locate_checked(log, offset, lookup, ret_point, ret_header);
 }
 

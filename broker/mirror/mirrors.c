@@ -16,22 +16,18 @@ static const struct mirror_part *const parts[] = {
     NULL,
 };
 
-enum error mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
-                       struct partition_reporter *reporter, struct mirrors **ret_mirrors)
+struct mirrors *mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
+                            struct partition_reporter *reporter)
 {
-    struct mirrors *mirrors = memory_allocate(sizeof *mirrors);
-    if (mirrors == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct mirrors *mirrors = memory_new(sizeof *mirrors);
     *mirrors = (struct mirrors){.broker = broker, .dialer = dialer, .reporter = reporter};
     list_init(&mirrors->sources);
-    *ret_mirrors = mirrors;
     mirrors->service.schema_importer_next = mirror_schema_importer_next;
     broker->mirrors = &mirrors->service;
-    enum error error = ERROR_NONE;
-    for (size_t i = 0; parts[i] != NULL && error == ERROR_NONE; i++)
+    for (size_t i = 0; parts[i] != NULL; i++)
         if (parts[i]->make != NULL)
-            error = parts[i]->make(mirrors);
-    return error;
+            parts[i]->make(mirrors);
+    return mirrors;
 }
 
 void mirrors_start(struct mirrors *mirrors)

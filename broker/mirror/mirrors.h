@@ -23,16 +23,16 @@ struct mirrors {
  * without a mirror runs no timer. */
 struct mirror_part {
     /* The partitions are assigned, but nothing may be proposed yet. May be NULL, as `start`. */
-    enum error (*make)(struct mirrors *mirrors);
+    void (*make)(struct mirrors *mirrors);
     void (*start)(struct mirrors *mirrors); /* The node serves. */
     void (*stop)(struct mirrors *mirrors);
     bool (*idle)(const struct mirrors *mirrors);
     void (*free)(struct mirrors *mirrors); /* Once idle, and before the partitions are stopped. */
 };
 
-/* Sets broker->mirrors. After an error the stopping functions end the parts that were made. */
-enum error mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
-                       struct partition_reporter *reporter, struct mirrors **ret_mirrors);
+/* Sets broker->mirrors. */
+struct mirrors *mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
+                            struct partition_reporter *reporter);
 /* These accept NULL. */
 void mirrors_start(struct mirrors *mirrors);
 void mirrors_stop(struct mirrors *mirrors);

@@ -320,11 +320,7 @@ static void listener_readable(uv_poll_t *poll, int status, int events)
         return;
     }
     for (int i = 0; i < ACCEPTS_AT_ONCE && !connections_full(net); i++) {
-        struct accepted *accepted = memory_allocate(sizeof *accepted);
-        if (accepted == NULL) {
-            accept_failed(net, ENOMEM);
-            break;
-        }
+        struct accepted *accepted = memory_new(sizeof *accepted);
         accepted->listener = listener;
         accepted->peer.size = sizeof accepted->peer.storage;
         accepted->descriptor =

@@ -220,8 +220,6 @@ enum error exchange_decode(struct connection *connection, struct buffer *buffer,
         return ERROR_UNSUPPORTED_VERSION;
 
     struct exchange *exchange = loop_exchange_take(loop);
-    if (exchange == NULL)
-        return ERROR_OUT_OF_MEMORY;
     exchange->connection = connection;
     exchange->correlation_id = head.correlation_id;
     exchange->frame_bytes = frame.size;

@@ -85,9 +85,7 @@ struct exchange *loop_exchange_take(struct io_loop *loop)
         loop->spare_exchange_count--;
         exchange = container_of(link, struct exchange, link);
     } else {
-        exchange = memory_allocate(sizeof *exchange);
-        if (exchange == NULL)
-            return NULL;
+        exchange = memory_new(sizeof *exchange);
     }
     struct arena arena = exchange->request.arena;
     *exchange = (struct exchange){.loop = loop, .state = EXCHANGE_WAITING};

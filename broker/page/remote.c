@@ -116,8 +116,7 @@ static bool describe_type(struct client_gather *gather, const struct picture *pi
         return true;
     const struct client_describe_api *api = &client_describe_apis[type];
     struct client_request *request = client_gather_add(gather, api->key, api->version);
-    struct slice *names =
-        request == NULL ? NULL : arena_allocate_array(&request->arena, count, sizeof *names);
+    struct slice *names = arena_allocate_array(&request->arena, count, sizeof *names);
     if (names == NULL)
         return false;
     client_describe_name(request, names, count);

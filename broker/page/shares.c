@@ -21,8 +21,6 @@ static bool node_ask(struct client_gather *gather, const struct picture *picture
         return true;
     struct client_request *request =
         client_gather_add(gather, API_DESCRIBE_SHARE_GROUP_OFFSETS, DESCRIBE_SHARE_OFFSETS_VERSION);
-    if (request == NULL)
-        return false;
     struct describe_share_group_offsets_request *body = request->body;
     body->groups = arena_allocate_array(&request->arena, count, sizeof *body->groups);
     if (body->groups == NULL)

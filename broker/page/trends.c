@@ -115,8 +115,6 @@ static bool requests_send(struct client_gather *gather, void *context)
             node->view.state == CLUSTER_NODE_FENCED)
             continue;
         struct client_request *request = client_gather_add(gather, API_TEXT_STAT, 0);
-        if (request == NULL)
-            return false;
         struct text_stat_request *body = request->body;
         body->history_keys = fetching->keys;
         body->history_keys_count = fetching->trends->count + OWN_SERIES;

@@ -490,8 +490,7 @@ struct partition_table_options {
     int64_t journal_bytes;     /* The journal grows up to it; below 64 KiB there is none. */
 };
 
-enum error partition_table_new(const struct partition_table_options *options,
-                               struct partition_table **ret_table);
+struct partition_table *partition_table_new(const struct partition_table_options *options);
 
 /* Counts from the next log that is compacted on, the rate at once. */
 void partition_table_configure_cleaner(struct partition_table *table,

@@ -8,12 +8,9 @@
 
 #include <stdio.h>
 
-enum error partition_table_new(const struct partition_table_options *options,
-                               struct partition_table **ret_table)
+struct partition_table *partition_table_new(const struct partition_table_options *options)
 {
-    struct partition_table *table = memory_allocate(sizeof *table);
-    if (table == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct partition_table *table = memory_take_fixed(sizeof *table); /* Large, but made once. */
     table->options = *options;
     table->leased = true;
     table->piece_source.get = tiering_get;
@@ -27,8 +24,7 @@ enum error partition_table_new(const struct partition_table_options *options,
     journal_init(table);
     upkeep_start(table);
     isr_watch_start(table);
-    *ret_table = table;
-    return ERROR_NONE;
+    return table;
 }
 
 static struct table_topic *topic_find(struct partition_table *table, struct slice name)
@@ -94,9 +90,7 @@ static struct table_topic *topic_add(struct partition_table *table, const char *
                                      const struct uuid *id,
                                      const struct partition_assignment *assignment)
 {
-    struct table_topic *topic = memory_allocate(sizeof *topic);
-    if (topic == NULL)
-        return NULL;
+    struct table_topic *topic = memory_new(sizeof *topic);
     topic->id = *id;
     topic->serial = ++table->topics_added;
     topic->in_trash = assignment->in_trash;
@@ -180,12 +174,10 @@ static enum error topic_reserve(struct table_topic *topic, uint32_t count)
                                                                       : ERROR_OUT_OF_MEMORY;
 }
 
-static enum error partition_new(struct table_topic *topic, struct partition_table *table,
-                                int32_t index, struct partition **ret_partition)
+static struct partition *partition_new(struct table_topic *topic, struct partition_table *table,
+                                       int32_t index)
 {
-    struct partition *partition = memory_allocate(sizeof *partition);
-    if (partition == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct partition *partition = memory_new(sizeof *partition);
     partition->table = table;
     partition->topic = topic;
     partition->index = index;
@@ -213,8 +205,7 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     topic->partitions[index] = partition;
     topic->listed++;
     topic->used++;
-    *ret_partition = partition;
-    return ERROR_NONE;
+    return partition;
 }
 
 enum error partition_table_assign(struct partition_table *table, const char *topic_name,
@@ -236,7 +227,7 @@ enum error partition_table_assign(struct partition_table *table, const char *top
     struct partition *known = error == ERROR_NONE ? topic->partitions[index] : NULL;
     struct partition *partition = known;
     if (error == ERROR_NONE && known == NULL) {
-        error = partition_new(topic, table, index, &partition);
+        partition = partition_new(topic, table, index);
         /* Offsets of a deleted topic that a full disk kept would be this one's after a crash. */
         if (log_directory_owes(table->options.directory))
             checkpoint_ask(table);

@@ -157,9 +157,8 @@ static enum error offset_await(struct search *search, int64_t which, int64_t *re
     if (left_ms <= 0)
         return ERROR_REQUEST_TIMED_OUT;
     struct client_request request = {0};
-    enum error error = client_offset_request_init(&request, &search->consumer, which);
-    if (error == ERROR_NONE)
-        error = client_request_await(&search->change->procedure, &request, left_ms);
+    client_offset_request_init(&request, &search->consumer, which);
+    enum error error = client_request_await(&search->change->procedure, &request, left_ms);
     if (error == ERROR_NONE)
         *ret_offset = client_offset_found(&request);
     client_request_done(&request);

@@ -239,12 +239,7 @@ static void round_read(struct registry *registry)
     consumer->write_aborted_line = aborted_line_write;
     consumer->arrived = records_arrived;
     consumer->ended = consumer_ended;
-    reader->error = client_offset_request_init(&reader->request, consumer, CLIENT_OFFSET_LATEST);
-    if (reader->error != ERROR_NONE) {
-        client_request_done(&reader->request);
-        round_finish(registry);
-        return;
-    }
+    client_offset_request_init(&reader->request, consumer, CLIENT_OFFSET_LATEST);
     reader->is_reading = true;
     reader->request.done = end_known;
     client_request_start(&reader->request, CLIENT_NO_DEADLINE);
@@ -270,15 +265,8 @@ static void catalog_catch_up(struct registry *registry)
 {
     struct registry_reader *reader = &registry->reader;
     struct client_request *request = &reader->request;
-    reader->error =
-        client_request_init(request, registry->broker, SLICE_NULL, API_METADATA, METADATA_VERSION);
-    struct metadata_request_topic *topic =
-        reader->error == ERROR_NONE ? arena_allocate(&request->arena, sizeof *topic) : NULL;
-    if (topic == NULL) {
-        reader->error = ERROR_OUT_OF_MEMORY;
-        catalog_known(request);
-        return;
-    }
+    client_request_init(request, registry->broker, SLICE_NULL, API_METADATA, METADATA_VERSION);
+    struct metadata_request_topic *topic = arena_new(&request->arena, sizeof *topic);
     struct metadata_request *body = request->body;
     metadata_request_topic_init(topic);
     topic->name = slice_of(REGISTRY_TOPIC);
@@ -287,6 +275,7 @@ static void catalog_catch_up(struct registry *registry)
     body->allow_auto_topic_creation = false;
     request->target = client_to_node(registry->broker->node_id);
     request->done = catalog_known;
+    reader->error = ERROR_NONE;
     reader->is_reading = true;
     client_request_start(request, REFRESH_MS_MAX);
 }
@@ -354,11 +343,9 @@ bool registry_refresh_if_old(struct registry *registry, struct registry_wait *wa
 
 /* ---- life ---- */
 
-bool state_init(struct registry *registry)
+void state_init(struct registry *registry)
 {
-    registry->own = memory_allocate(sizeof *registry->own);
-    if (registry->own == NULL)
-        return false;
+    registry->own = memory_new(sizeof *registry->own);
     registry->next = -1;
     index_init(&registry->ids);
     index_init(&registry->guids);
@@ -367,7 +354,6 @@ bool state_init(struct registry *registry)
     index_init(&registry->namesakes);
     index_init(&registry->referrers);
     list_init(&registry->cache);
-    return true;
 }
 
 void state_done(struct registry *registry)
@@ -376,13 +362,10 @@ void state_done(struct registry *registry)
     memory_free(registry->own);
 }
 
-enum error registry_new(struct broker *broker, struct registry **ret_registry)
+struct registry *registry_new(struct broker *broker)
 {
-    struct registry *registry = memory_allocate(sizeof *registry);
-    if (registry == NULL || !state_init(registry)) {
-        memory_free(registry);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct registry *registry = memory_new(sizeof *registry);
+    state_init(registry);
     registry->broker = broker;
     list_init(&registry->candidate_queue);
     list_init(&registry->reader.serving);
@@ -394,8 +377,7 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     registry_writer_init(registry);
     setback_listen(broker->catalog, &registry->listener, setback_heard);
     topic_check(registry);
-    *ret_registry = registry;
-    return ERROR_NONE;
+    return registry;
 }
 
 void registry_warm(struct registry *registry)

@@ -23,7 +23,7 @@ struct registry; /* broker->registry. It reads nothing until it is asked. */
 
 enum { REGISTRY_NAME_BYTES_MAX = 1024 }; /* A new subject, and the name of a reference. */
 
-enum error registry_new(struct broker *broker, struct registry **ret_registry);
+struct registry *registry_new(struct broker *broker);
 /* For a node that has started. Reads the stored schemas, so that other stored state cannot take
  * their memory, and lets the cache follow its share from then on. */
 void registry_warm(struct registry *registry);

@@ -169,9 +169,8 @@ static inline uint32_t guid_hash(const struct uuid *guid)
     return index_hash(slice_from(guid->bytes, UUID_BYTES), 0);
 }
 
-/* For a zeroed one. False: out of memory, and nothing is to be freed. A state that is in no broker
- * may be used by any one thread. */
-bool state_init(struct registry *registry);
+/* For a zeroed one. A state that is in no broker may be used by any one thread. */
+void state_init(struct registry *registry);
 void state_done(struct registry *registry);
 /* False: out of memory. The state is then incomplete, and has to be emptied. */
 bool state_apply(struct registry *registry, const struct schema_record *record);

@@ -114,8 +114,8 @@ static void noop_send_await(struct change *change, enum schema_record_kind kind)
         return;
     const struct client_produce produce = {
         .topic_id = registry->topic_id, .batch = slice_from(noop->data, noop->size), .acks = -1};
-    if (client_produce_init(&request, registry->broker, SLICE_NULL, &produce) == ERROR_NONE)
-        (void)client_request_await(&change->procedure, &request, time_left_ms(registry));
+    client_produce_init(&request, registry->broker, SLICE_NULL, &produce);
+    (void)client_request_await(&change->procedure, &request, time_left_ms(registry));
     client_request_done(&request);
     buffer_unref(noop);
 }
@@ -140,25 +140,23 @@ static enum error append_await(struct change *change, struct buffer *batch, stru
                                int64_t end)
 {
     struct client_request request;
+    client_request_init(&request, change->registry->broker, SLICE_NULL, API_STORE_BATCH, 0);
+    struct store_batch_request *body = request.body;
+    store_be64(batch->data, (uint64_t)end); /* The base offset, which no CRC covers. */
+    body->topic_id = topic_id;
+    body->acks = -1;
+    body->keeps_offsets = true;
+    body->end_expected = end;
+    body->records.data = slice_from(batch->data, batch->size);
+    request.target = client_to_leader(topic_id, 0);
+    request.channel = CALL_PRODUCE;
+    request.grace_ms = CLIENT_GRACE_MS;
+    request.prepare = store_prepare;
+    request.error_of = store_error;
+    request.should_retry = client_retry_write;
     enum error error =
-        client_request_init(&request, change->registry->broker, SLICE_NULL, API_STORE_BATCH, 0);
-    if (error == ERROR_NONE) {
-        struct store_batch_request *body = request.body;
-        store_be64(batch->data, (uint64_t)end); /* The base offset, which no CRC covers. */
-        body->topic_id = topic_id;
-        body->acks = -1;
-        body->keeps_offsets = true;
-        body->end_expected = end;
-        body->records.data = slice_from(batch->data, batch->size);
-        request.target = client_to_leader(topic_id, 0);
-        request.channel = CALL_PRODUCE;
-        request.grace_ms = CLIENT_GRACE_MS;
-        request.prepare = store_prepare;
-        request.error_of = store_error;
-        request.should_retry = client_retry_write;
-        error = client_request_await(&change->procedure, &request, time_left_ms(change->registry));
-        change->is_in_doubt |= request.maybe_applied;
-    }
+        client_request_await(&change->procedure, &request, time_left_ms(change->registry));
+    change->is_in_doubt |= request.maybe_applied;
     client_request_done(&request);
     return error;
 }
@@ -330,10 +328,9 @@ static bool topic_fill(struct create_topics_request *body, struct arena *arena)
 static enum error topic_make_await(struct change *change)
 {
     struct client_request request;
-    enum error error = client_request_init(&request, change->registry->broker, SLICE_NULL,
-                                           API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
-    if (error == ERROR_NONE && !topic_fill(request.body, &request.arena))
-        error = ERROR_OUT_OF_MEMORY;
+    client_request_init(&request, change->registry->broker, SLICE_NULL, API_CREATE_TOPICS,
+                        CREATE_TOPICS_VERSION);
+    enum error error = topic_fill(request.body, &request.arena) ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
     request.waits_for_handler = true;
     request.error_of = creation_error;
     if (error == ERROR_NONE)

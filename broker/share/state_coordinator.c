@@ -92,9 +92,7 @@ void state_coordinator_elected(struct state_coordinator *coordinator, int32_t sh
     store_drop(coordinator, shard, ERROR_NOT_COORDINATOR);
     if (coordinator->stopping || (uint32_t)shard >= count || !stores_reserve(coordinator, count))
         return;
-    struct state_store *store = memory_allocate(sizeof *store);
-    if (store == NULL)
-        return;
+    struct state_store *store = memory_new(sizeof *store);
     store->coordinator = coordinator;
     store->shard = shard;
     list_init(&store->by_snapshot);
@@ -182,12 +180,10 @@ uint32_t state_coordinator_unloaded(const struct state_coordinator *coordinator)
 
 /* ---- life ---- */
 
-enum error state_coordinator_new(const struct state_coordinator_options *options,
-                                 struct state_coordinator **ret_coordinator)
+struct state_coordinator *state_coordinator_new(const struct state_coordinator_options *options)
 {
-    struct state_coordinator *coordinator = memory_allocate(sizeof *coordinator);
-    if (coordinator == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    /* Large, but made once. */
+    struct state_coordinator *coordinator = memory_take_fixed(sizeof *coordinator);
     coordinator->options = *options;
     coordinator->deletion_timer.fire = state_prune_deleted_topics;
     arena_init(&coordinator->scratch, SCRATCH_BYTES_MAX);
@@ -198,8 +194,7 @@ enum error state_coordinator_new(const struct state_coordinator_options *options
                                                      .apply = apply,
                                                      .loaded = loaded,
                                                      .forget = forget});
-    *ret_coordinator = coordinator;
-    return ERROR_NONE;
+    return coordinator;
 }
 
 void state_coordinator_topic_deleted(struct state_coordinator *coordinator)

@@ -37,8 +37,7 @@ struct state_coordinator_options {
     void *context;
 };
 
-enum error state_coordinator_new(const struct state_coordinator_options *options,
-                                 struct state_coordinator **ret_coordinator);
+struct state_coordinator *state_coordinator_new(const struct state_coordinator_options *options);
 /* Takes no more requests. Writes go on until state_coordinator_idle. These three accept NULL. */
 void state_coordinator_stop(struct state_coordinator *coordinator);
 bool state_coordinator_idle(const struct state_coordinator *coordinator);

@@ -189,15 +189,11 @@ static enum error write_start(struct transaction *transaction,
     ASSERT(!transaction->writing);
     ASSERT(may_become(transaction, next));
     ASSERT(!coordinator->holds || next == NULL || next->state != TRANSACTION_PREPARE_COMMIT);
-    struct transaction_write *write = memory_allocate(sizeof *write);
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (write != NULL) {
-        state_log_write_init(&write->write);
-        error = batch_fill(&write->write.builder, transaction, next);
-    }
+    struct transaction_write *write = memory_new(sizeof *write);
+    state_log_write_init(&write->write);
+    enum error error = batch_fill(&write->write.builder, transaction, next);
     if (error != ERROR_NONE) {
-        if (write != NULL)
-            state_log_write_done(&write->write);
+        state_log_write_done(&write->write);
         memory_free(write);
         if (next != NULL && next->partitions != transaction->record.partitions)
             memory_free(next->partitions);

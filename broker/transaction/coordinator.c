@@ -114,12 +114,10 @@ static void stale_drop(struct timer *timer)
         executor_next_turn(coordinator->options.executor, timer);
 }
 
-enum error transaction_coordinator_new(const struct transaction_coordinator_options *options,
-                                       struct transaction_coordinator **ret_coordinator)
+struct transaction_coordinator *
+transaction_coordinator_new(const struct transaction_coordinator_options *options)
 {
-    struct transaction_coordinator *coordinator = memory_allocate(sizeof *coordinator);
-    if (coordinator == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct transaction_coordinator *coordinator = memory_new(sizeof *coordinator);
     coordinator->options = *options;
     list_init(&coordinator->prepared);
     list_init(&coordinator->held);
@@ -133,8 +131,7 @@ enum error transaction_coordinator_new(const struct transaction_coordinator_opti
                          options->config.timeout_check_interval_ms);
     executor_timer_start(options->executor, &coordinator->expiry_timer,
                          options->config.expiry_check_interval_ms);
-    *ret_coordinator = coordinator;
-    return ERROR_NONE;
+    return coordinator;
 }
 
 void transaction_coordinator_stop(struct transaction_coordinator *coordinator)

@@ -77,8 +77,8 @@ struct transaction_coordinator_options {
     void *context;
 };
 
-enum error transaction_coordinator_new(const struct transaction_coordinator_options *options,
-                                       struct transaction_coordinator **ret_coordinator);
+struct transaction_coordinator *
+transaction_coordinator_new(const struct transaction_coordinator_options *options);
 /* The logs were Apache Kafka's until now. While it shuts down, Kafka can complete a transaction
  * without writing its markers. So the last one of each id is delivered again. Call it before the
  * first election. */

@@ -84,8 +84,6 @@ static void page_call(struct session *session)
 {
     struct node_op *op = node_op_new(session->tree, session_as_request(session), session->found,
                                      "readdir", page_take);
-    if (op == NULL)
-        return;
     op->value = (int64_t)session->page_end;
     node_op_run(op, NEED_LIST, session->found->class->list);
 }
@@ -224,8 +222,7 @@ static void open_call(struct session *session)
 static void list_call(struct session *session)
 {
     struct node_op *op = found_op(session, "readdir");
-    if (op != NULL)
-        node_op_run(op, NEED_LIST, session->found->class->list);
+    node_op_run(op, NEED_LIST, session->found->class->list);
 }
 
 /* NOT_FOUND: the caller may not see the name, or its topic was deleted since the listing. */
@@ -285,8 +282,7 @@ static void listed(struct session *session)
 static void stat_call(struct session *session)
 {
     struct node_op *op = found_op(session, NULL);
-    if (op != NULL)
-        node_op_run(op, NEED_SEE, call_stat);
+    node_op_run(op, NEED_SEE, call_stat);
 }
 
 static void make_directory_call(struct session *session)

@@ -48,8 +48,6 @@ static int64_t controller_index_await(struct node_op *op)
     if (controller_id < 0 || controller_id == broker->node_id)
         return is_controller(broker) ? 0 : -1;
     struct node_heartbeat_request *body = node_op_request(op, API_NODE_HEARTBEAT, 0);
-    if (body == NULL)
-        return -1;
     body->node_id = broker->node_id;
     body->node_epoch = body->applied_index = -1;
     op->request.user = SLICE_NULL;

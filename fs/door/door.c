@@ -197,12 +197,10 @@ enum error door_admit(struct files_door *door, const struct front_end *front_end
 
 /* ---- opening and closing ---- */
 
-enum error files_door_open(struct monitor *monitor, struct broker *broker,
-                           const struct mount_options *options, struct files_door **ret_door)
+struct files_door *files_door_open(struct monitor *monitor, struct broker *broker,
+                                   const struct mount_options *options)
 {
-    struct files_door *door = memory_allocate(sizeof *door);
-    if (door == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct files_door *door = memory_new(sizeof *door);
     command_service_init(&door->commands, door);
     door->eviction.run = budget_enforce;
     list_init(&door->eviction.link);
@@ -213,16 +211,10 @@ enum error files_door_open(struct monitor *monitor, struct broker *broker,
     visitors_init(&door->visitors);
     monitor_enter(monitor);
     door->cache = derived_cache_ref(broker, options);
-    if (door->cache != NULL)
-        broker->files = &door->commands.service;
+    broker->files = &door->commands.service;
     monitor_leave(monitor);
-    if (door->cache == NULL) {
-        memory_free(door);
-        return ERROR_OUT_OF_MEMORY;
-    }
     derived_cache_resume(door->cache, monitor);
-    *ret_door = door;
-    return ERROR_NONE;
+    return door;
 }
 
 /* False: a step still runs on the pool. */

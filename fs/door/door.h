@@ -15,9 +15,9 @@ struct files_door;
 /* The limits on connections of `topicfs files` that have an open file or an operation under way. */
 enum { DOOR_SESSIONS_MAX = 128, DOOR_VISITOR_SESSIONS_MAX = 64 };
 
-/* Sets broker->files. OUT_OF_MEMORY. */
-enum error files_door_open(struct monitor *monitor, struct broker *broker,
-                           const struct mount_options *options, struct files_door **ret_door);
+/* Sets broker->files. */
+struct files_door *files_door_open(struct monitor *monitor, struct broker *broker,
+                                   const struct mount_options *options);
 
 /* Lets HTTP's requests count towards the clients' memory, until the close. */
 void files_door_set_budget(struct files_door *door, atomic_size_t *bytes, size_t bytes_max);

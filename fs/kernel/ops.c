@@ -466,8 +466,6 @@ static void read_directory(fuse_req_t request, fuse_ino_t number, size_t size, o
     }
     struct node_op *op =
         node_op_new(tree, request, inode_of(tree, number), "readdir", reply_listed);
-    if (op == NULL)
-        return;
     op->file = file;
     op->number = size;
     op->value = offset;

@@ -127,8 +127,6 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
         return;
     }
     struct node_op *op = node_op_new(tree, request, inode, "open", reply_open);
-    if (op == NULL)
-        return;
     op->flags = info->flags;
     op->uid = caller->uid;
     op->thread = caller->pid;
@@ -182,8 +180,6 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
         return;
     }
     struct node_op *op = node_op_new(tree, request, directory, "create", reply_create);
-    if (op == NULL)
-        return;
     memcpy(op->name, name, strlen(name) + 1);
     op->op.name = op->name;
     op->flags = info->flags & ~O_TRUNC; /* It is new. */
@@ -394,8 +390,6 @@ static void ops_flock(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
 {
     struct tree *tree = tree_of(request);
     struct node_op *op = node_op_new(tree, request, inode_of(tree, number), NULL, op_reply_status);
-    if (op == NULL)
-        return;
     op->op.caller = NULL; /* Having the file open is enough. */
     op->file = file_of(tree, info);
     op->flags = operation;

@@ -130,8 +130,6 @@ static bool rules_make_await(struct node_op *op, const struct rule_batch *batch)
     const struct acl_line *lines = batch->lines;
     struct create_acls_request_acl_creation creations[REQUEST_RULES_MAX];
     struct create_acls_request *body = node_op_request(op, API_CREATE_ACLS, CREATE_ACLS_VERSION);
-    if (body == NULL)
-        return false;
     for (uint32_t i = 0; i < batch->count; i++)
         creations[i] = (struct create_acls_request_acl_creation){
             .resource_type = (int8_t)lines[i].pattern.resource,
@@ -160,8 +158,6 @@ static bool rules_remove_await(struct node_op *op, const struct rule_batch *batc
     const struct acl_line *lines = batch->lines;
     struct delete_acls_request_delete_acls_filter filters[REQUEST_RULES_MAX];
     struct delete_acls_request *body = node_op_request(op, API_DELETE_ACLS, DELETE_ACLS_VERSION);
-    if (body == NULL)
-        return false;
     for (uint32_t i = 0; i < batch->count; i++)
         filters[i] = (struct delete_acls_request_delete_acls_filter){
             .resource_type_filter = (int8_t)lines[i].pattern.resource,

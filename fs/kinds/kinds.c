@@ -52,21 +52,10 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     enum error error = tree_init(tree, monitor, broker, options, &setup);
     if (error != ERROR_NONE)
         return error;
-    struct kinds_state *state = tree->kinds = memory_allocate(sizeof *state);
-    if (state != NULL) {
-        state->appending.producer = client_producer_new(broker);
-        state->cache = derived_cache_ref(broker, options);
-    }
-    if (state == NULL || state->appending.producer == NULL || state->cache == NULL)
-        error = ERROR_OUT_OF_MEMORY;
-    else
-        error = sources_init(tree);
-    if (error != ERROR_NONE) {
-        tree_done(tree);
-        if (state != NULL)
-            state_free(state);
-        return error;
-    }
+    struct kinds_state *state = tree->kinds = memory_new(sizeof *state);
+    state->appending.producer = client_producer_new(broker);
+    state->cache = derived_cache_ref(broker, options);
+    sources_init(tree);
     tree->appending = &state->appending;
     list_init(&state->transactions);
     list_init(&state->queues);

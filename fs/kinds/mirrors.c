@@ -45,12 +45,10 @@ static enum error controller_error(struct client_request *request)
     return error == ERROR_NOT_CONTROLLER ? error : ERROR_NONE;
 }
 
-/* Prepares the op's request. NULL: the op has failed. */
+/* Prepares the op's request. */
 static struct mirror_request *order_begin(struct node_op *op, const char *verb, const char *name)
 {
     struct mirror_request *body = node_op_request(op, API_MIRROR, 0);
-    if (body == NULL)
-        return NULL;
     body->verb = slice_of(verb);
     body->name = slice_of(name);
     body->order_id = (int64_t)executor_random(tree_executor(op->op.tree));
@@ -92,7 +90,8 @@ static const struct mirror_response *order_send_await(struct node_op *op)
 static const struct mirror_response *order_await(struct node_op *op, const char *verb,
                                                  const char *name)
 {
-    return order_begin(op, verb, name) == NULL ? NULL : order_send_await(op);
+    (void)order_begin(op, verb, name);
+    return order_send_await(op);
 }
 
 /* ---- the files of a mirror ---- */
@@ -136,8 +135,6 @@ static bool setting_send_await(struct node_op *op, const char *verb)
         .key = inode_name(op->op.inode),
         .value = slice_equals_text(op->input, "default") ? SLICE_EMPTY : op->input};
     struct mirror_request *body = order_begin(op, verb, mirror_name(op));
-    if (body == NULL)
-        return false;
     body->settings = &setting;
     body->settings_count = 1;
     return order_send_await(op) != NULL;
@@ -211,8 +208,6 @@ static void control_store_await(struct node_op *op)
     if (order_await(op, "settings", mirror_name(op)) == NULL)
         return;
     struct mirror_request *body = order_begin(op, row->verb, mirror_name(op));
-    if (body == NULL)
-        return;
     body->topics = topics;
     body->accept = accept;
     body->is_without_source = row->is_without_source;

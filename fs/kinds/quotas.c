@@ -91,8 +91,6 @@ static void quota_store_await(struct node_op *op)
         return;
     }
     struct alter_client_quotas_request *body = node_op_request(op, API_ALTER_CLIENT_QUOTAS, 1);
-    if (body == NULL)
-        return;
     body->entries = &entry;
     body->entries_count = 1;
     body->validate_only = op->only_checks;

@@ -151,8 +151,6 @@ static void topic_create_run(struct node_op *op)
 {
     struct create_topics_request *body =
         node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
-    if (body == NULL)
-        return;
     struct create_topics_request_creatable_topic wanted = {.name = slice_of(op->topic_name),
                                                            .num_partitions = -1,
                                                            .replication_factor = -1,
@@ -208,8 +206,6 @@ void topic_delete_await(struct node_op *op)
 {
     struct delete_topics_request *body =
         node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION);
-    if (body == NULL)
-        return;
     struct slice name = slice_of(op->topic_name);
     struct delete_topics_request_delete_topic_state by_id = {0};
     const struct catalog_topic *topic = catalog_topic_find(op->op.tree->broker->catalog, name);

@@ -125,8 +125,6 @@ static void topic_restore_run(struct node_op *op)
         return;
     }
     struct restore_topic_request *body = node_op_request(op, API_RESTORE_TOPIC, 0);
-    if (body == NULL)
-        return;
     body->in_trash = slice_of(in_trash);
     body->name = slice_of(name);
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;

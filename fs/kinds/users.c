@@ -41,8 +41,7 @@ static void salted_store_await(struct node_op *op)
 {
     for (size_t i = 0; i < MECHANISMS; i++) {
         struct salted_password salted;
-        if (node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0) == NULL)
-            break;
+        (void)node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0);
         memcpy(&salted, op->input.data + i * sizeof salted, sizeof salted);
         enum error error = user_password_fill(op->request.body, &op->request.arena,
                                               inode_name(op->op.inode->parent), &salted);
@@ -221,8 +220,6 @@ static void user_remove_run(struct node_op *op)
     while (mechanism_find(op->op.tree, deletion.name, &deletion.mechanism)) {
         struct alter_user_scram_credentials_request *body =
             node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0);
-        if (body == NULL)
-            return;
         body->deletions = &deletion;
         body->deletions_count = 1;
         if (!credential_change_await(op))

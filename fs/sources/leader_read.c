@@ -180,14 +180,8 @@ void leader_place_check(struct source_read *read)
 {
     const struct source *source = read->cursor->source;
     struct fetch *check = fetch_new(read->cursor);
-    if (check == NULL ||
-        client_place_check_init(&check->request, read->tree->broker, source->topic_id,
-                                inode_name(topic_around(source->inode)),
-                                source->index) != ERROR_NONE) {
-        fetch_release(check);
-        source_read_finish(read, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    client_place_check_init(&check->request, read->tree->broker, source->topic_id,
+                            inode_name(topic_around(source->inode)), source->index);
     check->request.prepare = check_prepare;
     request_send(check, read);
 }
@@ -222,7 +216,6 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     return fetch->protocol->fill(fetch);
 }
 
-/* NULL: out of memory. */
 static struct fetch *fetch_make(const struct source_read *read, struct source_point at)
 {
     const struct source *source = read->cursor->source;
@@ -230,11 +223,7 @@ static struct fetch *fetch_make(const struct source_read *read, struct source_po
     struct tree *tree = read->tree;
     struct slice user = principal_user(read->caller);
     struct fetch *fetch = fetch_new(read->cursor);
-    if (fetch == NULL || client_request_init(&fetch->request, tree->broker, user, protocol->api_key,
-                                             protocol->version) != ERROR_NONE) {
-        fetch_release(fetch);
-        return NULL;
-    }
+    client_request_init(&fetch->request, tree->broker, user, protocol->api_key, protocol->version);
     struct client_request *request = &fetch->request;
     fetch->protocol = protocol;
     fetch->at = at;
@@ -253,8 +242,6 @@ static struct fetch *fetch_make(const struct source_read *read, struct source_po
 static void ahead_start(const struct source_read *read, int64_t offset)
 {
     struct fetch *ahead = fetch_make(read, source_point_at(read->cursor->source, offset));
-    if (ahead == NULL)
-        return;
     ahead->is_ahead = true;
     read->tree->sources->ahead_count++;
     read->cursor->ahead = ahead;
@@ -432,10 +419,6 @@ void leader_read(struct source_read *read)
     if (ahead_take(read) || shared_fetch_join(read) || !pacing_turn_take(read))
         return;
     struct fetch *fetch = fetch_make(read, read->at);
-    if (fetch == NULL) {
-        source_read_finish(read, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     if (fetch->max_bytes < read->least_bytes)
         fetch->max_bytes = read->least_bytes;
     shared_fetch_offer(fetch, read);

@@ -64,20 +64,12 @@ static void fetch_ended(struct client_request *request)
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
 
-/* NULL: out of memory. */
 static struct waiting_fetch *fetch_start(struct tree *tree, const struct awaited *awaited,
                                          int32_t wait_ms)
 {
-    struct waiting_fetch *fetch = memory_allocate(sizeof *fetch);
-    if (fetch == NULL)
-        return NULL;
+    struct waiting_fetch *fetch = memory_new(sizeof *fetch);
     struct client_request *request = &fetch->request;
-    if (client_request_init(request, tree->broker, SLICE_NULL, API_FETCH, CLIENT_FETCH_VERSION) !=
-        ERROR_NONE) {
-        client_request_done(request);
-        memory_free(fetch);
-        return NULL;
-    }
+    client_request_init(request, tree->broker, SLICE_NULL, API_FETCH, CLIENT_FETCH_VERSION);
     fetch->awaited = *awaited;
     fetch->tree = tree;
     fetch->wait_ms = wait_ms;
@@ -114,8 +106,7 @@ enum error leader_watch_start(struct tree *tree, struct leader_watch *watch, int
         fetch = NULL;
     }
     watch->fetch = fetch != NULL ? fetch : fetch_start(tree, &awaited, wait_ms);
-    if (watch->fetch == NULL)
-        return ERROR_OUT_OF_MEMORY;
+
     list_push(&watch->fetch->watches, &watch->link);
     return ERROR_NONE;
 }

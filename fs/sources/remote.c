@@ -400,9 +400,7 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
 {
     struct client_request *request = &call->request;
     struct tree *tree = look->tree;
-    enum error error = client_request_init(request, tree->broker, SLICE_NULL, API_TEXT_STAT, 0);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, tree->broker, SLICE_NULL, API_TEXT_STAT, 0);
     const struct catalog_topic *topic =
         catalog_held_find_id(tree->broker->catalog, &look->topic_id);
     if (topic == NULL)

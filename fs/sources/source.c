@@ -442,17 +442,14 @@ void source_read_blame(struct source_read *read, int64_t offset)
 
 /* ---- life ---- */
 
-enum error sources_init(struct tree *tree)
+void sources_init(struct tree *tree)
 {
-    struct sources *sources = tree->sources = memory_allocate(sizeof *sources);
-    if (sources == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct sources *sources = tree->sources = memory_new(sizeof *sources);
     sources->started_ms = sources_now_ms(tree);
     list_init(&sources->cursors);
     list_init(&sources->asking);
     list_init(&sources->queued);
     remotes_init(tree);
-    return ERROR_NONE;
 }
 
 void sources_done(struct tree *tree)

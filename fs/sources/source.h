@@ -405,7 +405,7 @@ static inline void source_suspect(struct source_cursor *cursor, uint64_t text)
 /* Chooses the cluster's row, for tree_setup. Any thread. */
 const struct abilities *cluster_abilities(const struct broker *broker);
 
-enum error sources_init(struct tree *tree);
+void sources_init(struct tree *tree);
 /* After tree_done. */
 void sources_done(struct tree *tree);
 

@@ -214,7 +214,7 @@ void *node_op_allocate(struct node_op *op, size_t count, size_t size);
 void node_op_render(struct node_op *op, const struct inode_class *class);
 
 /* Replaces op->request, and returns its body with the defaults of the message. The body may point
- * into the stack, the op and its inode, but not into the catalog. NULL: the op has failed. */
+ * into the stack, the op and its inode, but not into the catalog. */
 void *node_op_request(struct node_op *op, int16_t api_key, int16_t version);
 
 /* Copies the name of the inode's topic to op->topic_name. It differs from the inode's own name if

@@ -17,18 +17,13 @@ void *node_op_request(struct node_op *op, int16_t api_key, int16_t version)
 {
     struct client_request *request = &op->request;
     client_request_done(request);
-    enum error error =
-        client_request_init(request, op->op.tree->broker, node_op_user(op), api_key, version);
+    client_request_init(request, op->op.tree->broker, node_op_user(op), api_key, version);
     op->op.asked = request->api;
     rehearse_request(&op->op);
     request->waits_for_handler = true;
     if (op->op.user != NULL)
         request->file_user = slice_of(op->op.user->name);
-    if (error == ERROR_UNSUPPORTED_VERSION)
-        node_op_fail(op, error, "%s is not in this build", request->api->name);
-    else if (error != ERROR_NONE)
-        node_op_done(op, error);
-    return error == ERROR_NONE ? request->body : NULL;
+    return request->body;
 }
 
 bool node_op_copy_topic_name(struct node_op *op)

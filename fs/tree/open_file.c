@@ -82,9 +82,7 @@ static enum error owner_take(struct tree *tree, uid_t uid, struct file_owner **r
         (owner != NULL && owner->open_files >= most))
         return ERROR_TOO_MANY_OPEN_FILES;
     if (owner == NULL) {
-        owner = memory_allocate(sizeof *owner);
-        if (owner == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        owner = memory_new(sizeof *owner);
         owner->uid = uid;
         list_push(&tree->file_owners, &owner->link);
     }

@@ -86,8 +86,6 @@ static struct inode *child_find(struct tree *tree, struct inode *directory,
 {
     struct inode *found = NULL;
     struct node_op *op = node_op_new(tree, NULL, directory, NULL, finding_reply);
-    if (op == NULL)
-        return NULL;
     op->finds = &found;
     op->input = kept_left(tree->kept, KEPT_USER, past->kernel_number); /* See user_inode_get. */
     op->op.caller = user_named(tree, op->input);

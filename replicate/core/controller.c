@@ -280,12 +280,9 @@ struct membership *controller_membership(struct controller *controller)
 
 /* ---- life ---- */
 
-enum error controller_new(const struct controller_options *options,
-                          struct controller **ret_controller)
+struct controller *controller_new(const struct controller_options *options)
 {
-    struct controller *controller = memory_allocate(sizeof *controller);
-    if (controller == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct controller *controller = memory_new(sizeof *controller);
     controller->options = *options;
     controller->membership.ops = &membership_ops;
     controller->last_leader_id = -1;
@@ -310,8 +307,7 @@ enum error controller_new(const struct controller_options *options,
         cluster_view_observe(options->view, &controller->observer);
     sessions_follow(controller);
     quorum_changed(&controller->quorum_watcher);
-    *ret_controller = controller;
-    return ERROR_NONE;
+    return controller;
 }
 
 void controller_stop(struct controller *controller)

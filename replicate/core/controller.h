@@ -44,8 +44,7 @@ struct controller_options {
 
 struct controller;
 
-enum error controller_new(const struct controller_options *options,
-                          struct controller **ret_controller);
+struct controller *controller_new(const struct controller_options *options);
 
 /* What the handlers and this node's heartbeat ask it. */
 struct membership *controller_membership(struct controller *controller);

@@ -421,19 +421,16 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
         refuse(handovers, proposal, error);
 }
 
-enum error handovers_new(const struct handovers_options *options, struct handovers **ret_handovers)
+struct handovers *handovers_new(const struct handovers_options *options)
 {
-    struct handovers *handovers = memory_allocate(sizeof *handovers);
-    if (handovers == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct handovers *handovers = memory_new(sizeof *handovers);
     handovers->options = *options;
     handovers->proposer.submit = submit;
     handovers->timer.fire = advance;
     list_init(&handovers->waiting);
     list_init(&handovers->round);
     list_init(&handovers->polls);
-    *ret_handovers = handovers;
-    return ERROR_NONE;
+    return handovers;
 }
 
 struct catalog_proposer *handovers_proposer(struct handovers *handovers)

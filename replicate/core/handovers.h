@@ -27,7 +27,7 @@ struct handovers_options {
     struct catalog_proposer *local; /* The engine's. */
 };
 
-enum error handovers_new(const struct handovers_options *options, struct handovers **ret_handovers);
+struct handovers *handovers_new(const struct handovers_options *options);
 
 /* Takes the place of `local`. */
 struct catalog_proposer *handovers_proposer(struct handovers *handovers);

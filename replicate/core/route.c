@@ -373,11 +373,9 @@ static void submit(struct catalog_proposer *proposer, struct catalog_proposal *p
 
 /* ---- life ---- */
 
-enum error route_new(const struct route_options *options, struct route **ret_route)
+struct route *route_new(const struct route_options *options)
 {
-    struct route *route = memory_allocate(sizeof *route);
-    if (route == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct route *route = memory_new(sizeof *route);
     route->options = *options;
     if (route->options.deadline_ms == 0)
         route->options.deadline_ms = ROUTE_DEADLINE_MS;
@@ -390,8 +388,7 @@ enum error route_new(const struct route_options *options, struct route **ret_rou
     catalog_watch(options->catalog, &route->catalog_watcher);
     route->quorum_watcher.changed = quorum_changed;
     quorum_watch(options->quorum, &route->quorum_watcher);
-    *ret_route = route;
-    return ERROR_NONE;
+    return route;
 }
 
 struct catalog_proposer *route_proposer(struct route *route)

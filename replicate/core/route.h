@@ -36,7 +36,7 @@ struct route_options {
 
 struct route;
 
-enum error route_new(const struct route_options *options, struct route **ret_route);
+struct route *route_new(const struct route_options *options);
 
 /* To be given to catalog_set_proposer. Besides what apply said a proposal ends with
  * REQUEST_TIMED_OUT: the outcome is not known, or not applied here, by the deadline, or the queue

@@ -250,11 +250,9 @@ static void timer_fired(struct timer *timer)
 
 /* ---- life ---- */
 
-enum error timekeeper_new(const struct timekeeper_options *options, struct timekeeper **ret_keeper)
+struct timekeeper *timekeeper_new(const struct timekeeper_options *options)
 {
-    struct timekeeper *keeper = memory_allocate(sizeof *keeper);
-    if (keeper == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct timekeeper *keeper = memory_new(sizeof *keeper);
     keeper->options = *options;
     keeper->timer.fire = timer_fired;
     keeper->node_ids[0] = options->node_id;
@@ -267,8 +265,7 @@ enum error timekeeper_new(const struct timekeeper_options *options, struct timek
     keeper->vote.young_until_ms = now_ms(keeper) + CLOCK_WAIT_MS;
     publish(keeper);
     round_begin(keeper);
-    *ret_keeper = keeper;
-    return ERROR_NONE;
+    return keeper;
 }
 
 enum error timekeeper_first_await(struct procedure *self, struct timekeeper *keeper)

@@ -29,8 +29,8 @@ struct timekeeper_options {
     int64_t call_timeout_ms;
 };
 
-/* Begins the first round. OUT_OF_MEMORY. */
-enum error timekeeper_new(const struct timekeeper_options *options, struct timekeeper **ret_keeper);
+/* Begins the first round. */
+struct timekeeper *timekeeper_new(const struct timekeeper_options *options);
 
 /* Waits until the first round is judged, for two seconds at most. */
 enum error timekeeper_first_await(struct procedure *self, struct timekeeper *keeper);

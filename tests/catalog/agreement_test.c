@@ -61,7 +61,7 @@ static void assert_holds(struct catalog_fixture *f, int32_t id, const char *expe
     struct text text = {0};
     char name[AGREEMENT_NAME_BYTES];
     assert_int_equal(agreement_note_read(f->catalog, agreement_note_of(id, name), &file), 0);
-    assert_int_equal(config_set_new(&held), ERROR_NONE);
+    held = config_set_new();
     assert_int_equal(agreement_load(f->catalog, &agreement), ERROR_NONE);
     assert_int_equal(agreement_hold(&agreement, id, file, held), ERROR_NONE);
     assert_int_equal(agreement_gates(agreement.agreed, file, held), ERROR_NONE);
@@ -214,7 +214,7 @@ TEST(any_text_stays_one_value)
     struct catalog_fixture *f = *state;
     struct config_set *values, *read;
     struct text text = {0};
-    assert_int_equal(config_set_new(&values), ERROR_NONE);
+    values = config_set_new();
     assert_int_equal(
         config_set_put_agreed(values, CONFIG_DATA, "#a b=c:", "=\\\r\nlog.retention.ms=1 é\\"), 0);
     assert_int_equal(config_set_put_agreed(values, CONFIG_DATA, "empty", ""), 0);

@@ -9,8 +9,8 @@
 TEST(min_insync_is_the_nearest_value)
 {
     struct config_set *topic, *cluster;
-    assert_int_equal(config_set_new(&topic), ERROR_NONE);
-    assert_int_equal(config_set_new(&cluster), ERROR_NONE);
+    topic = config_set_new();
+    cluster = config_set_new();
     assert_int_equal(election_min_insync(NULL, NULL, 3), 1);
     assert_int_equal(config_set_put_agreed(cluster, CONFIG_NODE, "min.insync.replicas", "2"),
                      ERROR_NONE);

@@ -16,7 +16,7 @@ static int audited_setup(void **state)
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
     fixture_set(f, "topicfs.audit", "true");
-    assert_int_equal(audit_log_new(&f->broker, &f->broker.audit), ERROR_NONE);
+    f->broker.audit = audit_log_new(&f->broker);
     return result;
 }
 
@@ -211,7 +211,7 @@ TEST(a_node_that_nobody_else_reaches_keeps_none)
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
     audit_end(f);
     fixture_set(f, "topicfs.audit", "auto");
-    assert_int_equal(audit_log_new(&f->broker, &f->broker.audit), ERROR_NONE);
+    f->broker.audit = audit_log_new(&f->broker);
     assert_int_equal(create(f, "orders"), 0);
     assert_false(records_tell(f, "orders"));
     (void)snprintf(command.node.host, sizeof command.node.host, "node1");

@@ -86,7 +86,7 @@ static int setup(void **state)
     orders_make();
     peers_begin(&rig.peers, f);
     assert_int_equal(epoch_cache_assign(&rig.epochs, 0, 0), ERROR_NONE);
-    assert_int_equal(group_logs_new(&f->broker, &rig.reporter, &rig.logs), ERROR_NONE);
+    rig.logs = group_logs_new(&f->broker, &rig.reporter);
     return 0;
 }
 
@@ -326,7 +326,7 @@ TEST(an_offset_of_an_earlier_release_is_moved)
 {
     logs_end();
     commit(100, -1);
-    assert_int_equal(group_logs_new(&rig.f->broker, &rig.reporter, &rig.logs), ERROR_NONE);
+    rig.logs = group_logs_new(&rig.f->broker, &rig.reporter);
     set_back(40);
     assert_int_equal(settled_offset(), 40);
 }

@@ -62,7 +62,7 @@ TEST(offsets_are_found_after_the_change)
     struct group_moves *moves;
     int16_t code;
     commit_all(f);
-    assert_int_equal(group_moves_new(&f->broker, &moves), ERROR_NONE);
+    moves = group_moves_new(&f->broker);
     simulated_executor_run_for(f->executor, 10);
     assert_int_equal(group_rule_of(&f->broker), GROUP_RULE_OLD);
     fixture_raise_level(f);

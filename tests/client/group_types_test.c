@@ -65,9 +65,8 @@ TEST_WITH(one_request_finds_a_group_of_any_type, broker_fixture_setup, broker_fi
     (void)fixture_topic(f, "orders", 2);
     commit_offset(f, slice_of("old"), "orders", 1, 5);
     join(f, "new", slice_of("orders"));
-    assert_int_equal(client_request_init(&request, &f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
-                                         DESCRIBE_GROUPS_VERSION),
-                     ERROR_NONE);
+    client_request_init(&request, &f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
+                        DESCRIBE_GROUPS_VERSION);
     assert_int_equal(describe(f, &request, "new"), ERROR_NONE);
     assert_int_equal(client_group_type(&request), GROUP_CONSUMER);
     const group_description *group = client_group_description(&request);

@@ -26,9 +26,8 @@ TEST(a_group_is_described_or_not_found)
     struct client_request request;
     (void)fixture_topic(f, "orders", 2);
     commit_offset(f, slice_of("billing"), "orders", 1, 5);
-    assert_int_equal(client_request_init(&request, &f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
-                                         DESCRIBE_GROUPS_VERSION),
-                     ERROR_NONE);
+    client_request_init(&request, &f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
+                        DESCRIBE_GROUPS_VERSION);
     assert_true(client_group_describe_fill(&request, slice_of("billing")));
     assert_int_equal(run(f, &request), ERROR_NONE);
     assert_slice(client_group_description(&request)->group_state, "Empty");
@@ -43,9 +42,7 @@ TEST(offsets_come_for_one_partition_or_all)
     struct client_request request;
     (void)fixture_topic(f, "orders", 2);
     commit_offset(f, slice_of("billing"), "orders", 1, 5);
-    assert_int_equal(client_request_init(&request, &f->broker, SLICE_NULL, API_OFFSET_FETCH,
-                                         OFFSET_FETCH_VERSION),
-                     ERROR_NONE);
+    client_request_init(&request, &f->broker, SLICE_NULL, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
     assert_true(client_group_offsets_fill(&request, slice_of("billing"), SLICE_NULL, -1));
     assert_int_equal(run(f, &request), ERROR_NONE);
     assert_int_equal(client_group_offsets(&request)->topics[0].partitions[0].committed_offset, 5);

@@ -25,9 +25,7 @@ static void scene_begin(struct scene *scene, void **state)
     peers_begin(&scene->peers, scene->f);
     struct client_produce produce = {
         .topic_id = scene->topic_id, .partition = 1, .batch = slice_of("batch"), .acks = -1};
-    assert_int_equal(
-        client_produce_init(&scene->request, &scene->f->broker, slice_of("User:ann"), &produce),
-        ERROR_NONE);
+    client_produce_init(&scene->request, &scene->f->broker, slice_of("User:ann"), &produce);
     scene->request.done = count_done;
     scene->request.context = &scene->done;
 }
@@ -234,8 +232,7 @@ TEST(a_local_handler_is_held_to_the_limit)
     struct fetch_request_fetch_topic topic;
     struct fetch_request_fetch_partition partition;
     int done = 0;
-    assert_int_equal(client_request_init(&request, &f->broker, SLICE_NULL, API_FETCH, 17),
-                     ERROR_NONE);
+    client_request_init(&request, &f->broker, SLICE_NULL, API_FETCH, 17);
     fetch_request_fetch_topic_init(&topic);
     fetch_request_fetch_partition_init(&partition);
     partition.partition_max_bytes = 1000;

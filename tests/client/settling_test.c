@@ -67,7 +67,7 @@ static int setup(void **state)
                                      .pairs = &alone,
                                      .pair_count = 1});
     fixture_fence(f, 2, true);
-    assert_int_equal(settling_new(&f->broker, NULL, &rig.settling), ERROR_NONE);
+    rig.settling = settling_new(&f->broker, NULL);
     struct init_producer_id_request *body = exchange_begin(f, &exchange, API_INIT_PRODUCER_ID, 4);
     body->transactional_id = slice_of("job");
     body->transaction_timeout_ms = 600000;

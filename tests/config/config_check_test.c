@@ -8,7 +8,7 @@ static void refuses_together(enum config_scope scope, const char *key, const cha
 {
     struct config_set *set = NULL;
     char reason[CONFIG_REASON_BYTES] = "";
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     assert_int_equal(config_set_put(set, scope, key, value, reason), ERROR_NONE);
     if (other_key != NULL)
         assert_int_equal(config_set_put(set, scope, other_key, other_value, reason), ERROR_NONE);

@@ -8,7 +8,7 @@ TEST(the_listeners_own_value_counts_first)
     struct config_set *set;
     char reason[CONFIG_REASON_BYTES];
     const char *key = "connections.max.reauth.ms";
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     assert_string_equal(config_listener_value(set, "OUTSIDE", key), "0");
     assert_int_equal(config_set_put(set, CONFIG_NODE, key, "5", reason), ERROR_NONE);
     assert_int_equal(config_set_put_agreed(set, CONFIG_NODE,

@@ -8,8 +8,7 @@
 
 static struct config_set *set_new(void)
 {
-    struct config_set *set = NULL;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    struct config_set *set = config_set_new();
     return set;
 }
 

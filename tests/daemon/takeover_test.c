@@ -27,7 +27,7 @@ static int set_up(void **state)
     assert_non_null(kafka);
     kafka->disk = simulated_storage_new(1);
     kafka->storage = simulated_storage_seam(kafka->disk);
-    assert_int_equal(config_set_new(&kafka->config), ERROR_NONE);
+    kafka->config = config_set_new();
     assert_int_equal(storage_make_directory(kafka->storage, KRAFT_DIRECTORY), ERROR_NONE);
     *state = kafka;
     return 0;

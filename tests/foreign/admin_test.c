@@ -24,10 +24,9 @@ static const struct catalog_topic *shown(struct cluster_fixture *f)
 static enum error run(struct cluster_fixture *f, enum api_key key, int16_t version, void *body)
 {
     struct client_request request;
-    enum error error = client_request_init(&request, f->broker, SLICE_NULL, (int16_t)key, version);
+    client_request_init(&request, f->broker, SLICE_NULL, (int16_t)key, version);
     request.body = body;
-    if (error == ERROR_NONE)
-        error = cluster_fixture_run(f, &request);
+    enum error error = cluster_fixture_run(f, &request);
     void *response = request.response;
     if (error == ERROR_NONE && key == API_CREATE_TOPICS)
         error = error_from_kafka(((struct create_topics_response *)response)->topics->error_code);

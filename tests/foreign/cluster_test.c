@@ -66,11 +66,10 @@ static struct outcome send_to(struct cluster_fixture *f, struct client_target ta
 {
     struct client_request request;
     int64_t start_ms = now_ms(f);
-    enum error error = client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4);
+    client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4);
     request.target = target;
     request.error_of = heartbeat_error;
-    if (error == ERROR_NONE)
-        error = cluster_fixture_run(f, &request);
+    enum error error = cluster_fixture_run(f, &request);
     struct outcome outcome = {error, request.route.node_id, request.maybe_applied,
                               now_ms(f) - start_ms};
     client_request_done(&request);

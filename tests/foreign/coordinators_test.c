@@ -45,8 +45,7 @@ TEST(another_broker_is_asked_if_one_repeats_a_wrong_coordinator)
         simulated_executor_run_for(f->executor, 10000);
         f->context = NULL; /* The broker that is asked first. */
         int64_t start_ms = executor_monotonic_ms(f->options.executor);
-        assert_int_equal(client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4),
-                         ERROR_NONE);
+        client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4);
         request.target = targets[i];
         request.error_of = heartbeat_error;
         assert_int_equal(cluster_fixture_run(f, &request), ERROR_NONE);

@@ -125,7 +125,7 @@ static void fetch_ended(struct client_request *request)
 static void fetch_start(struct cluster_fixture *f, struct fetch *fetch, struct uuid topic_id)
 {
     struct client_request *request = &fetch->request;
-    assert_int_equal(client_request_init(request, f->broker, SLICE_NULL, API_FETCH, 17), 0);
+    client_request_init(request, f->broker, SLICE_NULL, API_FETCH, 17);
     fetch_request_fetch_topic_init(&fetch->topic);
     fetch_request_fetch_partition_init(&fetch->partition);
     fetch->partition.fetch_offset = START_OFFSET;
@@ -348,7 +348,7 @@ TEST(an_end_has_the_epoch_of_its_leader_while_the_catalog_lags)
     struct text_stat_request_topic topic = {
         .topic_id = cluster_open(f, KAFKA_NEWEST), .partitions = &asked, .partitions_count = 1};
     int32_t epoch = ++f->truth.topics[0].leader_epoch;
-    assert_int_equal(client_request_init(&request, f->broker, SLICE_NULL, API_TEXT_STAT, 0), 0);
+    client_request_init(&request, f->broker, SLICE_NULL, API_TEXT_STAT, 0);
     struct text_stat_request *body = request.body;
     body->topics = &topic;
     body->topics_count = 1;

@@ -204,12 +204,11 @@ static struct cluster_fixture *reopen(void **state, enum fake_release release)
 static enum error type_of(struct cluster_fixture *f, const char *group, enum group_type *ret_type)
 {
     struct client_request request;
-    enum error error = client_request_init(&request, f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
-                                           DESCRIBE_GROUPS_VERSION);
-    if (error == ERROR_NONE)
-        error = client_group_describe_fill(&request, slice_of(group))
-                    ? cluster_fixture_run(f, &request)
-                    : ERROR_OUT_OF_MEMORY;
+    client_request_init(&request, f->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
+                        DESCRIBE_GROUPS_VERSION);
+    enum error error = client_group_describe_fill(&request, slice_of(group))
+                           ? cluster_fixture_run(f, &request)
+                           : ERROR_OUT_OF_MEMORY;
     *ret_type = client_group_type(&request);
     client_request_done(&request);
     return error;
@@ -221,12 +220,10 @@ static enum error position_of(struct cluster_fixture *f, const char *group, int3
 {
     struct client_request request;
     struct slice topic = partition < 0 ? SLICE_NULL : slice_of("orders");
-    enum error error = client_request_init(&request, f->broker, SLICE_NULL, API_OFFSET_FETCH,
-                                           OFFSET_FETCH_VERSION);
-    if (error == ERROR_NONE)
-        error = client_group_positions_fill(&request, slice_of(group), topic, partition)
-                    ? cluster_fixture_run(f, &request)
-                    : ERROR_OUT_OF_MEMORY;
+    client_request_init(&request, f->broker, SLICE_NULL, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
+    enum error error = client_group_positions_fill(&request, slice_of(group), topic, partition)
+                           ? cluster_fixture_run(f, &request)
+                           : ERROR_OUT_OF_MEMORY;
     *ret_offset = -1;
     if (error == ERROR_NONE) {
         const struct offset_fetch_response_topics *first = client_group_offsets(&request)->topics;
@@ -405,11 +402,11 @@ TEST(joins_that_wait_have_a_lane_each_up_to_the_limit)
 static enum error body_run(struct cluster_fixture *f, struct client_request *request, int16_t key,
                            int16_t version, void *body)
 {
-    enum error error = client_request_init(request, f->broker, SLICE_NULL, key, version);
+    client_request_init(request, f->broker, SLICE_NULL, key, version);
     request->body = body;
     request->target = client_to_group(slice_of("billing"));
     request->should_retry = key == API_SHARE_FETCH ? client_never_retry : NULL;
-    return error != ERROR_NONE ? error : cluster_fixture_run(f, request);
+    return cluster_fixture_run(f, request);
 }
 
 TEST(a_member_whose_group_has_expired_is_told_to_join)

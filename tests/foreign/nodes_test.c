@@ -12,10 +12,9 @@ static void broker_stop(struct cluster_fixture *f, struct fake_broker *broker)
 static enum error heartbeat_send(struct cluster_fixture *f, int32_t node_id)
 {
     struct client_request request;
-    enum error error = client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4);
+    client_request_init(&request, f->broker, SLICE_NULL, API_HEARTBEAT, 4);
     request.target = client_to_node(node_id);
-    if (error == ERROR_NONE)
-        error = cluster_fixture_run(f, &request);
+    enum error error = cluster_fixture_run(f, &request);
     client_request_done(&request);
     return error;
 }

@@ -104,8 +104,7 @@ static void scene_end(void)
 static void *request_begin(enum api_key key, int16_t version)
 {
     client_request_done(&s.request);
-    assert_int_equal(
-        client_request_init(&s.request, s.f->broker, SLICE_NULL, (int16_t)key, version), 0);
+    client_request_init(&s.request, s.f->broker, SLICE_NULL, (int16_t)key, version);
     s.request.target = client_to_leader(s.topic_id, 0);
     s.request.should_retry = client_never_retry;
     return s.request.body;

@@ -222,8 +222,7 @@ static void *request_begin(struct script *s, enum api_key key)
 {
     long countdown = memory_fault_pause();
     client_request_done(&s->request);
-    assert_int_equal(client_request_init(&s->request, s->f->broker, SLICE_NULL, (int16_t)key, 0),
-                     ERROR_NONE);
+    client_request_init(&s->request, s->f->broker, SLICE_NULL, (int16_t)key, 0);
     memory_fault_resume(countdown);
     s->request.target = client_to_leader(s->topic_id, 0);
     s->request.should_retry = client_never_retry;

@@ -51,10 +51,8 @@ void door_fixture_open(struct door_fixture *fixture)
     *fixture = (struct door_fixture){.broker = state, .monitor.broker = state};
     struct broker *broker = &fixture->broker->broker;
     (void)fixture_topic(fixture->broker, "orders", 2);
-    enum error error = registry_new(broker, &broker->registry);
-    if (error == ERROR_NONE)
-        error = files_door_open(&fixture->monitor, broker, &options, &fixture->door);
-    ASSERT(error == ERROR_NONE);
+    broker->registry = registry_new(broker);
+    fixture->door = files_door_open(&fixture->monitor, broker, &options);
 }
 
 static bool is_idle(void *door)

@@ -156,7 +156,7 @@ void elsewhere_start(struct elsewhere *e, struct broker_fixture *far, const char
                                             .replica_lag_time_max_ms = 30000,
                                             .retention_check_interval_ms = 300000,
                                             .checkpoint_interval_ms = 60000};
-    assert_int_equal(partition_table_new(&table, &e->near.broker.partitions), ERROR_NONE);
+    e->near.broker.partitions = partition_table_new(&table);
     kernel_mount(&e->kernel, &e->near, options);
 }
 

@@ -233,7 +233,7 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
     assert_non_null(kernel->monitor);
     kernel->monitor->executor = broker->executor;
     if (broker->broker.registry == NULL)
-        assert_int_equal(registry_new(&broker->broker, &broker->broker.registry), ERROR_NONE);
+        broker->broker.registry = registry_new(&broker->broker);
     assert_int_equal(
         kinds_init(&kernel->tree, kernel->monitor, &broker->broker, &parsed, &libfuse_ops),
         ERROR_NONE);

@@ -113,7 +113,7 @@ static void make_groups(struct broker *broker)
         .catalog = &broker_group_catalog,
         .context = broker,
     };
-    must(group_coordinator_new(&groups, &broker->groups), "make the group coordinator");
+    broker->groups = group_coordinator_new(&groups);
 }
 
 /* Inside the monitor. */
@@ -143,13 +143,13 @@ static void make_parts(struct host *host, const char *data_directory)
         .retention_check_interval_ms = 1000,
         .checkpoint_interval_ms = 60000,
     };
-    must(partition_table_new(&table, &broker->partitions), "make the partition table");
+    broker->partitions = partition_table_new(&table);
     make_groups(broker);
-    must(transactions_make(broker), "make the transaction coordinator");
-    must(share_state_make(broker, NULL), "make the share coordinator");
-    must(fetch_sessions_new(broker->executor, 100, &broker->fetch_sessions), "fetch sessions");
+    transactions_make(broker);
+    share_state_make(broker, NULL);
+    broker->fetch_sessions = fetch_sessions_new(broker->executor, 100);
     must(broker_follow_catalog(broker, &host->follower), "follow the catalog");
-    must(registry_new(broker, &broker->registry), "make the schema registry");
+    broker->registry = registry_new(broker);
 }
 
 /* Inside the monitor. */
@@ -231,7 +231,7 @@ static void run_until_signal(struct host *host)
 static void read_settings(struct host *host, int count, char **settings)
 {
     char reason[CONFIG_REASON_BYTES];
-    must(config_set_new(&host->config), "make the configuration");
+    host->config = config_set_new();
     for (int i = 0; i < count; i++) {
         char *equals = strchr(settings[i], '=');
         if (equals == NULL)

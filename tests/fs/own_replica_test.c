@@ -49,7 +49,7 @@ static void following_start(struct following *f, struct broker_fixture *far, con
                                                        .replica_lag_time_max_ms = 30000,
                                                        .retention_check_interval_ms = 300000,
                                                        .checkpoint_interval_ms = 60000};
-    assert_int_equal(partition_table_new(&options_of_table, &near->partitions), ERROR_NONE);
+    near->partitions = partition_table_new(&options_of_table);
     f->leader = partition_table_find(far->broker.partitions, slice_of("orders"), 0);
     assert_int_equal(partition_leader_epoch(f->leader), EPOCH);
     struct partition_config config = broker_partition_config(&far->broker, topic->config);

@@ -61,8 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input, size_t size)
     if (size == 0)
         return 0;
     struct offered offered = {.scope = input[0] % 2 == 0 ? CONFIG_NODE : CONFIG_TOPIC};
-    if (config_set_new(&offered.set) != ERROR_NONE)
-        abort();
+    offered.set = config_set_new();
     uint32_t line = 0;
     enum error error =
         config_parse_properties((const char *)input + 1, size - 1, offer, &offered, &line);

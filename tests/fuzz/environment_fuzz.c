@@ -30,10 +30,9 @@ static bool file_exists(const char *path)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *variables[VARIABLES_MAX + 1] = {0};
-    struct config_set *config = NULL;
+    struct config_set *config = config_set_new();
     char *text = memory_copy_text(data, size), *at = text;
-    enum error error = config_set_new(&config);
-    ASSERT(text != NULL && error == ERROR_NONE);
+    ASSERT(text != NULL);
     for (size_t i = 0; i < VARIABLES_MAX && *at != '\0' && *at != '\n'; i++) {
         variables[i] = at;
         at += strcspn(at, "\n");
@@ -43,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     file_text = slice_from(at, size - (size_t)(at - text));
     const struct environment environment = {variables, file_read, file_exists, file_exists};
     struct failure failure = {0};
-    error = environment_apply(&environment, config, &failure);
+    enum error error = environment_apply(&environment, config, &failure);
     if (error == ERROR_NONE)
         error = environment_complete(&environment, config, &failure);
     if (error == ERROR_NONE)

@@ -33,11 +33,10 @@ static void answers_read(struct slice text)
 static void settings_read(struct slice text)
 {
     char *url = memory_copy_text(text.data, text.size), *endpoint = url;
-    struct config_set *config;
-    enum error error = config_set_new(&config);
-    ASSERT(url != NULL && error == ERROR_NONE);
+    struct config_set *config = config_set_new();
+    ASSERT(url != NULL);
     (void)strsep(&endpoint, "\n");
-    error = config_set_put_agreed(config, CONFIG_NODE, "topicfs.backup.url", url);
+    enum error error = config_set_put_agreed(config, CONFIG_NODE, "topicfs.backup.url", url);
     if (error == ERROR_NONE && endpoint != NULL)
         error = config_set_put_agreed(config, CONFIG_NODE, "topicfs.backup.s3.endpoint", endpoint);
     if (error == ERROR_NONE)

@@ -52,7 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct broker broker = {.executor = &executor};
     struct registry *registry;
     ASSERT(catalog_new(&executor, &broker.catalog) == ERROR_NONE);
-    ASSERT(registry_new(&broker, &registry) == ERROR_NONE);
+    registry = registry_new(&broker);
     for (const uint8_t *end; size > 0 && (end = memchr(data, '\n', size)) != NULL;) {
         const uint8_t *bar = memchr(data, '|', (size_t)(end - data));
         struct text line = {0};

@@ -121,7 +121,7 @@ void node_start(struct node *node)
         .retention_check_interval_ms = NEVER_MS,
         .checkpoint_interval_ms = NEVER_MS,
     };
-    assert_error(partition_table_new(&table, &node->table), ERROR_NONE);
+    node->table = partition_table_new(&table);
     struct group_coordinator_options groups = {
         .executor = node->disk.executor,
         .partitions = node->table,
@@ -138,7 +138,7 @@ void node_start(struct node *node)
         .catalog = &catalog,
         .context = node,
     };
-    assert_error(group_coordinator_new(&groups, &node->coordinator), ERROR_NONE);
+    node->coordinator = group_coordinator_new(&groups);
 }
 
 void node_lead(struct node *node)

@@ -150,16 +150,13 @@ static void make_parts(struct broker_fixture *f)
         .catalog = &broker_group_catalog,
         .context = broker,
     };
-    assert_int_equal(partition_table_new(&table, &broker->partitions), ERROR_NONE);
+    broker->partitions = partition_table_new(&table);
     groups.partitions = broker->partitions;
-    assert_int_equal(group_coordinator_new(&groups, &broker->groups), ERROR_NONE);
-    assert_int_equal(transactions_make(broker), ERROR_NONE);
-    assert_int_equal(share_state_make(broker, NULL), ERROR_NONE);
-    assert_int_equal(fetch_sessions_new(broker->executor, 100, &broker->fetch_sessions),
-                     ERROR_NONE);
-    assert_int_equal(
-        replica_sessions_new(broker->executor, broker->partitions, &broker->replica_sessions),
-        ERROR_NONE);
+    broker->groups = group_coordinator_new(&groups);
+    transactions_make(broker);
+    share_state_make(broker, NULL);
+    broker->fetch_sessions = fetch_sessions_new(broker->executor, 100);
+    broker->replica_sessions = replica_sessions_new(broker->executor, broker->partitions);
     assert_int_equal(broker_follow_catalog(broker, &f->follower), ERROR_NONE);
 }
 
@@ -176,7 +173,7 @@ int broker_fixture_setup(void **state)
     broker->storage = simulated_storage_seam(f->storage);
     broker->data_directory = "/data";
     broker->node_id = 1;
-    assert_int_equal(config_set_new(&f->config), ERROR_NONE);
+    f->config = config_set_new();
     broker->config = f->config;
     assert_int_equal(
         log_directory_open(broker->storage, NULL, NULL, broker->executor, &f->directory, NULL),

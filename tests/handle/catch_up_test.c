@@ -52,7 +52,7 @@ static void begin(struct broker_fixture *f, struct controller *controller)
     fixture_add_node(f, 2);
     f->broker.caller = &controller->caller;
     f->broker.controller_id = node_2;
-    assert_int_equal(catch_up_new(&f->broker, &f->broker.catch_up), ERROR_NONE);
+    f->broker.catch_up = catch_up_new(&f->broker);
 }
 
 static void end(struct broker_fixture *f)

@@ -259,8 +259,7 @@ TEST(a_session_by_ids_remembers_too)
 static void cache_of(struct broker_fixture *f, uint32_t slots)
 {
     fetch_sessions_free(f->broker.fetch_sessions);
-    assert_int_equal(fetch_sessions_new(f->broker.executor, slots, &f->broker.fetch_sessions),
-                     ERROR_NONE);
+    f->broker.fetch_sessions = fetch_sessions_new(f->broker.executor, slots);
 }
 
 /* A full cache of sessions in use gives no more: the client fetches without one. */

@@ -281,7 +281,7 @@ static struct provider provider_begin(struct broker_fixture *f)
     assert_int_equal(close(descriptor), 0);
     free(text);
     (void)snprintf(address, sizeof address, "file://%s", provider.path);
-    assert_int_equal(config_set_new(&provider.settings), ERROR_NONE);
+    provider.settings = config_set_new();
     assert_int_equal(config_set_put_agreed(provider.settings, CONFIG_NODE,
                                            "sasl.oauthbearer.jwks.endpoint.url", address),
                      ERROR_NONE);

@@ -83,7 +83,7 @@ static struct fixture *begin(void **state, int32_t count)
     }
     assert_int_equal(cluster_view_new(broker->executor, broker->catalog, &broker->cluster_view),
                      ERROR_NONE);
-    assert_int_equal(prober_new(broker, &f->prober), ERROR_NONE);
+    f->prober = prober_new(broker);
     return f;
 }
 

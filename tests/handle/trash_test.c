@@ -147,7 +147,7 @@ TEST(its_time_comes)
     struct trash_keeper *keeper;
     fixture_set(f, "topicfs.trash.retention.ms", "3600000");
     fixture_raise_level(f);
-    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    keeper = trash_keeper_new(&f->broker);
     (void)discard(f, "orders");
     simulated_executor_run_for(f->executor, 3590000);
     assert_int_equal(catalog_trash_count(f->broker.catalog), 1);
@@ -165,7 +165,7 @@ TEST(room_comes_first)
     struct trash_keeper *keeper;
     struct storage_space space;
     fixture_raise_level(f);
-    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    keeper = trash_keeper_new(&f->broker);
     (void)discard(f, "old");
     simulated_executor_run_for(f->executor, 5000);
     (void)discard(f, "new");
@@ -200,7 +200,7 @@ TEST(many_partitions_stay_up_to_the_limit)
     struct broker_fixture *f = *state;
     struct trash_keeper *keeper;
     fixture_raise_level(f);
-    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    keeper = trash_keeper_new(&f->broker);
     (void)discard(f, "mistake");
     simulated_executor_run_for(f->executor, 5000);
     clean_up(f, 60, 1);
@@ -219,7 +219,7 @@ TEST(the_user_who_fills_the_disk_makes_room)
     struct trash_keeper *keeper;
     struct storage_space space;
     fixture_raise_level(f);
-    assert_int_equal(trash_keeper_new(&f->broker, &keeper), ERROR_NONE);
+    keeper = trash_keeper_new(&f->broker);
     (void)discard(f, "mistake");
     simulated_executor_run_for(f->executor, 5000);
     clean_up(f, 2, 100);

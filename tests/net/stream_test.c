@@ -24,7 +24,7 @@ static void scene_open(struct scene *scene, const struct net_limits *limits)
     struct tls_settings settings;
     scene->issued = issue("/CN=node", NULL, 3600);
     scene->keystore = store_write(&scene->issued, true, STORE_PEM, NULL);
-    assert_int_equal(config_set_new(&scene->config), ERROR_NONE);
+    scene->config = config_set_new();
     assert_int_equal(
         config_set_put_agreed(scene->config, CONFIG_NODE, "ssl.keystore.location", scene->keystore),
         ERROR_NONE);

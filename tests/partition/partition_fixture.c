@@ -94,7 +94,7 @@ void fixture_open(struct partition_fixture *f)
         .journal_bytes = f->journal_bytes,
         .cleaner = {
             .enabled = true, .backoff_ms = 15000, .map_bytes = 1 << 16, .buffer_bytes = 1000}};
-    assert_int_equal(partition_table_new(&options, &f->table), ERROR_NONE);
+    f->table = partition_table_new(&options);
     simulated_storage_guard(f->disk, true);
 }
 

@@ -43,7 +43,7 @@ static void node_start(struct node *node)
         .retention_check_interval_ms = MANY_MS,
         .checkpoint_interval_ms = MANY_MS,
     };
-    assert_int_equal(partition_table_new(&options, &node->table), ERROR_NONE);
+    node->table = partition_table_new(&options);
     struct partition_config config = {
         .log = node->disk.config,
         .durability = PARTITION_FSYNC,

@@ -74,8 +74,8 @@ int setup(void **state)
     assert_int_equal(broker_fixture_setup(state), 0);
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
-    assert_int_equal(registry_new(&f->broker, &f->broker.registry), ERROR_NONE);
-    assert_int_equal(schema_checks_new(&f->broker, &f->broker.write_checks), ERROR_NONE);
+    f->broker.registry = registry_new(&f->broker);
+    f->broker.write_checks = schema_checks_new(&f->broker);
     fixture_topic(f, "_schemas", 1);
     fixture_topic(f, "orders", 1);
     configure(f, "orders", value_ids, "true");

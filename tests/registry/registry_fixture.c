@@ -27,7 +27,7 @@ int registry_setup(void **state)
     assert_int_equal(broker_fixture_setup(state), 0);
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
-    assert_int_equal(registry_new(&f->broker, &f->broker.registry), ERROR_NONE);
+    f->broker.registry = registry_new(&f->broker);
     return 0;
 }
 
@@ -68,7 +68,7 @@ enum error registry_read(struct broker_fixture *f)
 void registry_restart(struct broker_fixture *f)
 {
     registry_close(f, f->broker.registry);
-    assert_int_equal(registry_new(&f->broker, &f->broker.registry), ERROR_NONE);
+    f->broker.registry = registry_new(&f->broker);
     assert_int_equal(registry_read(f), ERROR_NONE);
 }
 
@@ -142,7 +142,7 @@ void record_put(struct broker_fixture *f, const char *key, const char *value)
     batch_builder_done(&builder);
     const struct client_produce produce = {
         .topic_id = topic_of(f)->id, .batch = slice_from(batch->data, batch->size), .acks = -1};
-    assert_int_equal(client_produce_init(&request, &f->broker, SLICE_NULL, &produce), ERROR_NONE);
+    client_produce_init(&request, &f->broker, SLICE_NULL, &produce);
     request.context = &is_done;
     request.done = produced;
     client_request_start(&request, WITHIN_MS);

@@ -140,7 +140,7 @@ void remote_open(struct fixture *f, const char *urls, const char *properties, in
                      ERROR_NONE);
     const struct remote_registry_options options = {
         .access = f->access, .monitor = f->monitor, .broker = &f->broker, .timeout_ms = timeout_ms};
-    assert_int_equal(remote_registry_new(&options, &f->registry), ERROR_NONE);
+    f->registry = remote_registry_new(&options);
 }
 
 int remote_setup(void **state)

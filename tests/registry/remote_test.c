@@ -289,7 +289,7 @@ TEST(changes_are_repeated_and_refusals_quoted)
     const struct remote_registry_options options = {
         .access = f->access, .monitor = f->monitor, .broker = &f->broker, .is_read_only = true};
     remote_registry_free(f->registry);
-    assert_int_equal(remote_registry_new(&options, &f->registry), ERROR_NONE);
+    f->registry = remote_registry_new(&options);
     assert_int_equal(CHANGE(DELETE_SUBJECT, S), ERROR_READ_ONLY);
     assert_int_equal(requests(f), 5);
 }

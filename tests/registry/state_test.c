@@ -194,7 +194,7 @@ static void registries_race(struct broker_fixture *f)
     bool has_id[COUNT + 1] = {false}, has_version[COUNT + 1] = {false};
     level_set(f, NULL, "NONE");
     for (int i = 0; i < REGISTRIES; i++)
-        assert_int_equal(registry_new(&f->broker, &registries[i]), ERROR_NONE);
+        registries[i] = registry_new(&f->broker);
     for (int i = 0; i < COUNT; i++) {
         (void)snprintf(texts[i], sizeof texts[i], "{\"type\":\"fixed\",\"name\":\"f\",\"size\":%d}",
                        i);

@@ -24,7 +24,7 @@ static void controller_setup(struct control *control, int32_t id)
                                          .founding = &control->founding,
                                          .node_id = id,
                                          .session_timeout_ms = SESSION_MS};
-    assert_int_equal(controller_new(&options, &control->controllers[id]), ERROR_NONE);
+    control->controllers[id] = controller_new(&options);
     node->broker.membership = controller_membership(control->controllers[id]);
     node->broker.cluster_view = control->views[id];
 }
@@ -43,7 +43,7 @@ void control_setup(struct control *control, uint32_t count)
 {
     memset(control, 0, sizeof *control);
     cluster_setup(&control->cluster, count);
-    assert_int_equal(config_set_new(&control->static_config), ERROR_NONE);
+    control->static_config = config_set_new();
     control->config = control->static_config;
     cluster_raise_level(&control->cluster);
     for (uint32_t i = 0; i < count; i++) {

@@ -118,7 +118,7 @@ TEST(a_late_controller_begins_at_once)
                                          .node_id = 0,
                                          .session_timeout_ms = SESSION_MS};
     controller_stop(control->controllers[0]);
-    assert_int_equal(controller_new(&options, &controller), ERROR_NONE);
+    controller = controller_new(&options);
     struct membership *membership = controller_membership(controller);
     struct node_heartbeat_request beat = control_beat(control, 1);
     struct membership_answer answer;
@@ -129,9 +129,6 @@ TEST(a_late_controller_begins_at_once)
     controller_stop(controller);
     cluster_run_for(&control->cluster, 100);
     controller_free(controller);
-    memory_fault_arm(0);
-    assert_int_equal(controller_new(&options, &controller), ERROR_OUT_OF_MEMORY);
-    memory_fault_arm(-1);
     controller_free(NULL);
 }
 

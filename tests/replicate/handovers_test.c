@@ -28,7 +28,7 @@ static int setup_without_level(void **state)
     cluster_run_for(&f->cluster, MOMENT_MS);
     f->cluster.nodes[1].reach = CLUSTER_SILENT;
     struct handovers_options options = {&node->broker, &node->caller, &node->quorum, &node->local};
-    assert_int_equal(handovers_new(&options, &f->handovers), ERROR_NONE);
+    f->handovers = handovers_new(&options);
     *state = f;
     return 0;
 }

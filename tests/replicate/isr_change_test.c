@@ -82,7 +82,7 @@ static int setup(void **state)
                                               .replica_lag_time_max_ms = 30000,
                                               .retention_check_interval_ms = 300000,
                                               .checkpoint_interval_ms = 60000};
-    assert_int_equal(partition_table_new(&options, &f->table), ERROR_NONE);
+    f->table = partition_table_new(&options);
     f->watcher.partitions_changed = follow_catalog;
     list_init(&f->watcher.link);
     *state = f;

@@ -196,10 +196,8 @@ static void open_parts(struct replica_node *node)
         .cleaner = c->cleaner,
         .scrub_interval_ms = c->scrub_interval_ms,
     };
-    assert_int_equal(partition_table_new(&table, &broker->partitions), ERROR_NONE);
-    assert_int_equal(
-        replica_sessions_new(broker->executor, broker->partitions, &broker->replica_sessions),
-        ERROR_NONE);
+    broker->partitions = partition_table_new(&table);
+    broker->replica_sessions = replica_sessions_new(broker->executor, broker->partitions);
     assert_int_equal(catalog_new(broker->executor, &broker->catalog), ERROR_NONE);
     struct fetchers_options fetchers = {
         .executor = broker->executor,

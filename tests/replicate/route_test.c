@@ -38,7 +38,7 @@ static int setup(void **state)
                                         .catalog = node->catalog,
                                         .local = &node->local,
                                         .node_id = i};
-        assert_int_equal(route_new(&options, &f->routes[i]), ERROR_NONE);
+        f->routes[i] = route_new(&options);
         catalog_set_proposer(node->catalog, route_proposer(f->routes[i]));
     }
     f->began_ms = executor_monotonic_ms(f->cluster.executor);

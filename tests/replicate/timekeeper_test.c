@@ -31,7 +31,7 @@ static int spans_with_questions(struct fixture *f)
     int spans = 0;
     cluster_register(&f->cluster, 2, true);
     f->cluster.nodes[2].broker.standing = question_count;
-    assert_int_equal(timekeeper_new(&options, &keeper), ERROR_NONE);
+    keeper = timekeeper_new(&options);
     cluster_run_for(&f->cluster, WITNESS_MS);
     f->cluster.nodes[2].reach = CLUSTER_REACHED;
     for (int i = 0; i < LOOKS; i++) {

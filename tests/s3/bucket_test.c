@@ -525,8 +525,8 @@ int main(int argc, char **argv)
     };
     struct failure failure = {0};
     ended = eventfd(0, 0);
-    bool is_ready =
-        config_set_new(&config) == ERROR_NONE && monitor_new(1, NULL, NULL, &monitor) == ERROR_NONE;
+    config = config_set_new();
+    bool is_ready = monitor_new(1, NULL, NULL, &monitor) == ERROR_NONE;
     for (int i = 1; is_ready && i < argc; i++) {
         const char *key = strsep(&argv[i], "=");
         is_ready = argv[i] != NULL && set(key, argv[i]);

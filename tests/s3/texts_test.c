@@ -79,7 +79,7 @@ static struct config_set *config_of(const char *words)
 {
     struct config_set *config;
     char copy[512], key[128], reason[CONFIG_REASON_BYTES], *rest = copy;
-    assert_int_equal(config_set_new(&config), ERROR_NONE);
+    config = config_set_new();
     assert_int_equal(clearenv(), 0);
     (void)snprintf(copy, sizeof copy, "url=s3://bucket/p %s", words);
     for (char *value; (value = strsep(&rest, " ")) != NULL && value[0] != '\0';) {

@@ -85,8 +85,7 @@ TEST(a_wrong_path_stops_the_start)
     static const char *const wrong[] = {
         "a.", ".a", "\"a", "\"a\"b", "$.groups", "example.com/groups", "https://a/b\""};
     struct groups_claim claim;
-    struct config_set *set;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    struct config_set *set = config_set_new();
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_int_equal(config_set_put_agreed(set, CONFIG_NODE,
                                                "listener.name.out." GROUPS_CLAIM_KEY, wrong[i]),

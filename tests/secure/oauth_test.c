@@ -69,8 +69,7 @@ static enum error check(struct oauth *oauth, const struct token_key *key, const 
 
 static struct config_set *settings(const char *address)
 {
-    struct config_set *set;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    struct config_set *set = config_set_new();
     assert_int_equal(config_set_put_agreed(
                          set, CONFIG_NODE,
                          "listener.name.outside.oauthbearer.sasl.oauthbearer.jwks.endpoint.url",

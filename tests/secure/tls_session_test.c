@@ -33,7 +33,7 @@ static void scene_open(struct scene *scene, const char *client_auth)
     scene->ann = issue("/O=acme/CN=Ann", &scene->authority, 3600);
     scene->keystore = store_write(&scene->node, true, STORE_PEM, NULL);
     scene->truststore = store_write(&scene->authority, false, STORE_PKCS12, "secret");
-    assert_int_equal(config_set_new(&scene->config), ERROR_NONE);
+    scene->config = config_set_new();
     put(scene, "ssl.keystore.location", scene->keystore);
     put(scene, "ssl.truststore.location", scene->truststore);
     put(scene, "ssl.truststore.password", "secret");

@@ -22,7 +22,7 @@ TEST(the_listeners_own_keys_count_first)
 {
     struct config_set *set;
     struct tls_settings settings;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     put(set, "ssl.keystore.location", "/all");
     put(set, "listener.name.outside.ssl.keystore.location", "/outside");
     put(set, "listener.name.outside.ssl.client.auth", "required");
@@ -41,7 +41,7 @@ TEST(the_listeners_own_certificates_count_before_a_store_of_the_node)
 {
     struct config_set *set;
     struct tls_settings settings;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     put(set, "ssl.keystore.location", "/all");
     put(set, "ssl.truststore.location", "/everybody");
     put(set, "listener.name.inside.ssl.truststore.certificates", "/staff");
@@ -56,7 +56,7 @@ TEST(with_sasl_clients_are_asked_only_by_the_prefixed_key)
 {
     struct config_set *set;
     struct tls_settings settings;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     put(set, "ssl.keystore.location", "/all");
     put(set, "ssl.client.auth", "required");
     assert_int_equal(tls_settings_read_sasl(set, "USERS", &settings, NULL), ERROR_NONE);
@@ -91,7 +91,7 @@ TEST(versions_are_bounded_by_both_keys)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct config_set *set;
         struct tls_settings settings;
-        assert_int_equal(config_set_new(&set), ERROR_NONE);
+        set = config_set_new();
         put(set, "ssl.keystore.location", "/x");
         put(set, "ssl.enabled.protocols", cases[i].enabled);
         put(set, "ssl.protocol", cases[i].newest);
@@ -113,7 +113,7 @@ static const char *context_of(const char *store, const char *key, const char *va
     struct config_set *set;
     struct tls_settings settings;
     struct tls_context *context = NULL;
-    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    set = config_set_new();
     if (store != NULL)
         put(set, "ssl.keystore.location", store);
     put(set, key, value);

@@ -122,7 +122,7 @@ static enum error rig_ask(struct share_link *link, const struct share_key *key, 
 
 static void leader_begin(struct share_rig *rig)
 {
-    assert_int_equal(share_link_new(&rig->f->broker, &rig->reporter), ERROR_NONE);
+    share_link_new(&rig->f->broker, &rig->reporter);
     rig->real = *rig->f->broker.share_leader->link;
     rig->f->broker.share_leader->link->ask = rig_ask;
     current = rig;

@@ -113,10 +113,10 @@ static void mount_use(struct cluster_node *node)
     struct client_request request;
     uint32_t before = process_memory_select(node->number + 1);
     struct client_producer *producer = client_producer_new(&node->core.broker);
-    bool is_filled = client_request_init(&request, &node->core.broker, SLICE_NULL, API_OFFSET_FETCH,
-                                         OFFSET_FETCH_VERSION) == ERROR_NONE &&
-                     client_group_offsets_fill(&request, slice_of("readers"), slice_of("t"), 0);
-    ASSERT(producer != NULL && is_filled);
+    client_request_init(&request, &node->core.broker, SLICE_NULL, API_OFFSET_FETCH,
+                        OFFSET_FETCH_VERSION);
+    bool is_filled = client_group_offsets_fill(&request, slice_of("readers"), slice_of("t"), 0);
+    ASSERT(is_filled);
     request.done = group_answered;
     client_request_start(&request, TIMEOUT_MS);
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++)

@@ -128,8 +128,7 @@ static void config_make(struct cluster_node *node)
         {"topicfs.journal.bytes", journal_bytes_of_seed(node->cluster->seed)},
         {"topicfs.scrub.interval.ms", "5000"},
     };
-    enum error error = config_set_new(&node->config);
-    ASSERT(error == ERROR_NONE);
+    node->config = config_set_new();
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
     if (!seed_has_cuts(node->cluster->seed)) /* Those seeds judge the default times. */
         cluster_node_configure(node, timing_rows, sizeof timing_rows / sizeof *timing_rows);

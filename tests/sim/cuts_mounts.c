@@ -189,9 +189,8 @@ static void committed(struct client_request *request)
 static void commit_start(struct user *user)
 {
     struct client_request *request = &user->request;
-    enum error error = client_request_init(request, &user->node->core.broker, SLICE_NULL,
-                                           API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION);
-    ASSERT(error == ERROR_NONE);
+    client_request_init(request, &user->node->core.broker, SLICE_NULL, API_OFFSET_COMMIT,
+                        OFFSET_COMMIT_VERSION);
     struct offset_commit_request *body = request->body;
     body->group_id = slice_of(user->node->host);
     body->member_id = SLICE_EMPTY;

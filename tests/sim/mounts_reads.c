@@ -290,9 +290,8 @@ static void offsets_go_on(struct mount_worker *worker)
             worker_leave(worker);
         return;
     }
-    enum error error = client_request_init(request, member->broker, SLICE_NULL,
-                                           seeks ? API_OFFSET_FETCH : API_OFFSET_COMMIT, 9);
-    ASSERT(error == ERROR_NONE);
+    client_request_init(request, member->broker, SLICE_NULL,
+                        seeks ? API_OFFSET_FETCH : API_OFFSET_COMMIT, 9);
     if (seeks)
         (void)client_group_offsets_fill(request, member->group, SLICE_NULL, 0);
     else

@@ -53,9 +53,8 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
 static void config_make(struct node *node)
 {
     char reason[CONFIG_REASON_BYTES];
-    enum error error = config_set_new(&node->config);
-    ASSERT(error == ERROR_NONE);
-    error = config_set_put(node->config, CONFIG_NODE, "topicfs.audit", "false", reason);
+    node->config = config_set_new();
+    enum error error = config_set_put(node->config, CONFIG_NODE, "topicfs.audit", "false", reason);
     ASSERT(error == ERROR_NONE);
     error = config_set_put(node->config, CONFIG_NODE, "topicfs.journal.bytes", node->journal_bytes,
                            reason);

@@ -97,7 +97,7 @@ void node_start(struct node *node)
         .retention_check_interval_ms = NEVER_MS,
         .checkpoint_interval_ms = NEVER_MS,
     };
-    assert_error(partition_table_new(&table, &node->table), ERROR_NONE);
+    node->table = partition_table_new(&table);
     struct transaction_coordinator_options options = {
         .executor = node->disk.executor,
         .partitions = node->table,
@@ -111,7 +111,7 @@ void node_start(struct node *node)
         .cancel_delivery = cancel_delivery,
         .context = node,
     };
-    assert_error(transaction_coordinator_new(&options, &node->coordinator), ERROR_NONE);
+    node->coordinator = transaction_coordinator_new(&options);
 }
 
 static void assign(struct node *node, int32_t leader, int32_t epoch)

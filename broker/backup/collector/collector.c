@@ -457,15 +457,12 @@ static void look(struct timer *timer)
         sweep_begin(collector);
 }
 
-static enum error collector_make(struct backup *backup)
+static void collector_make(struct backup *backup)
 {
     if (backup->bucket->is_read_only)
-        return ERROR_NONE;
-    backup->collector = memory_allocate(sizeof *backup->collector);
-    if (backup->collector == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return;
+    backup->collector = memory_new(sizeof *backup->collector);
     *backup->collector = (struct collector){.backup = backup, .timer.fire = look};
-    return ERROR_NONE;
 }
 
 static void collector_start(struct backup *backup)

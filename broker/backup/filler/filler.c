@@ -304,13 +304,11 @@ static enum error ask(struct partition_peers *seam, struct peer_read *read)
 /* ---- the part ---- */
 
 /* A node that only reads the bucket cannot tell whether it has this cluster's history. */
-static enum error filler_make(struct backup *backup)
+static void filler_make(struct backup *backup)
 {
     if (backup->bucket->is_read_only)
-        return ERROR_NONE;
-    struct filler *filler = backup->filler = memory_allocate(sizeof *filler);
-    if (filler == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return;
+    struct filler *filler = backup->filler = memory_new(sizeof *filler);
     *filler = (struct filler){.seam.read = ask,
                               .backup = backup,
                               .executor = backup->broker->executor,
@@ -318,7 +316,6 @@ static enum error filler_make(struct backup *backup)
     list_init(&filler->waiting);
     list_init(&filler->caches);
     partition_table_backup(backup->broker->partitions, &filler->seam);
-    return ERROR_NONE;
 }
 
 static void filler_stop(struct backup *backup)

@@ -136,11 +136,11 @@ static enum error commit_fill(struct groups_reader *reader, const group_offsets 
     const struct restore_job *job = &groups->restorer->plan.job;
     struct client_request *request = &reader->request;
     uint32_t count = groups->source->partition_count;
-    struct offset_commit_request_topic *topic = arena_allocate(&request->arena, sizeof *topic);
+    struct offset_commit_request_topic *topic = arena_new(&request->arena, sizeof *topic);
     struct offset_commit_request_partition *partitions =
         arena_allocate_array(&request->arena, count, sizeof *partitions);
     bool *has = arena_allocate_array(&request->arena, count, sizeof *has);
-    if (topic == NULL || partitions == NULL || has == NULL)
+    if (partitions == NULL || has == NULL)
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < present->topics_count; i++) {
         const struct offset_fetch_response_topics *told = &present->topics[i];
@@ -157,9 +157,7 @@ static enum error commit_fill(struct groups_reader *reader, const group_offsets 
             partitions[topic->partitions_count++] = commit_of(groups, each);
     if (topic->partitions_count == 0)
         return ERROR_NONE;
-    enum error error = client_request_switch(request, API_OFFSET_COMMIT, COMMIT_VERSION);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_switch(request, API_OFFSET_COMMIT, COMMIT_VERSION);
     struct offset_commit_request *body = request->body;
     body->group_id = request->target.key;
     body->topics = topic;
@@ -199,9 +197,9 @@ static bool request_make(struct groups_reader *reader)
     struct client_request *request = &reader->request;
     struct slice group = reader->first->group;
     if (reader->topic == groups->offsets) {
-        bool is_made = client_request_init(request, restorer->broker, SLICE_NULL, API_OFFSET_FETCH,
-                                           OFFSET_FETCH_VERSION) == ERROR_NONE &&
-                       client_group_offsets_fill(request, group, SLICE_NULL, 0);
+        client_request_init(request, restorer->broker, SLICE_NULL, API_OFFSET_FETCH,
+                            OFFSET_FETCH_VERSION);
+        bool is_made = client_group_offsets_fill(request, group, SLICE_NULL, 0);
         request->error_of = fetch_error;
         return is_made;
     }

@@ -294,12 +294,10 @@ static enum error records_find_await(struct procedure *self, struct broker *brok
             break;
         place.topic_id = topic->id;
         struct client_request request;
-        enum error error = client_offset_request_init(&request, &place, CLIENT_OFFSET_LATEST);
-        if (error == ERROR_NONE) {
-            struct list_offsets_request *body = request.body;
-            body->isolation_level = PARTITION_READ_UNCOMMITTED;
-            error = client_request_await(self, &request, ORDER_WAIT_MS);
-        }
+        client_offset_request_init(&request, &place, CLIENT_OFFSET_LATEST);
+        struct list_offsets_request *body = request.body;
+        body->isolation_level = PARTITION_READ_UNCOMMITTED;
+        enum error error = client_request_await(self, &request, ORDER_WAIT_MS);
         *ret_has_records = error == ERROR_NONE && client_offset_found(&request) > 0;
         client_request_done(&request);
         if (error != ERROR_NONE && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION)

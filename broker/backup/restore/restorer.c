@@ -162,11 +162,9 @@ void restorer_pump_soon(struct restorer *restorer)
 
 /* ---- life ---- */
 
-static enum error restorer_make(struct backup *backup)
+static void restorer_make(struct backup *backup)
 {
-    struct restorer *restorer = memory_allocate(sizeof *restorer);
-    if (restorer == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct restorer *restorer = memory_new(sizeof *restorer);
     restorer->backup = backup;
     restorer->broker = backup->broker;
     restorer->timer.fire = look;
@@ -178,7 +176,6 @@ static enum error restorer_make(struct backup *backup)
         list_init(&restorer->stages[stage]);
     catalog_watch(backup->broker->catalog, &restorer->watcher);
     backup->restorer = restorer;
-    return ERROR_NONE;
 }
 
 static void restorer_start(struct backup *backup)

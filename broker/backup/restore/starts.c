@@ -23,15 +23,9 @@ static enum error starts_error(struct client_request *request)
 enum error starts_request_init(struct client_request *request, struct broker *broker,
                                struct slice group_id, const char *topic, uint32_t count)
 {
-    enum error error =
-        client_request_init(request, broker, SLICE_NULL, API_ALTER_SHARE_GROUP_OFFSETS, 0);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, broker, SLICE_NULL, API_ALTER_SHARE_GROUP_OFFSETS, 0);
     struct alter_share_group_offsets_request *body = request->body;
-    struct alter_share_group_offsets_request_topic *one =
-        arena_allocate(&request->arena, sizeof *one);
-    if (one == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct alter_share_group_offsets_request_topic *one = arena_new(&request->arena, sizeof *one);
     one->topic_name = arena_copy(&request->arena, slice_of(topic));
     one->partitions = arena_allocate_array(&request->arena, count, sizeof *one->partitions);
     body->group_id = group_id;

@@ -107,10 +107,6 @@ static struct backup_round_request *body_of(struct planning *planning, struct ro
     if (node->request != NULL)
         return node->request->body;
     node->request = client_gather_add(&round->gather, API_BACKUP_ROUND, 0);
-    if (node->request == NULL) {
-        planning->error = ERROR_OUT_OF_MEMORY;
-        return NULL;
-    }
     struct backup_round_request *body = node->request->body;
     bool is_held = round->is_held && !round->is_torn;
     node->takes_part = true;

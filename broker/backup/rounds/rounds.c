@@ -238,11 +238,9 @@ static void handle(struct backup_service *service, struct request *request)
         status_handle(rounds, request);
 }
 
-static enum error rounds_make(struct backup *backup)
+static void rounds_make(struct backup *backup)
 {
-    struct rounds *rounds = memory_allocate(sizeof *rounds);
-    if (rounds == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct rounds *rounds = memory_new(sizeof *rounds);
     rounds->backup = backup;
     rounds->broker = backup->broker;
     rounds->executor = backup->broker->executor;
@@ -252,7 +250,6 @@ static enum error rounds_make(struct backup *backup)
     list_init(&rounds->telling.saves);
     backup->rounds = rounds;
     backup->service.round = handle;
-    return ERROR_NONE;
 }
 
 static void rounds_start(struct backup *backup)

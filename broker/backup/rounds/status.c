@@ -168,8 +168,6 @@ static void node_tell(struct rounds *rounds, const struct catalog_node *node)
     /* Without memory the node hears of the next round. */
     struct client_request *request =
         client_gather_add(&rounds->telling.gather, API_BACKUP_ROUND, 0);
-    if (request == NULL)
-        return;
     struct backup_round_request *body = request->body;
     body->step = STEP_STATUS;
     body->round_id = round_is_running(rounds) ? 0 : rounds->round.id;
@@ -261,15 +259,12 @@ static void question_run(struct procedure *self)
     struct telling *telling = &rounds->telling;
     struct failure *round = &rounds->backup->service.status.round;
     struct client_request request;
-    enum error error =
-        client_request_init(&request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0);
-    telling->has_asked = error == ERROR_NONE;
-    if (error == ERROR_NONE) {
-        ((struct backup_round_request *)request.body)->step = STEP_ASK;
-        request.target = client_to_node(telling->asked_id);
-        request.should_retry = client_never_retry;
-        error = client_request_await(self, &request, TELL_MS);
-    }
+    client_request_init(&request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0);
+    telling->has_asked = true;
+    ((struct backup_round_request *)request.body)->step = STEP_ASK;
+    request.target = client_to_node(telling->asked_id);
+    request.should_retry = client_never_retry;
+    enum error error = client_request_await(self, &request, TELL_MS);
     const struct backup_round_response *response = request.response;
     if (error == ERROR_NONE && response->is_final) {
         *round = (struct failure){0};

@@ -310,14 +310,10 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
 
 /* ---- the part ---- */
 
-static enum error tiers_make(struct backup *backup)
+static void tiers_make(struct backup *backup)
 {
-    struct tiers *tiers = memory_allocate(sizeof *tiers);
-    struct cache *cache = tiers == NULL ? NULL : cache_new(backup);
-    if (cache == NULL) {
-        memory_free(tiers);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct tiers *tiers = memory_new(sizeof *tiers);
+    struct cache *cache = cache_new(backup);
     *tiers = (struct tiers){
         .seam = {get, prepare, uploaded, adoption_catch_up, leaders_awaited, room_admit},
         .backup = backup,
@@ -333,7 +329,6 @@ static enum error tiers_make(struct backup *backup)
     backup->tiers = tiers;
     catalog_watch(backup->broker->catalog, &tiers->watcher);
     partition_table_tiers(backup->broker->partitions, &tiers->seam);
-    return ERROR_NONE;
 }
 
 static void tiers_stop(struct backup *backup)

@@ -416,14 +416,12 @@ int64_t uploader_uploaded_bytes(const struct backup *backup)
 
 /* ---- the part ---- */
 
-static enum error uploader_make(struct backup *backup)
+static void uploader_make(struct backup *backup)
 {
     struct broker *broker = backup->broker;
     if (backup->bucket->is_read_only)
-        return ERROR_NONE;
-    struct uploader *uploader = memory_allocate(sizeof *uploader);
-    if (uploader == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return;
+    struct uploader *uploader = memory_new(sizeof *uploader);
     *uploader = (struct uploader){.backup = backup,
                                   .executor = broker->executor,
                                   .catalog = broker->catalog,
@@ -447,7 +445,6 @@ static enum error uploader_make(struct backup *backup)
     catalog_watch(broker->catalog, &uploader->watcher);
     partition_table_gate_cleaner(broker->partitions, &uploader->gate);
     backup->uploader = uploader;
-    return ERROR_NONE;
 }
 
 static void uploader_start(struct backup *backup)

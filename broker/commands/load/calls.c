@@ -103,11 +103,11 @@ enum error load_entry_await(struct procedure *self, struct load *load, const cha
 {
     struct broker *broker = load->process.broker;
     struct client_request request;
+    client_request_init(&request, broker, SLICE_NULL, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
     enum error error =
-        client_request_init(&request, broker, SLICE_NULL, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
-    if (error == ERROR_NONE &&
-        !client_group_offsets_fill(&request, slice_of(group), slice_of(load->topic.name), 0))
-        error = ERROR_OUT_OF_MEMORY;
+        client_group_offsets_fill(&request, slice_of(group), slice_of(load->topic.name), 0)
+            ? ERROR_NONE
+            : ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE) {
         ((struct offset_fetch_request *)request.body)->require_stable = true;
         request.attempt_ms = client_backend(broker)->answer_wait_ms;

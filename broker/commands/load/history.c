@@ -30,11 +30,9 @@ static enum error offset_add_await(struct procedure *self, const struct load *lo
                                              .topic = slice_of(load->topic.name),
                                              .topic_id = load->topic.id,
                                              .partition = (int32_t)partition};
-    enum error error = client_offset_request_init(&request, &consumer, which);
-    if (error == ERROR_NONE) {
-        ((struct list_offsets_request *)request.body)->isolation_level = 0;
-        error = client_request_await(self, &request, LOAD_REQUEST_MS);
-    }
+    client_offset_request_init(&request, &consumer, which);
+    ((struct list_offsets_request *)request.body)->isolation_level = 0;
+    enum error error = client_request_await(self, &request, LOAD_REQUEST_MS);
     if (error == ERROR_NONE && client_offset_found(&request) < 0)
         error = ERROR_OFFSET_NOT_AVAILABLE;
     if (error == ERROR_NONE)

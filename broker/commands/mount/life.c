@@ -183,7 +183,7 @@ static enum error cluster_open(struct life *life, struct failure *failure)
     return error;
 }
 
-static enum error registry_open(struct life *life)
+static void registry_open(struct life *life)
 {
     const struct remote_registry_options options = {
         .access = life->properties->client.registry,
@@ -191,10 +191,8 @@ static enum error registry_open(struct life *life)
         .broker = foreign_broker(life->cluster),
         .timeout_ms = life->command->options.answer_timeout_ms,
         .is_read_only = life->command->options.read_only};
-    enum error error =
-        options.access == NULL ? ERROR_NONE : remote_registry_new(&options, &life->registry);
+    life->registry = options.access == NULL ? NULL : remote_registry_new(&options);
     options.broker->registry = life->registry;
-    return error;
 }
 
 static enum error start_outcome(const struct life *life, struct failure *failure)
@@ -330,10 +328,10 @@ static enum error run_with_control(struct life *life, struct failure *failure)
         return failure_at(failure, ERROR_OUT_OF_THREADS, "start the control thread");
     }
     error = cluster_open(life, failure);
-    if (error == ERROR_NONE)
-        error = registry_open(life);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        registry_open(life);
         error = serve(life, failure);
+    }
     parts_stop(life);
     life->control_end.run = control_end;
     control_post(&life->control, &life->control_end);

@@ -187,10 +187,8 @@ static enum error load_config(const struct options *options, struct config_set *
 enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
                               struct failure *failure)
 {
-    struct config_set *config = NULL;
-    enum error error = config_set_new(&config);
-    if (error == ERROR_NONE)
-        error = load_config(options, config, failure);
+    struct config_set *config = config_set_new();
+    enum error error = load_config(options, config, failure);
     if (error == ERROR_NONE)
         *ret_config = config;
     else
@@ -411,10 +409,8 @@ static void choose_limits(struct settings *settings)
 enum error settings_load(const struct options *options, struct settings *ret_settings,
                          struct failure *failure)
 {
-    struct settings settings = {.container = options->container};
-    enum error error = config_set_new(&settings.config);
-    if (error == ERROR_NONE)
-        error = load_config(options, settings.config, failure);
+    struct settings settings = {.container = options->container, .config = config_set_new()};
+    enum error error = load_config(options, settings.config, failure);
     if (error == ERROR_NONE)
         error = make_stores_absolute(settings.config);
     if (error == ERROR_NONE)

@@ -66,8 +66,7 @@ static void key_judge(void *context, const char *key)
 
 static enum error keys_judge(struct settings *settings)
 {
-    struct search search = {.settings = settings};
-    search.error = config_set_new(&search.found);
+    struct search search = {.settings = settings, .found = config_set_new()};
     settings_without_effect(settings, key_judge, &search);
     if (search.error == ERROR_NONE)
         search.error = config_set_merge(settings->config, search.found);

@@ -316,9 +316,10 @@ static enum error config_apply(struct kraft_image *image, const struct kraft_rec
     struct kraft_entry *entry = entry_find(image, key);
     if (entry == NULL)
         entry = entry_add(image, key, SLICE_EMPTY);
-    if (entry == NULL ||
-        (entry->settings == NULL && config_set_new(&entry->settings) != ERROR_NONE))
+    if (entry == NULL)
         return ERROR_OUT_OF_MEMORY;
+    if (entry->settings == NULL)
+        entry->settings = config_set_new();
     if (!slice_is_null(config.value))
         return config_set_put_agreed(entry->settings, CONFIG_DATA, name, value);
     (void)config_set_remove(entry->settings, name); /* Kafka also removes keys that are not set. */

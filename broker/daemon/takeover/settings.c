@@ -138,15 +138,13 @@ static void setting_take(void *context, const char *key, const char *value)
                   transfer->owner, key);
 }
 
-/* False without memory. The caller frees transfer->to. */
-static bool transfer_run(struct transfer *transfer)
+/* The caller frees transfer->to. */
+static void transfer_run(struct transfer *transfer)
 {
-    if (!plan_holds(transfer->takeover, config_set_new(&transfer->to)))
-        return false;
+    transfer->to = config_set_new();
     config_set_each(transfer->from, setting_take, transfer);
     if (transfer->lacks_retention)
         keep_everything(transfer);
-    return true;
 }
 
 /* Kafka's own topics always have these settings. The state of a share group is a snapshot and all
@@ -167,8 +165,7 @@ struct takeover_step *plan_topic_settings(struct takeover *takeover, const char 
     if (is_tiered(settings))
         doubt_add(&takeover->doubts, TAKEOVER_TIERED,
                   "topic %s loses the records that are only in Kafka's remote storage", topic);
-    if (!transfer_run(&transfer))
-        return NULL;
+    transfer_run(&transfer);
     if (takeover->lacks_metadata)
         settings_assume(&transfer, topic);
     struct takeover_step *step =
@@ -198,8 +195,7 @@ static void resource_plan(struct takeover *takeover, const struct kraft_entry *e
     else
         (void)snprintf(transfer.owner, sizeof transfer.owner, "%s %.*s",
                        is_node ? "broker" : "group", SLICE_PRINT(entry->name));
-    if (!transfer_run(&transfer))
-        return;
+    transfer_run(&transfer);
     if (is_node && entry->name.size == 0)
         implied_minimum_drop(&transfer);
     if (config_set_count(transfer.to) > 0)

@@ -264,7 +264,7 @@ enum error consumer_group_downgrade_if_due(struct epoch_group *group)
     /* The record names no leader, which tells the next coordinator that a rebalance is due. */
     group_become(base, GROUP_STABLE);
     struct group_write *write = group_sequence_tail(base);
-    if (write == NULL || group_write_metadata(write, false) != ERROR_NONE)
+    if (group_write_metadata(write, false) != ERROR_NONE)
         return ERROR_OUT_OF_MEMORY;
     list_each(struct group_member, member, &base->members, link)
         member_session_restart(member);

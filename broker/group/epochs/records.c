@@ -13,7 +13,7 @@ static struct group_write *next_write(struct epoch_group *group)
 {
     struct group *base = group->base;
     struct group_write *write = group_sequence_tail(base);
-    if (write == NULL || group->is_stored)
+    if (group->is_stored)
         return write;
     if (group_has_classic_record(base) && group_write_metadata(write, true) != ERROR_NONE)
         return NULL;

@@ -73,10 +73,9 @@ static void state_answered(struct state_call *state)
         return;
     }
     struct group_write *write = group_write_new(group);
-    error = write == NULL ? ERROR_OUT_OF_MEMORY : group_trash_write(write, &value);
+    error = group_trash_write(write, &value);
     if (error != ERROR_NONE) {
-        if (write != NULL)
-            group_write_free(write);
+        group_write_free(write);
         keeping_end(keeping, error);
         return;
     }

@@ -400,9 +400,7 @@ static enum error parse(struct topology *topology, struct slice bytes, char *ret
 enum error topology_parse(struct slice bytes, struct topology **ret_topology,
                           char ret_reason[TOPOLOGY_REASON_BYTES])
 {
-    struct topology *topology = memory_allocate(sizeof *topology);
-    if (topology == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct topology *topology = memory_new(sizeof *topology);
     arena_init(&topology->arena, TOPOLOGY_ARENA_BYTES_MAX);
     enum error error = parse(topology, bytes, ret_reason);
     account_set(ACCOUNT_GROUPS, &topology->counted_bytes,

@@ -155,10 +155,7 @@ static enum error request_make(struct sent_items *sent)
     const struct batcher_kind *kind = queue->kind;
     struct client_request *request = &sent->request;
     struct slice user = queue->owner == NULL ? SLICE_NULL : queue->owner->user;
-    enum error error =
-        client_request_init(request, queue->broker, user, kind->api_key, kind->version);
-    if (error != ERROR_NONE)
-        return error;
+    client_request_init(request, queue->broker, user, kind->api_key, kind->version);
     if (queue->owner == NULL && queue->broker->stopping)
         return ERROR_CLOSING;
     request->target = client_to_node(queue->node_id);

@@ -363,32 +363,28 @@ static void attempt_start(struct client_request *request)
 
 /* ---- the owner's calls ---- */
 
-enum error client_request_switch(struct client_request *request, int16_t api_key, int16_t version)
+void client_request_switch(struct client_request *request, int16_t api_key, int16_t version)
 {
     const struct api *api = api_find(api_key);
     ASSERT(api != NULL);
     ASSERT(api_supports(api, version));
-    if (!handle_supports(api_key))
-        return ERROR_UNSUPPORTED_VERSION;
-    void *body = arena_allocate(&request->arena, api->request.size);
-    if (body == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    ASSERT(handle_supports(api_key));
+    void *body = arena_take_fixed(&request->arena, api->request.size);
     api->request.init(body);
     request->api = api;
     request->version = version;
     request->body = body;
     request->attempt.is_switched = true;
-    return ERROR_NONE;
 }
 
-enum error client_request_init(struct client_request *request, struct broker *broker,
-                               struct slice user, int16_t api_key, int16_t version)
+void client_request_init(struct client_request *request, struct broker *broker, struct slice user,
+                         int16_t api_key, int16_t version)
 {
     *request = (struct client_request){
         .broker = broker, .api = api_find(api_key), .version = version, .user = user};
     list_init(&request->link);
     arena_init(&request->arena, REQUEST_ARENA_BYTES_MAX);
-    return client_request_switch(request, api_key, version);
+    client_request_switch(request, api_key, version);
 }
 
 void client_request_start(struct client_request *request, int64_t timeout_ms)

@@ -95,10 +95,9 @@ struct client_request {
     struct client_attempt attempt;
 };
 
-/* Sets the body to the defaults of its message. UNSUPPORTED_VERSION: this build lacks the API;
- * OUT_OF_MEMORY. Call client_request_done in any case. */
-enum error client_request_init(struct client_request *request, struct broker *broker,
-                               struct slice user, int16_t api_key, int16_t version);
+/* Sets the body to the defaults of its message. Call client_request_done afterwards. */
+void client_request_init(struct client_request *request, struct broker *broker, struct slice user,
+                         int16_t api_key, int16_t version);
 
 /* The first attempt is made at once, so requests on one channel to one node keep their order unless
  * they are retried. `done` comes exactly once and never from inside this call. The topic of a
@@ -106,9 +105,8 @@ enum error client_request_init(struct client_request *request, struct broker *br
 void client_request_start(struct client_request *request, int64_t timeout_ms);
 
 /* Gives the request a new body of another API; all else stays. Called from error_of, it has that
- * body sent at once, within the same deadline, unless error_of returns an error. Errors as of
- * client_request_init; the request is as before then. */
-enum error client_request_switch(struct client_request *request, int16_t api_key, int16_t version);
+ * body sent at once, within the same deadline, unless error_of returns an error. */
+void client_request_switch(struct client_request *request, int16_t api_key, int16_t version);
 
 /* `done` comes soon: with INTERRUPTED, or with the result if the attempt under way still gets one.
  * Accepts a request that is not running, and a zeroed one. */

@@ -110,11 +110,9 @@ static bool lay_out(struct commit_state *state)
     state->commit.offsets =
         arena_allocate_array(&request->arena, count, sizeof *state->commit.offsets);
     state->answers = arena_allocate_array(&request->arena, count, sizeof *state->answers);
-    if (response != NULL)
-        response->topics =
-            arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || state->commit.offsets == NULL ||
-        state->answers == NULL)
+    response->topics =
+        arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
+    if (response->topics == NULL || state->commit.offsets == NULL || state->answers == NULL)
         return false;
     response->topics_count = body->topics_count;
     for (uint32_t i = 0; i < body->topics_count; i++) {
@@ -127,11 +125,7 @@ static bool lay_out(struct commit_state *state)
 void handle_offset_commit(struct request *request)
 {
     const struct offset_commit_request *body = request->body;
-    struct commit_state *state = arena_allocate(&request->arena, sizeof *state);
-    if (state == NULL) {
-        request_fail(request);
-        return;
-    }
+    struct commit_state *state = arena_new(&request->arena, sizeof *state);
     state->request = request;
     state->commit = (struct group_commit){
         .group_id = body->group_id,

@@ -152,18 +152,15 @@ static void turn_take(struct timer *timer)
 
 /* ---- life ---- */
 
-enum error prober_new(struct broker *broker, struct prober **ret_prober)
+struct prober *prober_new(struct broker *broker)
 {
-    struct prober *prober = memory_allocate(sizeof *prober);
-    if (prober == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct prober *prober = memory_new(sizeof *prober);
     prober->broker = broker;
     prober->session_ms = config_node_number(broker->config, "broker.session.timeout.ms");
     prober->timer.fire = turn_take;
     list_init(&prober->probes);
     executor_timer_start(broker->executor, &prober->timer, prober->session_ms / TURNS_PER_SESSION);
-    *ret_prober = prober;
-    return ERROR_NONE;
+    return prober;
 }
 
 void prober_stop(struct prober *prober)

@@ -15,8 +15,8 @@ struct node_heartbeat_response;
 struct prober;
 struct request;
 
-/* The broker has its cluster view and its caller. OUT_OF_MEMORY. */
-enum error prober_new(struct broker *broker, struct prober **ret_prober);
+/* The broker has its cluster view and its caller. */
+struct prober *prober_new(struct broker *broker);
 
 /* These three accept NULL. Free it only when it is idle. */
 void prober_stop(struct prober *prober);

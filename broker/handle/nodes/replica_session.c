@@ -31,12 +31,10 @@ struct replica_sessions {
 
 static void held_due(struct timer *timer);
 
-enum error replica_sessions_new(struct executor *executor, struct partition_table *partitions,
-                                struct replica_sessions **ret_sessions)
+struct replica_sessions *replica_sessions_new(struct executor *executor,
+                                              struct partition_table *partitions)
 {
-    struct replica_sessions *sessions = memory_allocate(sizeof *sessions);
-    if (sessions == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct replica_sessions *sessions = memory_new(sizeof *sessions);
     sessions->executor = executor;
     sessions->partitions = partitions;
     /* An id that a follower still has from this node's earlier life should be none of this one's.
@@ -45,8 +43,7 @@ enum error replica_sessions_new(struct executor *executor, struct partition_tabl
     list_init(&sessions->list);
     rate_limit_init(&sessions->quota, executor_monotonic_ms(executor));
     sessions->held_timer.fire = held_due;
-    *ret_sessions = sessions;
-    return ERROR_NONE;
+    return sessions;
 }
 
 /* ---- entries ---- */

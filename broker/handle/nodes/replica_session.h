@@ -75,8 +75,8 @@ struct replica_session {
     bool soft_soon;               /* One of soft should not wait for the next records. */
 };
 
-enum error replica_sessions_new(struct executor *executor, struct partition_table *partitions,
-                                struct replica_sessions **ret_sessions);
+struct replica_sessions *replica_sessions_new(struct executor *executor,
+                                              struct partition_table *partitions);
 
 /* Lets go of every partition; parked requests are answered, later ones refused with CLOSING. */
 void replica_sessions_stop(struct replica_sessions *sessions);

@@ -33,17 +33,14 @@ static void text_read_drop(struct request *request)
 }
 
 /* The slice is the response's afterwards, or released. */
-static enum error fill_records(struct request *request, struct log_slice *slice)
+static void fill_records(struct request *request, struct log_slice *slice)
 {
     struct text_read_response *response = request->response;
-    struct records_part *part = NULL;
-    if (slice->size > 0)
-        part = arena_allocate(&request->arena, sizeof *part);
-    if (part == NULL) {
-        enum error error = slice->size > 0 ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (slice->size == 0) {
         log_slice_release(slice);
-        return error;
+        return;
     }
+    struct records_part *part = arena_new(&request->arena, sizeof *part);
     *part = (struct records_part){.file = slice->file,
                                   .position = slice->position,
                                   .size = slice->size,
@@ -51,7 +48,6 @@ static enum error fill_records(struct request *request, struct log_slice *slice)
     response->records.parts = part;
     response->records.parts_count = 1;
     response->records.release = release_segment;
-    return ERROR_NONE;
 }
 
 /* Frees the location's holes. After an error its slice is released. */
@@ -145,7 +141,8 @@ static enum error text_read(struct request *request, struct partition *partition
         response->shift_age_ns = executor_monotonic_ns(request->broker->executor) - shifted_ns;
     response->text_start = (int64_t)log_view_start(log, view_of(body));
     response->batch_position = (int64_t)location.text_position;
-    return fill_records(request, &location.slice);
+    fill_records(request, &location.slice);
+    return ERROR_NONE;
 }
 
 static enum error text_read_watched(struct request *request, struct partition *partition)
@@ -168,10 +165,6 @@ void handle_text_read(struct request *request)
 {
     const struct text_read_request *body = request->body;
     struct text_read_response *response = request_response(request);
-    if (response == NULL) {
-        request_fail(request);
-        return;
-    }
     request->drop_response = text_read_drop;
     response->records.data = SLICE_EMPTY;
     struct partition *partition = NULL;

@@ -54,18 +54,14 @@ struct fetch_sessions {
 
 static void watch_due(struct timer *timer);
 
-enum error fetch_sessions_new(struct executor *executor, uint32_t slots_max,
-                              struct fetch_sessions **ret_sessions)
+struct fetch_sessions *fetch_sessions_new(struct executor *executor, uint32_t slots_max)
 {
-    struct fetch_sessions *sessions = memory_allocate(sizeof *sessions);
-    if (sessions == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct fetch_sessions *sessions = memory_new(sizeof *sessions);
     sessions->executor = executor;
     sessions->slots_max = slots_max;
     sessions->watch.fire = watch_due;
     list_init(&sessions->recent);
-    *ret_sessions = sessions;
-    return ERROR_NONE;
+    return sessions;
 }
 
 static size_t entry_bytes(size_t key_size)

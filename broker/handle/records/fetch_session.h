@@ -15,8 +15,7 @@
 struct fetch_sessions;
 struct fetch_session;
 
-enum error fetch_sessions_new(struct executor *executor, uint32_t slots_max,
-                              struct fetch_sessions **ret_sessions);
+struct fetch_sessions *fetch_sessions_new(struct executor *executor, uint32_t slots_max);
 void fetch_sessions_free(struct fetch_sessions *sessions);
 
 /* What a request means for sessions. On ERROR_NONE: *ret_session is NULL for a sessionless fetch

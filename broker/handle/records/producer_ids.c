@@ -15,15 +15,12 @@ struct producer_ids {
     struct catalog_proposal proposal;
 };
 
-enum error producer_ids_new(struct broker *broker, struct producer_ids **ret_ids)
+struct producer_ids *producer_ids_new(struct broker *broker)
 {
-    struct producer_ids *ids = memory_allocate(sizeof *ids);
-    if (ids == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct producer_ids *ids = memory_new(sizeof *ids);
     ids->broker = broker;
     list_init(&ids->waiting);
-    *ret_ids = ids;
-    return ERROR_NONE;
+    return ids;
 }
 
 static void run_done(struct task *task)

@@ -17,7 +17,7 @@ struct producer_id_wait {
     void (*done)(struct producer_id_wait *wait);
 };
 
-enum error producer_ids_new(struct broker *broker, struct producer_ids **ret_ids);
+struct producer_ids *producer_ids_new(struct broker *broker);
 
 /* Accepts NULL. Whoever waits is answered with CLOSING first. */
 void producer_ids_free(struct producer_ids *ids);

@@ -107,21 +107,18 @@ bool access_is_configured(const struct config_set *config)
     return config_set_get(config, "authorizer.class.name") != NULL;
 }
 
-enum error access_new(struct broker *broker, struct access **ret_access)
+struct access *access_new(struct broker *broker)
 {
     bool is_enforced = enforcement_is_on(broker);
-    *ret_access = NULL;
     if (broker->naming.digests[NAMING_AUTHORIZER] != NAMING_UNKNOWN)
         broker->naming.digests[NAMING_AUTHORIZER] = is_enforced ? NAMING_ON : NAMING_OFF;
-    return is_enforced ? access_rules_new(broker, ret_access) : ERROR_NONE;
+    return is_enforced ? access_rules_new(broker) : NULL;
 }
 
-enum error access_rules_new(struct broker *broker, struct access **ret_access)
+struct access *access_rules_new(struct broker *broker)
 {
     const struct config_set *config = broker->static_config;
-    struct access *access = memory_allocate(sizeof *access);
-    if (access == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct access *access = memory_new(sizeof *access);
     access->broker = broker;
     atomic_init(&access->generation, 1);
     access->super_users = config_node_value(config, "super.users", NULL);
@@ -130,8 +127,7 @@ enum error access_rules_new(struct broker *broker, struct access **ret_access)
     config_set_each(config, claim_find, &access->reads_groups);
     access->watcher.config_changed = rules_changed;
     catalog_watch(broker->catalog, &access->watcher);
-    *ret_access = access;
-    return ERROR_NONE;
+    return access;
 }
 
 void access_free(struct access *access)

@@ -27,11 +27,11 @@
 /* Whether the configuration sets authorizer.class.name, be it to nothing. */
 bool access_is_configured(const struct config_set *config);
 
-/* NULL in *ret_access: no authorizer is set. OUT_OF_MEMORY. */
+/* NULL: no authorizer is set. */
 struct access;
-enum error access_new(struct broker *broker, struct access **ret_access);
+struct access *access_new(struct broker *broker);
 /* The same whether or not the node enforces the rules, for rehearsal.h. */
-enum error access_rules_new(struct broker *broker, struct access **ret_access);
+struct access *access_rules_new(struct broker *broker);
 void access_free(struct access *access);
 
 /* True when the request may go to its handler; otherwise it was answered. */

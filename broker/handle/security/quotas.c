@@ -79,11 +79,9 @@ static void quotas_changed(struct catalog_watcher *watcher, enum catalog_resourc
     atomic_store(&quotas->counts_peers, true);
 }
 
-enum error quotas_new(struct broker *broker, struct quotas **ret_quotas)
+struct quotas *quotas_new(struct broker *broker)
 {
-    struct quotas *quotas = memory_allocate(sizeof *quotas);
-    if (quotas == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct quotas *quotas = memory_new(sizeof *quotas);
     const struct config_set *config = broker->static_config;
     quotas->broker = broker;
     quotas->window_ns = config_node_number(config, "quota.window.size.seconds") * NS_PER_SECOND;
@@ -91,8 +89,7 @@ enum error quotas_new(struct broker *broker, struct quotas **ret_quotas)
     atomic_init(&quotas->counts_peers, true);
     quotas->watcher.config_changed = quotas_changed;
     catalog_watch(broker->catalog, &quotas->watcher);
-    *ret_quotas = quotas;
-    return ERROR_NONE;
+    return quotas;
 }
 
 void quotas_free(struct quotas *quotas)

@@ -14,8 +14,7 @@
 #include "handle/request.h"
 #include "handle/security/quota_entity.h"
 
-/* OUT_OF_MEMORY. */
-enum error quotas_new(struct broker *broker, struct quotas **ret_quotas);
+struct quotas *quotas_new(struct broker *broker);
 void quotas_free(struct quotas *quotas); /* Accepts NULL. */
 
 /* The request begins: charges its client for what came with it. Returns the time, where the

@@ -117,15 +117,12 @@ static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource
     atomic_store(&rehearsal->generation, has_rules ? rehearsal->changes : 0);
 }
 
-enum error rehearsal_start(struct broker *broker)
+void rehearsal_start(struct broker *broker)
 {
     if (broker->access != NULL || broker->roster == NULL)
-        return ERROR_NONE;
-    struct rehearsal *rehearsal = memory_allocate(sizeof *rehearsal);
-    if (rehearsal == NULL || access_rules_new(broker, &rehearsal->rules) != ERROR_NONE) {
-        memory_free(rehearsal);
-        return ERROR_OUT_OF_MEMORY;
-    }
+        return;
+    struct rehearsal *rehearsal = memory_new(sizeof *rehearsal);
+    rehearsal->rules = access_rules_new(broker);
     rehearsal->broker = broker;
     rehearsal->seed = executor_random(broker->executor);
     rehearsal->watcher.config_changed = rules_changed;
@@ -133,7 +130,6 @@ enum error rehearsal_start(struct broker *broker)
     rules_changed(&rehearsal->watcher, CATALOG_RESOURCE_ACL, SLICE_NULL);
     catalog_watch(broker->catalog, &rehearsal->watcher);
     roster_set_rehearsal(broker->roster, rehearsal);
-    return ERROR_NONE;
 }
 
 void rehearsal_stop(struct broker *broker)

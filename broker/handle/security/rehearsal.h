@@ -28,8 +28,8 @@ struct rehearsal_question {
     enum acl_operation on_cluster; /* This right on the cluster would do as well. 0: none would. */
 };
 
-/* It does nothing on a node that enforces the rules, or has no roster. OUT_OF_MEMORY. */
-enum error rehearsal_start(struct broker *broker);
+/* It does nothing on a node that enforces the rules, or has no roster. */
+void rehearsal_start(struct broker *broker);
 void rehearsal_stop(struct broker *broker);
 
 /* NULL: this node does not rehearse. */

@@ -78,7 +78,7 @@ static void service_report_lost(struct state_service *service, struct slice grou
                             item->partition, detail);
 }
 
-enum error share_state_make(struct broker *broker, struct partition_reporter *reporter)
+void share_state_make(struct broker *broker, struct partition_reporter *reporter)
 {
     const struct config_set *config = broker->config;
     int64_t prune_ms =
@@ -98,21 +98,14 @@ enum error share_state_make(struct broker *broker, struct partition_reporter *re
         .topic_partitions = topic_partitions,
         .context = broker,
     };
-    struct share_state *state = memory_allocate(sizeof *state);
-    if (state == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    enum error error = state_coordinator_new(&options, &state->coordinator);
-    if (error != ERROR_NONE) {
-        memory_free(state);
-        return error;
-    }
+    struct share_state *state = memory_new(sizeof *state);
+    state->coordinator = state_coordinator_new(&options);
     state->broker = broker;
     state->service = (struct state_service){state_calls_start, service_topic_partitions,
                                             service_losses, service_report_lost};
     state->reporter = reporter;
     list_init(&state->calls);
     broker->share_state = state;
-    return ERROR_NONE;
 }
 
 void share_state_stop(struct broker *broker)

@@ -19,7 +19,7 @@ struct share_state {
 };
 
 /* Makes broker->share_state over broker->partitions. `reporter` may be NULL. */
-enum error share_state_make(struct broker *broker, struct partition_reporter *reporter);
+void share_state_make(struct broker *broker, struct partition_reporter *reporter);
 /* These four accept a broker without it. Calls to other nodes end first, then the writes. */
 void share_state_stop(struct broker *broker);
 bool share_state_quiet(const struct broker *broker);

@@ -206,19 +206,16 @@ void catch_up_start(struct request *request)
 
 /* ---- life ---- */
 
-enum error catch_up_new(struct broker *broker, struct catch_up **ret_catch_up)
+struct catch_up *catch_up_new(struct broker *broker)
 {
-    struct catch_up *catch_up = memory_allocate(sizeof *catch_up);
-    if (catch_up == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct catch_up *catch_up = memory_new(sizeof *catch_up);
     catch_up->broker = broker;
     catch_up->asked_ms = now_ms(catch_up) - CATCH_UP_APART_MS;
     list_init(&catch_up->waiting);
     catch_up->timer.fire = look;
     catch_up->watcher.applied = applied;
     catalog_watch(broker->catalog, &catch_up->watcher);
-    *ret_catch_up = catch_up;
-    return ERROR_NONE;
+    return catch_up;
 }
 
 void catch_up_stop(struct catch_up *catch_up)

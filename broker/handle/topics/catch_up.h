@@ -19,7 +19,7 @@ enum {
 
 struct catch_up;
 
-enum error catch_up_new(struct broker *broker, struct catch_up **ret_catch_up);
+struct catch_up *catch_up_new(struct broker *broker);
 
 /* Whether the request is to wait: it names something unknown, has not waited yet, and another node
  * is the controller. */

@@ -191,10 +191,8 @@ static enum error check_pairs(struct broker *broker, struct arena *arena,
                               bool replace, struct slice *ret_reason)
 {
     enum config_scope scope = config_edit_scope(edit);
-    struct config_set *set = NULL;
-    enum error error = config_set_new(&set);
-    if (error == ERROR_NONE)
-        error = config_set_merge(set, replace ? NULL : present);
+    struct config_set *set = config_set_new();
+    enum error error = config_set_merge(set, replace ? NULL : present);
     for (uint32_t i = 0; i < edit->pair_count && error == ERROR_NONE; i++)
         error = put_pair(arena, scope, &edit->pairs[i], set, ret_reason);
     if (error == ERROR_NONE)

@@ -247,9 +247,9 @@ static enum error plan(struct request *request, uint32_t index, struct create_on
 /* With validate_only: the answer as if it had been made. */
 static void fill_validated(struct create_one *one)
 {
-    struct config_set *config = NULL;
+    struct config_set *config = config_set_new();
     char reason[CONFIG_REASON_BYTES];
-    enum error error = config_set_new(&config);
+    enum error error = ERROR_NONE;
     struct arena *arena = &one->request->arena;
     for (uint32_t i = 0; i < one->creation.pair_count && error == ERROR_NONE; i++) {
         struct slice key = arena_copy(arena, one->creation.pairs[i].key);

@@ -124,9 +124,8 @@ static enum error held_values_add(const struct broker *broker, struct config_set
 static enum error node_set_fill(const struct broker *broker, const struct config_edit *edit,
                                 const struct config_set *own, struct config_set **ret_set)
 {
-    enum error error = config_set_new(ret_set);
-    if (error == ERROR_NONE)
-        error = config_set_merge(*ret_set, broker->static_config);
+    *ret_set = config_set_new();
+    enum error error = config_set_merge(*ret_set, broker->static_config);
     if (error == ERROR_NONE)
         error = held_values_add(broker, *ret_set);
     if (error == ERROR_NONE && edit->resource_name.size > 0)
@@ -143,10 +142,8 @@ enum error retention_changes_find(struct request *request, const struct config_e
     if (scope == CONFIG_GROUP)
         return ERROR_NONE;
     const struct config_set *present = config_edit_present(broker, edit);
-    struct config_set *edited = NULL, *node_before = NULL, *node_after = NULL;
-    enum error error = config_set_new(&edited);
-    if (error == ERROR_NONE)
-        error = config_set_merge(edited, present);
+    struct config_set *edited = config_set_new(), *node_before = NULL, *node_after = NULL;
+    enum error error = config_set_merge(edited, present);
     if (error == ERROR_NONE)
         error = edit_apply(&request->arena, edit, edited);
     struct state before = {broker->config, present}, after = {broker->config, edited};

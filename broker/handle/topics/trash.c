@@ -402,11 +402,9 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
         look_again(keeper, LOOK_MS);
 }
 
-enum error trash_keeper_new(struct broker *broker, struct trash_keeper **ret_keeper)
+struct trash_keeper *trash_keeper_new(struct broker *broker)
 {
-    struct trash_keeper *keeper = memory_allocate(sizeof *keeper);
-    if (keeper == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct trash_keeper *keeper = memory_new(sizeof *keeper);
     keeper->broker = broker;
     keeper->timer.fire = look;
     keeper->began_ms = executor_monotonic_ms(broker->executor);
@@ -414,8 +412,7 @@ enum error trash_keeper_new(struct broker *broker, struct trash_keeper **ret_kee
         .follows_trash = true, .topic_deleted = topic_deleted, .applied = applied};
     catalog_watch(broker->catalog, &keeper->watcher);
     look_again(keeper, LOOK_MS);
-    *ret_keeper = keeper;
-    return ERROR_NONE;
+    return keeper;
 }
 
 void trash_keeper_stop(struct trash_keeper *keeper)

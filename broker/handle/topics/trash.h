@@ -34,7 +34,7 @@ int64_t trash_until_ms(const struct broker *broker, const struct catalog_topic *
 
 /* Deletes for good what is due. */
 struct trash_keeper;
-enum error trash_keeper_new(struct broker *broker, struct trash_keeper **ret_keeper);
+struct trash_keeper *trash_keeper_new(struct broker *broker);
 /* Nothing is proposed any more. Accepts NULL; again is harmless. */
 void trash_keeper_stop(struct trash_keeper *keeper);
 /* After trash_keeper_stop: nothing is under way. Accepts NULL. */

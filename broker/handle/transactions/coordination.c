@@ -12,7 +12,7 @@ static uint32_t partition_count(void *context, bool create)
     return transactions_topic_partitions(context, create);
 }
 
-enum error transactions_make(struct broker *broker)
+void transactions_make(struct broker *broker)
 {
     const struct config_set *config = broker->config;
     struct transaction_coordinator_options options = {
@@ -33,7 +33,7 @@ enum error transactions_make(struct broker *broker)
         .cancel_delivery = marker_delivery_cancel,
         .context = broker,
     };
-    return transaction_coordinator_new(&options, &broker->transactions);
+    broker->transactions = transaction_coordinator_new(&options);
 }
 
 static void id_taken(struct producer_id_wait *wait)

@@ -11,7 +11,7 @@
 
 /* Makes broker->transactions over broker->partitions. Its owner stops and frees it as
  * transaction.h says. */
-enum error transactions_make(struct broker *broker);
+void transactions_make(struct broker *broker);
 
 /* A request to the coordinator that gets a producer id when it wants one. Owned by the caller until
  * `done`, which comes exactly once and never from inside. */

@@ -72,11 +72,9 @@ static void note_changed(struct catalog_watcher *watcher, enum catalog_resource 
         mirror_control_wake(container_of(watcher, struct mirror_control, watcher));
 }
 
-static enum error control_make(struct mirrors *mirrors)
+static void control_make(struct mirrors *mirrors)
 {
-    struct mirror_control *control = memory_allocate(sizeof *control);
-    if (control == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct mirror_control *control = memory_take_fixed(sizeof *control); /* Large, but made once. */
     control->mirrors = mirrors;
     control->broker = mirrors->broker;
     control->timer.fire = tick;
@@ -89,7 +87,6 @@ static enum error control_make(struct mirrors *mirrors)
     mirrors->service.summaries = control->summaries;
     mirrors->service.order = mirror_request_handle;
     mirrors->service.progress = mirror_progress_handle;
-    return ERROR_NONE;
 }
 
 static void control_start(struct mirrors *mirrors)

@@ -20,17 +20,14 @@ static enum error rules_error(struct client_request *request)
 static enum error rules_ask_await(struct mirror_job *job)
 {
     struct client_request request;
-    enum error error =
-        client_request_init(&request, job->source->broker, SLICE_NULL, API_DESCRIBE_ACLS, 3);
-    if (error == ERROR_NONE) {
-        *(struct describe_acls_request *)request.body =
-            (struct describe_acls_request){.resource_type_filter = ACL_CLUSTER,
-                                           .pattern_type_filter = ACL_ANY,
-                                           .operation = ACL_ANY,
-                                           .permission_type = ACL_ANY};
-        request.error_of = rules_error;
-        error = client_request_await(&job->procedure, &request, MIRROR_SOURCE_WAIT_MS);
-    }
+    client_request_init(&request, job->source->broker, SLICE_NULL, API_DESCRIBE_ACLS, 3);
+    *(struct describe_acls_request *)request.body =
+        (struct describe_acls_request){.resource_type_filter = ACL_CLUSTER,
+                                       .pattern_type_filter = ACL_ANY,
+                                       .operation = ACL_ANY,
+                                       .permission_type = ACL_ANY};
+    request.error_of = rules_error;
+    enum error error = client_request_await(&job->procedure, &request, MIRROR_SOURCE_WAIT_MS);
     client_request_done(&request);
     return error;
 }

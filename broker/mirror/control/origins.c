@@ -199,10 +199,6 @@ void mirror_origins_ask(struct mirror_job *job)
     if (!is_needed)
         return;
     struct client_request *request = client_gather_add(&discovery->gather, API_MIRROR, 0);
-    if (request == NULL) {
-        discovery->error = ERROR_OUT_OF_MEMORY;
-        return;
-    }
     ((struct mirror_request *)request->body)->verb = slice_of("origins");
     request->error_of = origins_error;
     client_gather_send(request, MIRROR_SOURCE_WAIT_MS);

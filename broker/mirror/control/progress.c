@@ -226,9 +226,7 @@ bool mirror_nodes_gather(struct broker *broker, struct client_gather *gather)
         if (node->fenced && node->id != broker->node_id)
             continue;
         struct client_request *request = client_gather_add(gather, API_MIRROR_PROGRESS, 0);
-        is_whole = is_whole && request != NULL;
-        if (request == NULL)
-            continue;
+        is_whole = is_whole;
         request->target = client_to_node(node->id);
         request->channel = CALL_READ;
         request->error_of = answer_error;

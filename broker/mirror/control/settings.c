@@ -214,8 +214,6 @@ static struct client_request *request_add(struct client_gather *gather)
 {
     struct client_request *request =
         client_gather_add(gather, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION);
-    if (request == NULL)
-        return NULL;
     struct describe_configs_request *body = request->body;
     struct slice *asked = arena_allocate_array(&request->arena, KEY_COUNT + 1, sizeof *asked);
     body->resources =

@@ -253,11 +253,9 @@ static void all_follow(struct timer *timer)
 
 /* ---- the part ---- */
 
-static enum error copier_make(struct mirrors *mirrors)
+static void copier_make(struct mirrors *mirrors)
 {
-    struct mirror_copier *copier = mirrors->copier = memory_allocate(sizeof *copier);
-    if (copier == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct mirror_copier *copier = mirrors->copier = memory_new(sizeof *copier);
     *copier = (struct mirror_copier){.mirrors = mirrors,
                                      .broker = mirrors->broker,
                                      .watcher = {.topic_changed = topic_changed,
@@ -268,7 +266,6 @@ static enum error copier_make(struct mirrors *mirrors)
                                      .retry_timer.fire = all_follow};
     list_init(&copier->feeds);
     list_init(&copier->pullers);
-    return ERROR_NONE;
 }
 
 static void copier_start(struct mirrors *mirrors)

@@ -179,8 +179,6 @@ struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_i
 {
     const struct group_work *work = run->work;
     struct client_request *request = pass_request(run, run->local, API_MIRROR_OFFSETS, 0);
-    if (request == NULL)
-        return NULL;
     struct mirror_offsets_request *body = request->body;
     body->name = slice_of(run->pass->definition->name);
     body->fence = work->present->fence;

@@ -91,8 +91,7 @@ static void coordinators_ask(struct pass_run *run)
         if (partition.leader < 0 || is_asked(run, partition.leader))
             continue;
         struct client_request *request = pass_offsets_request(run, partition.leader);
-        if (request != NULL)
-            pass_send(run, request);
+        pass_send(run, request);
     }
 }
 
@@ -152,8 +151,6 @@ static enum error metadata_error(struct client_request *request)
 static const struct metadata_response *metadata_await(struct pass_run *run)
 {
     struct client_request *request = pass_request(run, run->source, API_METADATA, METADATA_VERSION);
-    if (request == NULL)
-        return NULL;
     struct metadata_request *body = request->body;
     body->topics = pass_array(run, &request->arena, 1, sizeof *body->topics);
     if (body->topics == NULL)
@@ -304,8 +301,6 @@ static void brokers_ask(struct pass_run *run, const struct metadata_response *me
             continue;
         struct client_request *request =
             pass_request(run, run->source, API_LIST_GROUPS, LIST_VERSION);
-        if (request == NULL)
-            return;
         request->target = client_to_node(node_id);
         request->error_of = list_error;
         pass_send(run, request);

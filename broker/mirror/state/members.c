@@ -222,8 +222,7 @@ static bool batch_check_await(struct pass_run *run)
     enum group_type type = work->batch->type;
     struct client_request *request =
         pass_request(run, run->source, apis[type].key, apis[type].version);
-    struct slice *ids =
-        request == NULL ? NULL : pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *ids);
+    struct slice *ids = pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *ids);
     uint32_t count = 0;
     if (ids == NULL)
         return false;

@@ -188,8 +188,6 @@ static void committed_ask(struct pass_run *run, struct pass_group *groups, uint3
     const struct group_work *work = run->work;
     struct client_request *request =
         pass_request(run, run->source, API_OFFSET_FETCH, FETCH_VERSION);
-    if (request == NULL)
-        return;
     struct offset_fetch_request *body = request->body;
     body->require_stable = work->is_last;
     body->groups = pass_array(run, &request->arena, count, sizeof *body->groups);
@@ -214,8 +212,6 @@ static void starts_ask(struct pass_run *run, struct pass_group *group)
 {
     struct client_request *request = group->request =
         pass_request(run, run->source, API_DESCRIBE_SHARE_GROUP_OFFSETS, SHARE_VERSION);
-    if (request == NULL)
-        return;
     struct describe_share_group_offsets_request *body = request->body;
     body->groups = pass_array(run, &request->arena, 1, sizeof *body->groups);
     if (body->groups == NULL)

@@ -29,8 +29,6 @@ struct client_request *pass_request(struct pass_run *run, struct broker *broker,
 {
     run->gather.broker = broker; /* Each request keeps the one with which it was added. */
     struct client_request *request = client_gather_add(&run->gather, api_key, version);
-    if (request == NULL)
-        pass_abort(run, ERROR_OUT_OF_MEMORY);
     return request;
 }
 

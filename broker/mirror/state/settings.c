@@ -57,8 +57,6 @@ static bool batch_copy_await(struct pass_run *run)
         return true;
     struct client_request *request =
         pass_request(run, run->source, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION);
-    if (request == NULL)
-        return false;
     struct describe_configs_request *body = request->body;
     body->resources = pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *body->resources);
     if (body->resources == NULL)

@@ -77,8 +77,6 @@ static struct client_request *request_for(struct pass_run *run, const struct pas
         if (other->request != NULL && other->request->target.node_id == node_id)
             return other->request;
     struct client_request *request = pass_offsets_request(run, node_id);
-    if (request == NULL)
-        return NULL;
     struct mirror_offsets_request *body = request->body;
     body->groups = pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *body->groups);
     return body->groups == NULL ? NULL : request;

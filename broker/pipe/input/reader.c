@@ -250,11 +250,9 @@ enum error pipe_offset_await(struct procedure *self, const struct pipe_reader *r
     struct client_consumer consumer;
     struct client_request request;
     consumer_init(&consumer, reader);
-    enum error error = client_offset_request_init(&request, &consumer, which);
-    if (error == ERROR_NONE) {
-        ((struct list_offsets_request *)request.body)->isolation_level = 0;
-        error = client_request_await(self, &request, PIPE_REQUEST_MS);
-    }
+    client_offset_request_init(&request, &consumer, which);
+    ((struct list_offsets_request *)request.body)->isolation_level = 0;
+    enum error error = client_request_await(self, &request, PIPE_REQUEST_MS);
     if (error == ERROR_NONE)
         *ret_offset = client_offset_found(&request);
     if (error == ERROR_NONE && which < 0 && *ret_offset < 0)

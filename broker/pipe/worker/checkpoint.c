@@ -161,10 +161,11 @@ enum error checkpoint_ask_await(struct procedure *self, struct pipe_worker *work
 {
     struct slice topic = reader == NULL ? SLICE_NULL : slice_of(reader->topic->name);
     int32_t partition = reader == NULL ? -1 : reader->partition;
-    enum error error = client_request_init(request, worker->broker, SLICE_NULL, API_OFFSET_FETCH,
-                                           OFFSET_FETCH_VERSION);
-    if (error == ERROR_NONE && !client_group_offsets_fill(request, group, topic, partition))
-        error = ERROR_OUT_OF_MEMORY;
+    client_request_init(request, worker->broker, SLICE_NULL, API_OFFSET_FETCH,
+                        OFFSET_FETCH_VERSION);
+    enum error error = client_group_offsets_fill(request, group, topic, partition)
+                           ? ERROR_NONE
+                           : ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE) {
         ((struct offset_fetch_request *)request->body)->require_stable = partition >= 0;
         request->attempt_ms = client_backend(worker->broker)->answer_wait_ms;

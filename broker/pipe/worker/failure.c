@@ -16,12 +16,11 @@ bool pipe_failure_wants_group_await(struct procedure *self, struct pipe_worker *
     struct client_request request;
     if (worker->failure.cause == PIPE_CAUSE_NONE || worker->inputs->partition_count == 0)
         return false;
-    enum error error = client_request_init(&request, worker->broker, SLICE_NULL,
-                                           API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION);
-    if (error == ERROR_NONE)
-        error = client_group_describe_fill(&request, slice_of(worker->options->group))
-                    ? client_request_await(self, &request, PIPE_REQUEST_MS)
-                    : ERROR_OUT_OF_MEMORY;
+    client_request_init(&request, worker->broker, SLICE_NULL, API_DESCRIBE_GROUPS,
+                        DESCRIBE_GROUPS_VERSION);
+    enum error error = client_group_describe_fill(&request, slice_of(worker->options->group))
+                           ? client_request_await(self, &request, PIPE_REQUEST_MS)
+                           : ERROR_OUT_OF_MEMORY;
     bool is_empty = error == ERROR_GROUP_ID_NOT_FOUND ||
                     (error == ERROR_NONE && client_group_description(&request)->members_count == 0);
     client_request_done(&request);
@@ -64,21 +63,19 @@ static enum error commit_await(struct procedure *self, const struct pipe_reader 
     struct client_request request;
     if (member->generation != generation)
         return ERROR_ILLEGAL_GENERATION;
-    enum error error = client_request_init(&request, member->broker, SLICE_NULL, API_OFFSET_COMMIT,
-                                           OFFSET_COMMIT_VERSION);
-    if (error == ERROR_NONE) {
-        struct offset_commit_request *body = request.body;
-        body->group_id = member->group;
-        body->generation_id_or_member_epoch = generation;
-        body->member_id = arena_copy(&request.arena, member->member_id);
-        body->topics = &topic;
-        body->topics_count = 1;
-        request.target = client_to_group(member->group);
-        request.error_of = commit_error;
-        error = slice_is_null(body->member_id)
-                    ? ERROR_OUT_OF_MEMORY
-                    : client_request_await(self, &request, PIPE_REQUEST_MS);
-    }
+    client_request_init(&request, member->broker, SLICE_NULL, API_OFFSET_COMMIT,
+                        OFFSET_COMMIT_VERSION);
+    struct offset_commit_request *body = request.body;
+    body->group_id = member->group;
+    body->generation_id_or_member_epoch = generation;
+    body->member_id = arena_copy(&request.arena, member->member_id);
+    body->topics = &topic;
+    body->topics_count = 1;
+    request.target = client_to_group(member->group);
+    request.error_of = commit_error;
+    enum error error = slice_is_null(body->member_id)
+                           ? ERROR_OUT_OF_MEMORY
+                           : client_request_await(self, &request, PIPE_REQUEST_MS);
     client_request_done(&request);
     return error;
 }

@@ -201,11 +201,10 @@ static enum error send_await(struct procedure *self, struct pipe_worker *worker,
                                             slice_from(mark->value.bytes, mark->value.size),
                                             executor_wall_clock_ms(self->executor), &batch);
     if (error == ERROR_NONE)
-        error = client_produce_init(
-            &request, worker->broker, SLICE_NULL,
-            &(struct client_produce){.topic_id = worker->marks.id,
-                                     .batch = slice_from(batch->data, batch->size),
-                                     .acks = -1});
+        client_produce_init(&request, worker->broker, SLICE_NULL,
+                            &(struct client_produce){.topic_id = worker->marks.id,
+                                                     .batch = slice_from(batch->data, batch->size),
+                                                     .acks = -1});
     if (error == ERROR_NONE)
         error = client_request_await(self, &request, WRITE_MS);
     client_request_done(&request);

@@ -537,11 +537,9 @@ static bool seam_end(struct record_inspector *inspector)
     return scan->has_passed;
 }
 
-enum error schema_checks_new(struct broker *broker, struct write_checks **ret_checks)
+struct write_checks *schema_checks_new(struct broker *broker)
 {
-    struct schema_checks *checks = memory_allocate(sizeof *checks);
-    if (checks == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct schema_checks *checks = memory_new(sizeof *checks);
     checks->seam = (struct write_checks){
         .begin = seam_begin, .end = seam_end, .start = seam_start, .cancel = seam_cancel};
     checks->broker = broker;
@@ -551,8 +549,7 @@ enum error schema_checks_new(struct broker *broker, struct write_checks **ret_ch
     list_init(&checks->refresh.link);
     list_init(&checks->waiting);
     list_init(&checks->refreshing);
-    *ret_checks = &checks->seam;
-    return ERROR_NONE;
+    return &checks->seam;
 }
 
 void schema_checks_stop(struct write_checks *seam)

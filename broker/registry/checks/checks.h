@@ -18,8 +18,8 @@ enum {
     CHECKS_WAIT_MS = 3000,          /* The longest wait for a refresh, or for parsed schemas. */
 };
 
-/* Uses broker->registry. OUT_OF_MEMORY. */
-enum error schema_checks_new(struct broker *broker, struct write_checks **ret_checks);
+/* Uses broker->registry. */
+struct write_checks *schema_checks_new(struct broker *broker);
 
 /* Checks no longer wait. Free it once it is idle. These three accept NULL. */
 void schema_checks_stop(struct write_checks *seam);

@@ -208,8 +208,7 @@ enum error remote_schema_parse(struct talk *talk, const struct remote_wish *wish
     enum error error = remote_schema_get(talk, wish, &version);
     if (error != ERROR_NONE)
         return error;
-    if (!state_init(&closure.state))
-        return ERROR_OUT_OF_MEMORY;
+    state_init(&closure.state);
     ret_parsed->id = version.schema.id;
     contract_write_rule(version.schema.contract, ret_parsed->write_rule);
     version.number = 1;

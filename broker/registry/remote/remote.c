@@ -81,8 +81,7 @@ static const char *silence(const struct registry *registry)
     return remote_of(registry)->silence;
 }
 
-enum error remote_registry_new(const struct remote_registry_options *options,
-                               struct registry **ret_registry)
+struct registry *remote_registry_new(const struct remote_registry_options *options)
 {
     static const struct registry_back_end back_end = {.ask = remote_ask,
                                                       .load_start = remote_load_start,
@@ -91,11 +90,8 @@ enum error remote_registry_new(const struct remote_registry_options *options,
                                                       .has_schema = remote_has_schema,
                                                       .silence = silence};
     const struct registry_access *access = options->access;
-    struct remote *remote = memory_allocate(sizeof *remote);
-    if (remote == NULL || !state_init(&remote->registry)) {
-        memory_free(remote);
-        return ERROR_OUT_OF_MEMORY;
-    }
+    struct remote *remote = memory_new(sizeof *remote);
+    state_init(&remote->registry);
     remote->registry.remote = &back_end;
     remote->registry.broker = options->broker;
     remote->options = *options;
@@ -107,8 +103,7 @@ enum error remote_registry_new(const struct remote_registry_options *options,
     thread_pool_init(&remote->pool, &ops, "registry",
                      (int)executor_width(monitor_executor(options->monitor), THREADS_SMALL));
     list_init(&remote->recent);
-    *ret_registry = &remote->registry;
-    return ERROR_NONE;
+    return &remote->registry;
 }
 
 void remote_registry_stop(struct registry *registry)

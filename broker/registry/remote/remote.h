@@ -18,9 +18,8 @@ struct remote_registry_options {
     bool is_read_only;
 };
 
-/* It contacts nothing and starts no thread before the first call. OUT_OF_MEMORY. */
-enum error remote_registry_new(const struct remote_registry_options *options,
-                               struct registry **ret_registry);
+/* It contacts nothing and starts no thread before the first call. */
+struct registry *remote_registry_new(const struct remote_registry_options *options);
 
 /* Any thread. Calls end within a second, with CLOSING. All three accept NULL. */
 void remote_registry_stop(struct registry *registry);

@@ -186,8 +186,6 @@ static enum error ends_look(struct all_reader *reader)
     if (tree->closing)
         return ERROR_INTERRUPTED;
     struct node_op *op = node_op_new(tree, NULL, reader->file->inode, NULL, ends_reply);
-    if (op == NULL)
-        return ERROR_OUT_OF_MEMORY;
     op->file = reader->file;
     reader->look = op;
     op_enter(&op->op);
@@ -452,12 +450,11 @@ static void partitions_look(struct timer *timer)
 static struct all_reader *reader_new(struct tree *tree, struct open_file *file, struct range *range,
                                      struct client_place *places, bool is_resumed)
 {
-    struct all_reader *reader = range == NULL ? NULL : memory_allocate(sizeof *reader);
-    if (reader == NULL) {
-        memory_free(range);
+    if (range == NULL) {
         memory_free(places);
         return NULL;
     }
+    struct all_reader *reader = memory_new(sizeof *reader);
     *reader = (struct all_reader){
         .owner = {.caller = file->caller, .read = stream_gave, .arrived = stream_has_more},
         .tree = tree,

@@ -433,9 +433,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
 {
     const struct inode *topic = topic_around(stream->inode);
     const struct record_format *format = stream->inode->class->format;
-    struct stream_consumer *own = memory_allocate(sizeof *own);
-    if (own == NULL)
-        return NULL;
+    struct stream_consumer *own = memory_new(sizeof *own);
     struct client_consumer *consumer = &own->consumer;
     own->schemas.set = &records_of(stream->inode)->schemas;
     own->schemas.partition = range_partition(stream->inode, index);
@@ -476,9 +474,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
 struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const struct range *range,
                                   bool as_they_come, struct all_stream_owner *owner)
 {
-    struct all_stream *stream = memory_allocate(sizeof *stream);
-    if (stream == NULL)
-        return NULL;
+    struct all_stream *stream = memory_new(sizeof *stream);
     stream->tree = tree;
     stream->owner = owner;
     stream->search = owner->search == NULL ? NULL : search_ref(owner->search);

@@ -53,8 +53,6 @@ static void counts_write_await(struct node_op *op)
                                                                    group_id_of(op->op.inode)};
     struct describe_share_group_offsets_request *body =
         node_op_request(op, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0);
-    if (body == NULL)
-        return;
     body->groups = &asked;
     body->groups_count = 1;
     body->with_counts = true;

@@ -161,8 +161,7 @@ static bool read_send_await(struct node_op *op)
 
 bool group_look_await(struct node_op *op, struct slice id)
 {
-    if (node_op_request(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION) == NULL)
-        return false;
+    (void)node_op_request(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION);
     if (client_group_describe_fill(&op->request, id))
         return read_send_await(op);
     node_op_done(op, ERROR_OUT_OF_MEMORY);
@@ -188,8 +187,7 @@ const group_description *group_describe_await(struct node_op *op)
 const group_offsets *group_fetch_await(struct node_op *op, struct slice topic, int32_t index)
 {
     static const group_offsets nothing;
-    if (node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION) == NULL)
-        return NULL;
+    (void)node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
     if (!client_group_positions_fill(&op->request, group_id_of(op->op.inode), topic, index)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return NULL;

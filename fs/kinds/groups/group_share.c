@@ -42,8 +42,6 @@ void share_starts_set_await(struct node_op *op, const struct share_starts *start
 {
     struct alter_share_group_offsets_request *body =
         node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, 0);
-    if (body == NULL)
-        return;
     body->group_id = group_id_of(op->op.inode);
     body->topics = starts->topics;
     body->topics_count = starts->count;
@@ -128,8 +126,6 @@ static void topic_remove_run(struct node_op *op)
     struct delete_share_group_offsets_request_topic topic = {.topic_name = slice_of(name)};
     struct delete_share_group_offsets_request *body =
         node_op_request(op, API_DELETE_SHARE_GROUP_OFFSETS, 0);
-    if (body == NULL)
-        return;
     body->group_id = group_id_of(op->op.inode);
     body->topics = &topic;
     body->topics_count = 1;

@@ -60,8 +60,6 @@ static struct client_request *node_request(struct client_gather *gather, int32_t
         if (other->target.node_id == node_id)
             return other;
     struct client_request *request = client_gather_add(gather, API_RESTORE_TOPIC, 0);
-    if (request == NULL)
-        return NULL;
     struct restore_topic_request *body = request->body;
     body->group_action = GROUP_TRASH_LIST;
     body->partitions =
@@ -356,8 +354,6 @@ static bool action_await(struct node_op *op, enum group_trash_action action, str
                          const deleted_group *entry)
 {
     struct restore_topic_request *body = node_op_request(op, API_RESTORE_TOPIC, 0);
-    if (body == NULL)
-        return false;
     body->group_action = (int8_t)action;
     body->group = id;
     body->deleted_ms = entry->deleted_ms;

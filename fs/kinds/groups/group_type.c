@@ -44,8 +44,6 @@ static void share_group_make_await(struct node_op *op, struct slice id,
 {
     struct alter_share_group_offsets_request *body =
         node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, ALTER_SHARE_OFFSETS_VERSION);
-    if (body == NULL)
-        return;
     body->group_id = id;
     body->topics = WIRE_EMPTY;
     op->request.target = client_to_group(id);
@@ -108,8 +106,7 @@ static bool probe_await(struct node_op *op, struct slice id)
 {
     const struct tree *tree = op->op.tree;
     const struct client_describe_api *api = &client_describe_apis[GROUP_SHARE];
-    if (node_op_request(op, api->key, api->version) == NULL)
-        return false;
+    (void)node_op_request(op, api->key, api->version);
     op->request.target = client_to_group(id);
     op->request.error_of = probe_error;
     client_describe_name(&op->request, &id, 1);

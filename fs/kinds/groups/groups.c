@@ -303,8 +303,6 @@ static bool empty_commit_await(struct node_op *op, struct slice id)
 {
     struct offset_commit_request *body =
         node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION);
-    if (body == NULL)
-        return false;
     body->group_id = id;
     body->member_id = SLICE_EMPTY;
     body->topics = WIRE_EMPTY;
@@ -375,8 +373,6 @@ bool group_delete_await(struct node_op *op, struct slice id)
 {
     struct delete_groups_request *body =
         node_op_request(op, API_DELETE_GROUPS, DELETE_GROUPS_VERSION);
-    if (body == NULL)
-        return false;
     body->groups_names = &id;
     body->groups_names_count = 1;
     op->request.target = client_to_group(id);

@@ -44,8 +44,8 @@ static bool commit_send_await(struct node_op *op, const struct file_offsets *off
         node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION);
     struct offset_commit_request_topic topic = {.name = inode_name(op->op.inode->parent),
                                                 .partitions_count = offsets->count};
-    if (body == NULL ||
-        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
+    topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions);
+    if (topic.partitions == NULL)
         return false;
     for (uint32_t i = 0; i < offsets->count; i++) {
         offset_commit_request_partition_init(&topic.partitions[i]);
@@ -262,8 +262,8 @@ static void offsets_forget_await(struct node_op *op, const struct file_offsets *
         node_op_request(op, API_OFFSET_DELETE, OFFSET_DELETE_VERSION);
     struct offset_delete_request_topic topic = {.name = inode_name(op->op.inode->parent),
                                                 .partitions_count = offsets->count};
-    if (body == NULL ||
-        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
+    topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions);
+    if (topic.partitions == NULL)
         return;
     for (uint32_t i = 0; i < offsets->count; i++)
         topic.partitions[i].partition_index = offsets->each[i].index;

@@ -34,8 +34,6 @@ static const described *describe_await(struct node_op *op, int8_t type, struct s
                                                                           .resource_name = name};
     struct describe_configs_request *body =
         node_op_request(op, API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION);
-    if (body == NULL)
-        return NULL;
     body->resources = &resource;
     body->resources_count = 1;
     if (type == CATALOG_RESOURCE_NODE)
@@ -117,8 +115,6 @@ static bool topic_create_await(struct node_op *op, bool may_be_hidden)
                                                           .configs_count = 2};
     struct create_topics_request *body =
         node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
-    if (body == NULL)
-        return false;
     body->topics = &topic;
     body->topics_count = 1;
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;

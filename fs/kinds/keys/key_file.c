@@ -314,13 +314,8 @@ static void stored(struct tree *tree, struct open_file *file, enum error error)
 
 static void sync_run(struct node_op *op)
 {
-    if (node_op_request(op, API_TEXT_STAT, 0) == NULL)
-        return;
-    if (!client_sync_fill(&op->request, op->op.inode->topic_id,
-                          state_of(op->file)->kept.partition)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    (void)node_op_request(op, API_TEXT_STAT, 0);
+    client_sync_fill(&op->request, op->op.inode->topic_id, state_of(op->file)->kept.partition);
     /* With acks=all the next leader has the records too. */
     if (op->op.tree->options.acks == -1)
         op->request.should_retry = client_retry_write;

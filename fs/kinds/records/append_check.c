@@ -91,21 +91,13 @@ static void leader_ask(struct append_op *op)
         check_end(op, ERROR_NONE);
         return;
     }
-    struct client_request *request = memory_allocate(sizeof *request);
-    if (request == NULL) {
-        check_end(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    struct metadata_request_topic *asked = NULL;
-    struct slice name = SLICE_NULL;
-    if (client_request_init(request, tree->broker, SLICE_NULL, API_METADATA, METADATA_VERSION) ==
-        ERROR_NONE) {
-        asked = arena_allocate(&request->arena, sizeof *asked);
-        name = arena_copy(&request->arena, slice_of(topic->name));
-    }
+    struct client_request *request = memory_new(sizeof *request);
+    client_request_init(request, tree->broker, SLICE_NULL, API_METADATA, METADATA_VERSION);
+    struct metadata_request_topic *asked = arena_new(&request->arena, sizeof *asked);
+    struct slice name = arena_copy(&request->arena, slice_of(topic->name));
     request->context = op;
     op_ref(&op->op);
-    if (asked == NULL || slice_is_null(name)) {
+    if (slice_is_null(name)) {
         leader_answered(request);
         return;
     }

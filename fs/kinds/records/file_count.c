@@ -24,10 +24,8 @@ static bool count_reply(struct op *op)
 void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
 {
     struct open_file *file = NULL;
-    struct read_op *read = memory_allocate(sizeof *read);
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (read != NULL)
-        error = open_file_new(tree, inode, 0, &file);
+    struct read_op *read = memory_new(sizeof *read);
+    enum error error = open_file_new(tree, inode, 0, &file);
     if (error == ERROR_NONE) {
         partition_file_connect(tree, file);
         error = partition_file_open(tree, file);

@@ -193,8 +193,6 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     uint64_t size;
     if (inode_is_counted(tree, inode) && records_of(inode)->marks == NULL)
         records_of(inode)->marks = marks_new();
-    if (records_of(inode)->marks == NULL && inode_hides_size(tree, inode))
-        return ERROR_OUT_OF_MEMORY; /* `tail -f` would take a size of 0 for a truncation. */
     if (extent.state == EXTENT_UNKNOWN && extent.error == ERROR_NONE)
         return ERROR_REQUEST_TIMED_OUT;
     enum error error = partition_file_extent(tree, inode, &size);

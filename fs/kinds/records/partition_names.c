@@ -93,7 +93,7 @@ bool topic_grow_await(struct node_op *op, int32_t count)
 {
     struct create_partitions_request *body =
         node_op_request(op, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION);
-    if (body == NULL || !node_op_copy_topic_name(op))
+    if (!node_op_copy_topic_name(op))
         return false;
     /* Without assignments the cluster places them. */
     struct create_partitions_request_create_partitions_topic wanted = {

@@ -544,20 +544,18 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
 void read_op_start(const struct feed *feed, struct fuse_req *fuse, const struct file_io *io,
                    uint8_t *block, size_t used)
 {
-    struct read_op *read = memory_allocate(sizeof *read);
-    if (read != NULL) {
-        read->position = io->position;
-        read->size = io->size;
-        read->waits = io->waits;
-    }
+    struct read_op *read = memory_new(sizeof *read);
+    read->position = io->position;
+    read->size = io->size;
+    read->waits = io->waits;
     read_start(read, feed, fuse, block, used);
 }
 
 void read_op_compare(const struct feed *feed, struct fuse_req *fuse, const struct rewrite *rewrite,
                      const uint8_t *bytes, uint8_t *block, size_t used)
 {
-    struct read_op *read = memory_allocate(sizeof *read);
-    struct rewrite *copy = read == NULL ? NULL : memory_allocate_raw(sizeof *copy + rewrite->size);
+    struct read_op *read = memory_new(sizeof *read);
+    struct rewrite *copy = memory_allocate_raw(sizeof *copy + rewrite->size);
     if (copy == NULL) {
         memory_free(read);
         read = NULL;

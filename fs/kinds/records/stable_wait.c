@@ -68,11 +68,7 @@ void stable_wait_start(struct stable_wait *wait, struct op *op, struct open_file
         if (!covers(file, i))
             continue;
         struct client_request *request = client_gather_add(&wait->gather, API_TEXT_STAT, 0);
-        if (request == NULL || !client_sync_fill(request, topic->id, i)) {
-            client_gather_cancel(&wait->gather);
-            wait_fail(wait, i, ERROR_OUT_OF_MEMORY);
-            break;
-        }
+        client_sync_fill(request, topic->id, i);
         request->target.includes_trash = topic->deleted_ms != 0;
         /* With acks=all the next leader has the records too. */
         if (tree->options.acks == -1)

@@ -39,10 +39,6 @@ static enum error answer_error(struct client_request *request)
 static void node_ask(struct survey *survey, const struct catalog_node *node)
 {
     struct client_request *request = client_gather_add(&survey->gather, API_TEXT_STAT, 0);
-    if (request == NULL) {
-        survey->lacks_memory = true;
-        return;
-    }
     ((struct text_stat_request *)request->body)->with_clients = true;
     request->target = client_to_node(node->id);
     request->channel = CALL_READ;

@@ -156,8 +156,6 @@ static void cluster_quorum_run(struct node_op *op)
     }
     struct describe_quorum_request *body =
         node_op_request(op, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION);
-    if (body == NULL)
-        return;
     struct describe_quorum_request_partition_data partition = {0};
     struct describe_quorum_request_topic_data topic = {.topic_name = slice_of("__cluster_metadata"),
                                                        .partitions = &partition,

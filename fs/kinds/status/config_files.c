@@ -71,8 +71,6 @@ configs_send_await(struct node_op *op,
 {
     struct incremental_alter_configs_request *body =
         node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION);
-    if (body == NULL)
-        return NULL;
     body->resources = resource;
     body->resources_count = 1;
     body->validate_only = op->only_checks;

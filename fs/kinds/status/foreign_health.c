@@ -15,7 +15,6 @@ enum { METADATA_VERSION = 12 };
 struct probes {
     struct client_gather gather;
     struct node_op *op;
-    bool lacks_memory;
 };
 
 static void silence_add(struct health_lines *lines, struct node_op *op,
@@ -40,9 +39,6 @@ static void probe_send(struct probes *probes, struct client_target target)
 {
     struct client_request *request =
         client_gather_add(&probes->gather, API_METADATA, METADATA_VERSION);
-    probes->lacks_memory |= request == NULL;
-    if (request == NULL)
-        return;
     struct metadata_request *body = request->body;
     body->topics = WIRE_EMPTY;
     body->allow_auto_topic_creation = false;
@@ -67,7 +63,7 @@ void foreign_health_await(struct node_op *op)
             silence_add(&lines, op, request);
         health_lines_write(&lines, &op->text);
         health_lines_done(&lines);
-        node_op_done(op, probes.lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+        node_op_done(op, ERROR_NONE);
     }
     client_gather_done(&probes.gather);
 }

@@ -78,8 +78,6 @@ static int32_t order_send_await(struct node_op *op, int32_t node_id)
     char text[ORDER_BYTES];
     struct delete_records_request *body =
         node_op_request(op, API_DELETE_RECORDS, DELETE_RECORDS_VERSION);
-    if (body == NULL)
-        return -1;
     body->scrubs = slice_starts_with(op->input, "scrub");
     if (slice_starts_with(op->input, copy_verb) && !copy_parse(op->input, text, body)) {
         node_op_fail(op, ERROR_INVALID_REQUEST, "write copy-anew TOPIC/PARTITION");

@@ -68,7 +68,7 @@ static bool deletion_await(struct node_op *op, int32_t index, int64_t offset, bo
 {
     struct delete_records_request *body =
         node_op_request(op, API_DELETE_RECORDS, DELETE_RECORDS_VERSION);
-    if (body == NULL || !node_op_copy_topic_name(op))
+    if (!node_op_copy_topic_name(op))
         return false;
     struct delete_records_request_delete_records_partition partition = {index, offset};
     struct delete_records_request_delete_records_topic topic = {slice_of(op->topic_name),

@@ -147,10 +147,6 @@ static void node_ask(struct ack_relay *relay, const struct catalog_node *node)
     if (node->fenced || node->id == relay->gather.broker->node_id)
         return;
     struct client_request *request = client_gather_add(&relay->gather, API_FILES, 0);
-    if (request == NULL) {
-        (void)acks_fail(relay->acks, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     struct files_request *body = request->body;
     uuid_to_text(&relay->acks->topic_id, topic_id);
     body->action = FILES_RELAYED_ACK;

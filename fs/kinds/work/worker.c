@@ -108,9 +108,7 @@ static bool partition_rest(struct holder *holder)
 struct assigned *worker_partition_add(struct worker *worker, int32_t index)
 {
     static const struct holder_ops ops = {partition_measure, partition_rest};
-    struct assigned *partition = memory_allocate(sizeof *partition);
-    if (partition == NULL)
-        return NULL;
+    struct assigned *partition = memory_new(sizeof *partition);
     partition->given_to = partition->confirmed = partition->committed = partition->sent = -1;
     worker_consumer_init(worker, &partition->consumer, &partition->supply, index);
     partition->consumer.checks_place = true;
@@ -158,14 +156,10 @@ static void partition_rewind(struct worker *worker, struct assigned *before)
     int64_t next = done < consumer->cut_offset ? done : consumer->cut_offset;
     struct assigned *partition = worker_partition_add(worker, consumer->partition);
     cut_report(worker, consumer);
-    if (partition != NULL) {
-        worker_position_set(partition, next, consumer->place.epoch);
-        partition->confirmed = next;
-        partition->committed = commits ? -1 : next;
-    }
+    worker_position_set(partition, next, consumer->place.epoch);
+    partition->confirmed = next;
+    partition->committed = commits ? -1 : next;
     partition_give_up(worker, before);
-    if (partition == NULL)
-        worker_fail(worker, ERROR_OUT_OF_MEMORY);
     worker_offsets_go_on(worker);
 }
 
@@ -194,9 +188,8 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
             partition_give_up(worker, partition);
     worker->is_resumed = worker->lacks_assignment = false;
     for (uint32_t i = 0; i < count; i++) {
-        if (worker_partition_find(worker, indexes[i]) == NULL &&
-            worker_partition_add(worker, indexes[i]) == NULL)
-            worker_fail(worker, ERROR_OUT_OF_MEMORY);
+        if (worker_partition_find(worker, indexes[i]) == NULL)
+            (void)worker_partition_add(worker, indexes[i]);
     }
     worker_note(worker);
     worker->must_seek = true;
@@ -277,8 +270,8 @@ static void member_ended(struct client_member *member)
 static struct worker *worker_new(struct tree *tree, struct inode *inode, struct principal *caller,
                                  struct slice group, struct slice topic)
 {
-    struct worker *worker = memory_allocate(sizeof *worker);
-    char *names = worker == NULL ? NULL : memory_allocate(group.size + topic.size + 1);
+    struct worker *worker = memory_new(sizeof *worker);
+    char *names = memory_allocate(group.size + topic.size + 1);
     if (names == NULL) {
         memory_free(worker);
         return NULL;
@@ -432,8 +425,7 @@ void worker_go_back(struct worker *worker)
     struct list before;
     list_move(&worker->partitions, &before);
     list_each_safe(struct assigned, partition, &before, link) {
-        if (worker_partition_add(worker, partition->consumer.partition) == NULL)
-            worker_fail(worker, ERROR_OUT_OF_MEMORY);
+        (void)worker_partition_add(worker, partition->consumer.partition);
         partition_give_up(worker, partition);
     }
     worker_current_drop(worker);

@@ -133,15 +133,14 @@ static bool commit_make(struct worker *worker)
 {
     struct client_request *request = &worker->request;
     const struct client_member *member = &worker->member;
-    if (client_request_init(request, member->broker, member->user, API_OFFSET_COMMIT,
-                            OFFSET_COMMIT_VERSION) != ERROR_NONE)
-        return false;
+    client_request_init(request, member->broker, member->user, API_OFFSET_COMMIT,
+                        OFFSET_COMMIT_VERSION);
     struct offset_commit_request *body = request->body;
-    struct offset_commit_request_topic *topic = arena_allocate(&request->arena, sizeof *topic);
+    struct offset_commit_request_topic *topic = arena_new(&request->arena, sizeof *topic);
     struct offset_commit_request_partition *each =
         arena_allocate_array(&request->arena, dirty_count(worker), sizeof *each);
     body->member_id = arena_copy(&request->arena, member->member_id);
-    if (topic == NULL || each == NULL || slice_is_null(body->member_id))
+    if (each == NULL || slice_is_null(body->member_id))
         return false;
     offset_commit_request_topic_init(topic);
     topic->name = member->topic;
@@ -225,9 +224,9 @@ static bool seek_make(struct worker *worker)
     struct client_request *request = &worker->request;
     const struct client_member *member = &worker->member;
     uint32_t count = (uint32_t)list_length(&worker->partitions);
-    if (client_request_init(request, member->broker, member->user, API_OFFSET_FETCH,
-                            OFFSET_FETCH_VERSION) != ERROR_NONE ||
-        !client_group_offsets_fill(request, member->group, member->topic, 0))
+    client_request_init(request, member->broker, member->user, API_OFFSET_FETCH,
+                        OFFSET_FETCH_VERSION);
+    if (!client_group_offsets_fill(request, member->group, member->topic, 0))
         return false;
     struct offset_fetch_request *body = request->body;
     struct offset_fetch_request_topics *topic = body->groups->topics;

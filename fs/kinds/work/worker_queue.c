@@ -359,15 +359,11 @@ struct slice worker_queue_member_id(const struct worker *worker)
     return worker->shared.queue->share.member_id;
 }
 
-enum error worker_queue_adopt(struct worker *worker, struct record_id id,
-                              enum client_outcome outcome)
+void worker_queue_adopt(struct worker *worker, struct record_id id, enum client_outcome outcome)
 {
     struct client_share *share = &worker->shared.queue->share;
     struct client_delivery *delivery = client_share_adopt(share, id.partition, id.offset, outcome);
-    if (delivery == NULL)
-        return ERROR_OUT_OF_MEMORY;
     hold(worker, delivery);
-    return ERROR_NONE;
 }
 
 static void end_if_unused(struct queue *queue, bool leaves)
@@ -399,8 +395,8 @@ enum error worker_queue_retry(struct worker *worker)
         if (delivery->outcome != CLIENT_RENEW)
             continue;
         if (error == ERROR_NONE)
-            error = worker_queue_adopt(worker, id,
-                                       delivery == shared->ahead ? CLIENT_RELEASE : CLIENT_RENEW);
+            worker_queue_adopt(worker, id,
+                               delivery == shared->ahead ? CLIENT_RELEASE : CLIENT_RENEW);
         if (worker->current.delivery == delivery)
             worker->current.delivery = worker_queue_find(worker, id);
         client_share_settle(&before->share, delivery, CLIENT_RELEASE);

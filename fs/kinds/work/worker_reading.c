@@ -344,15 +344,10 @@ static bool reply_ack(struct op *op)
     return reply_written(op->tree, op->fuse, worker_op_of(op)->size);
 }
 
-/* NULL: out of memory, and answered. */
 static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *request,
                                        const char *verb, size_t size, bool (*reply)(struct op *op))
 {
-    struct worker_op *one = memory_allocate(sizeof *one);
-    if (one == NULL) {
-        (void)reply_error(worker->tree, request, ERROR_OUT_OF_MEMORY);
-        return NULL;
-    }
+    struct worker_op *one = memory_new(sizeof *one);
     op_begin(&one->op, worker->tree, request, worker->inode, verb);
     one->op.caller = worker->caller;
     one->op.reply = reply;
@@ -368,8 +363,6 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
                  uint64_t position, bool waits)
 {
     struct worker_op *read = worker_op_new(worker, request, "read", size, reply_bytes);
-    if (read == NULL)
-        return;
     read->position = position;
     read->op.is_interruptible = true;
     monitor_enter(tree->monitor);
@@ -390,8 +383,6 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
                   struct slice bytes)
 {
     struct worker_op *ack = worker_op_new(worker, request, "write", bytes.size, reply_ack);
-    if (ack == NULL)
-        return;
     monitor_enter(tree->monitor);
     op_enter(&ack->op);
     worker_retry(worker);

@@ -106,15 +106,14 @@ void worker_keep(struct worker *worker, uint64_t file)
 
 /* ---- in the next program ---- */
 
-static enum error offsets_resume(struct worker *worker, struct slice values)
+static void offsets_resume(struct worker *worker, struct slice values)
 {
     struct kept_offset value;
     for (size_t at = 0; at + sizeof value <= values.size; at += sizeof value) {
         memcpy(&value, values.data + at, sizeof value);
         struct assigned *partition = worker_partition_find(worker, value.partition);
-        if (partition == NULL &&
-            (partition = worker_partition_add(worker, value.partition)) == NULL)
-            return ERROR_OUT_OF_MEMORY;
+        if (partition == NULL)
+            partition = worker_partition_add(worker, value.partition);
         if (value.kind == KEPT_GIVEN_TO)
             partition->given_to = value.offset;
         else if (value.kind == KEPT_CONFIRMED)
@@ -125,7 +124,6 @@ static enum error offsets_resume(struct worker *worker, struct slice values)
         else if (value.kind == KEPT_CLAIMED && worker->claim_count < CLAIMS_MAX)
             worker_claim_add(worker, (struct record_id){value.partition, value.offset});
     }
-    return ERROR_NONE;
 }
 
 static enum error deliveries_resume(struct worker *worker, struct slice member_id,
@@ -139,8 +137,8 @@ static enum error deliveries_resume(struct worker *worker, struct slice member_i
         memcpy(&value, values.data + at, sizeof value);
         for (enum client_outcome outcome = CLIENT_ACCEPT; outcome <= CLIENT_RENEW; outcome++) {
             if (kind_of_outcome[outcome] == value.kind)
-                error = worker_queue_adopt(
-                    worker, (struct record_id){value.partition, value.offset}, outcome);
+                worker_queue_adopt(worker, (struct record_id){value.partition, value.offset},
+                                   outcome);
         }
         if (value.kind == KEPT_DUE && released != NULL)
             client_share_delay(released, value.offset);
@@ -164,20 +162,16 @@ static void fetching_ended(struct client_consumer *consumer)
     worker_release(worker);
 }
 
-static enum error current_resume(struct worker *worker, const struct kept_work *was)
+static void current_resume(struct worker *worker, const struct kept_work *was)
 {
     struct assigned *from = worker_partition_find(worker, was->partition);
     /* It is committed, or the previous program did not keep offsets. But `claim` has lost the
      * partition then, and must not skip the records before this one. */
     if (from == NULL && worker->mode != WORKER_CLAIM && !was->is_shared) {
         from = worker_partition_add(worker, was->partition);
-        if (from == NULL)
-            return ERROR_OUT_OF_MEMORY;
         from->given_to = was->offset + 1;
     }
-    struct fetching *fetching = memory_allocate(sizeof *fetching);
-    if (fetching == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    struct fetching *fetching = memory_new(sizeof *fetching);
     struct client_consumer *consumer = &fetching->consumer;
     worker->current = (struct current){.fetching = consumer,
                                        .from = from,
@@ -195,7 +189,6 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
     consumer->end = was->offset + 1;
     consumer->ended = fetching_ended;
     client_consumer_fetch(consumer);
-    return ERROR_NONE;
 }
 
 static enum error line_resume(struct current *current, struct slice value)
@@ -225,11 +218,13 @@ enum error worker_resume(struct worker *worker, uint64_t file, struct client_mem
     *ret_former = (struct client_membership){member_id, (int32_t)was.generation};
     worker->is_resumed = true;
     struct slice offsets = kept_left(kept, KEPT_OFFSETS, file);
-    enum error error = was.is_shared ? deliveries_resume(worker, member_id, offsets)
-                                     : offsets_resume(worker, offsets);
+    enum error error = ERROR_NONE;
+    if (was.is_shared)
+        error = deliveries_resume(worker, member_id, offsets);
+    else
+        offsets_resume(worker, offsets);
     if (error != ERROR_NONE || was.partition < 0)
         return error;
-    error = current_resume(worker, &was);
-    return error != ERROR_NONE ? error
-                               : line_resume(&worker->current, kept_left(kept, KEPT_JOB, file));
+    current_resume(worker, &was);
+    return line_resume(&worker->current, kept_left(kept, KEPT_JOB, file));
 }

@@ -232,8 +232,7 @@ const char *worker_queue_explain(enum error error);
 
 /* For the hand-over. */
 struct slice worker_queue_member_id(const struct worker *worker);
-enum error worker_queue_adopt(struct worker *worker, struct record_id id,
-                              enum client_outcome outcome);
+void worker_queue_adopt(struct worker *worker, struct record_id id, enum client_outcome outcome);
 
 /* ---- worker_limit.c ---- */
 

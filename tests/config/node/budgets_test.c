@@ -14,7 +14,7 @@ static struct config_set *config_with(const char *key, const char *value)
 {
     struct config_set *config;
     char reason[CONFIG_REASON_BYTES];
-    assert_int_equal(config_set_new(&config), ERROR_NONE);
+    config = config_set_new();
     if (key != NULL)
         assert_int_equal(config_set_put(config, CONFIG_NODE, key, value, reason), ERROR_NONE);
     return config;

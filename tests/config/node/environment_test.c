@@ -54,9 +54,8 @@ static enum error translate(const char *const *variables)
     config_set_free(config);
     config = NULL;
     refusal = (struct failure){0};
-    enum error error = config_set_new(&config);
-    if (error == ERROR_NONE)
-        error = environment_apply(&environment, config, &refusal);
+    config = config_set_new();
+    enum error error = environment_apply(&environment, config, &refusal);
     return error == ERROR_NONE ? environment_complete(&environment, config, &refusal) : error;
 }
 

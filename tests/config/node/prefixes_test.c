@@ -28,7 +28,7 @@ static void check_prefix(const struct config_row *row, const char *prefix, bool 
     struct endpoint listener = {.name = "SASL_SSL", .protocol = LISTENER_SASL_SSL};
     struct settings settings = {.listeners = &listener, .listener_count = 1};
     (void)snprintf(key, sizeof key, "listener.name.%s.%s", prefix, row->key);
-    assert_int_equal(config_set_new(&settings.config), ERROR_NONE);
+    settings.config = config_set_new();
     assert_int_equal(settings_put_key(settings.config, key, sample_of(row), NULL), ERROR_NONE);
     const char *given = config_set_get(settings.config, key);
     settings_without_effect(&settings, key_count, &unused);
@@ -66,8 +66,7 @@ TEST(each_key_reaches_its_listener_or_is_reported)
 TEST(a_prefixed_key_takes_units)
 {
     static const char key[] = "listener.name.a.plain.connections.max.reauth.ms";
-    struct config_set *config;
-    assert_int_equal(config_set_new(&config), ERROR_NONE);
+    struct config_set *config = config_set_new();
     assert_int_equal(settings_put_key(config, key, "1h", NULL), ERROR_NONE);
     assert_string_equal(config_set_get(config, key), "3600000");
     config_set_free(config);

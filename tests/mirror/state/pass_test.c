@@ -132,7 +132,7 @@ static int setup(void **state)
     fixture_set(f, "offsets.topic.num.partitions", "1");
     fixture_raise_level(f);
     assert_true(group_coordinator_change_over(f->broker.groups));
-    assert_int_equal(group_logs_new(&f->broker, NULL, &rig.logs), ERROR_NONE);
+    rig.logs = group_logs_new(&f->broker, NULL);
     rig.topic_id = fixture_topic(f, "orders", 1)->id;
     fixture_append(f, "orders", 0, END, -1);
     source_open();

@@ -196,7 +196,7 @@ static struct run run_once(const struct swept_call *call, long countdown)
     for (size_t i = 0; i < sizeof before / sizeof *before; i++)
         assert_int_equal(answer_of(f, &before[i]).status, before[i].status);
     registry_close(f, f->broker.registry); /* The next one has parsed nothing. */
-    assert_int_equal(registry_new(&f->broker, &f->broker.registry), ERROR_NONE);
+    f->broker.registry = registry_new(&f->broker);
     if (!call->is_cold)
         assert_int_equal(registry_read(f), ERROR_NONE);
     memory_fault_arm(countdown);
