@@ -7,7 +7,7 @@ Run from anywhere: `python3 tests/tidy.py`, or `meson test --suite tidy`.
 
 import sys
 
-from house_rules import awaits, config_keys, modules, shape, testing, words
+from house_rules import awaits, blocks, config_keys, modules, shape, testing, words
 from house_rules.sources import Tidy, is_c
 
 
@@ -30,6 +30,7 @@ def main() -> int:
         testing.check_sleeps(tidy, path, lines)
         testing.check_settings(tidy, path, lines)
     awaits.check_awaits(tidy)
+    blocks.check_fixed_blocks(tidy)
     config_keys.check_config_keys(tidy)
     testing.check_planted(tidy)
     testing.check_unit_tests(tidy)
