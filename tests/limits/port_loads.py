@@ -84,7 +84,8 @@ def hoard(count: int, data: bytes) -> Counts:
         for connection in connections:
             connection.send(data)
         closed = wait_until(lambda: sum(is_closed(one.socket) for one in connections))
-        return figures("requests") + Counts(closed=closed)
+        counts = figures("requests") + Counts(closed=closed)
+    return counts
 
 
 def is_closed(sock: socket.socket) -> bool:
@@ -160,7 +161,8 @@ def connections(mib: int) -> Counts:
                 counts["open"] += 1
             except (kafka.Closed, ssl.SSLError, ConnectionError):
                 counts["closed"] += 1
-        return counts + figures("connections")
+        counts += figures("connections")
+    return counts
 
 
 def client_names(mib: int) -> Counts:
