@@ -61,6 +61,11 @@ bool footprint_load(struct partition *partition)
     return fits;
 }
 
+void footprint_put_off(struct partition *partition)
+{
+    state_set(partition, FOOTPRINT_NO_LOG);
+}
+
 void footprint_remove(struct partition *partition)
 {
     partition->table->footprint.replica_count--;

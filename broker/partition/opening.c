@@ -258,10 +258,12 @@ static void batch_done(struct work *work)
     opening_done(first);
     for (struct list *link; (link = list_take(&others)) != NULL;) {
         struct opening *opening = container_of(link, struct opening, link);
-        if (opening->has_run)
+        if (opening->has_run) {
             opening_done(opening);
-        else
+        } else {
+            footprint_put_off(opening->partition);
             list_push(&table->openings, link);
+        }
     }
     openings_start(table);
 }
