@@ -20,6 +20,7 @@ static int node_setup(void **state)
         {"log.cleaner.backoff.ms", "5000"},
         {"log.retention.check.interval.ms", "5000"},
         {"offsets.retention.check.interval.ms", "5000"},
+        {"offsets.retention.minutes", "10080"},
         {"topicfs.backup.interval.ms", "20000"},
         {"transaction.remove.expired.transaction.cleanup.interval.ms", "5000"},
         {0}};

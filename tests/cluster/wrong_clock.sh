@@ -38,7 +38,7 @@ check_node() {
 }
 
 cluster_open 3
-cluster_settings=(log.retention.ms=7d log.retention.check.interval.ms=300 offsets.retention.check.interval.ms=300
+cluster_settings=(log.retention.ms=7d log.retention.check.interval.ms=300 offsets.retention.minutes=10080 offsets.retention.check.interval.ms=300
     offsets.topic.num.partitions=3)
 set_clock +0
 launch_with_clock

@@ -14,6 +14,7 @@ void cluster_clocks_configure(struct cluster_node *node)
         {"log.retention.check.interval.ms", "300"},
         {"log.retention.ms", "604800000"},
         {"offsets.retention.check.interval.ms", "1000"},
+        {"offsets.retention.minutes", "10080"},
         {"transaction.remove.expired.transaction.cleanup.interval.ms", "1000"},
     };
     if (cluster_has_wrong_clock(node->cluster))
