@@ -113,7 +113,8 @@ static const struct reference_entry health_lines[] = {
      "cluster with the same token. It takes no writes, because that cluster would never get them. "
      "See \"A node that has run alone\" in topicfs-cluster(7)."},
     {"out of descriptors, out of memory, out of threads",
-     "The system has refused this node file descriptors, memory or a thread. Raise the limit. "
+     "This node lacks file descriptors, memory or a thread, and refuses something. Raise the "
+     "limit. "
      "After ten "
      "seconds without a refusal the line disappears, and the log says shortage_over."},
     {"port full",
