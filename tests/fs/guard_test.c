@@ -161,6 +161,7 @@ TEST(every_row_is_of_a_file)
                                         ".cluster/quorum",
                                         ".cluster/racks",
                                         ".cluster/settings",
+                                        ".cluster/memory",
                                         ".metrics",
                                         ".mirrors",
                                         ".tx",
