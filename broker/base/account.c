@@ -16,6 +16,7 @@ enum {
     MIB = 1 << 20,
     PROGRAM_BYTES = 4 * MIB, /* An idle node, which no kind counts. */
     FOLLOW_BYTES = 32 << 10,
+    TINY_BYTES = 128 << 10,
     MEASURE_MS = 100,
     MEASURE_SHORT_MS = 5, /* Before a refusal the total must be fresh. */
     TRIM_MS = 100,
@@ -193,10 +194,17 @@ static bool admits(enum account_kind kind, size_t bytes, struct sums sums)
     return fits(bytes, is_first ? free_for(kind, &sums) : share_of(kind, &sums) - held);
 }
 
+/* However full the node is, an operator must be able to connect, list and delete. */
+static bool stays_tiny(enum account_kind kind, size_t bytes)
+{
+    return rows[kind].class == ACCOUNT_CLASS_FLIGHT && shortage_keep_reserve() &&
+           fits(bytes, TINY_BYTES - held_by(kind));
+}
+
 bool account_admits(enum account_kind kind, size_t bytes)
 {
-    return account.measure == NULL || admits(kind, bytes, sums_take(MEASURE_MS)) ||
-           admits(kind, bytes, sums_take_afresh());
+    return account.measure == NULL || stays_tiny(kind, bytes) ||
+           admits(kind, bytes, sums_take(MEASURE_MS)) || admits(kind, bytes, sums_take_afresh());
 }
 
 bool account_take(enum account_kind kind, size_t bytes)

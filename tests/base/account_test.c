@@ -119,6 +119,14 @@ TEST(what_no_kind_counts_stops_the_kinds_too)
     assert_true(account_look().is_almost_full);
 }
 
+TEST(a_full_node_lets_an_operator_in)
+{
+    open_with(120);
+    assert_true(account_take(ACCOUNT_CONNECTIONS, 100 << 10));
+    assert_false(account_admits(ACCOUNT_CONNECTIONS, 100 << 10));
+    assert_false(account_admits(ACCOUNT_GROUPS, 100));
+}
+
 /* The kernel does not show a block that nobody has touched. */
 TEST(the_guarded_heap_refuses_large_blocks_only)
 {

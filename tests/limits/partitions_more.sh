@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The rest of the catalog, producers and segments stay within the limit. So do a lowered limit, an upgrade and a cluster.
+limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
 default_mib=64
