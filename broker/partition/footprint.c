@@ -61,6 +61,14 @@ bool footprint_load(struct partition *partition)
     return fits;
 }
 
+bool footprint_stays_unloaded(const struct partition *partition)
+{
+    if (!partition_is_unloaded(partition) || has_room_for_log(&partition->table->footprint))
+        return false;
+    (void)account_refuse(ACCOUNT_PARTITIONS, NULL);
+    return true;
+}
+
 void footprint_put_off(struct partition *partition)
 {
     state_set(partition, FOOTPRINT_NO_LOG);

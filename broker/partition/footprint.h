@@ -40,6 +40,8 @@ bool partition_is_unloaded(const struct partition *partition);
 void footprint_add(struct partition *partition);
 /* Before the log is opened. False: it does not fit. */
 bool footprint_load(struct partition *partition);
+/* Whether the log was refused before, and is refused again. */
+bool footprint_stays_unloaded(const struct partition *partition);
 /* The log was not opened after all. It must ask again, when the kernel shows what others took. */
 void footprint_put_off(struct partition *partition);
 void footprint_remove(struct partition *partition);

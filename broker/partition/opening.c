@@ -466,6 +466,9 @@ enum error partition_open(struct partition *partition)
         return refusal_of(partition);
     if (partition->visible_lags || queue_is_busy(partition))
         return ERROR_PENDING;
+    /* One listing asks for thousands of logs, and each opening takes a kilobyte while it waits. */
+    if (footprint_stays_unloaded(partition))
+        return ERROR_OUT_OF_MEMORY;
     return opening_begin(partition);
 }
 
