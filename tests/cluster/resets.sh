@@ -9,6 +9,7 @@ LEASE_MS=1600
 
 # reject NODE MATCH...: its firewall answers these packets with a reset.
 reject() {
+    causes stepping_back 'a link is bad'
     ip netns exec "$cluster_name-$1" nft add rule inet faults in "${@:2}" meta l4proto tcp reject with tcp reset
 }
 
