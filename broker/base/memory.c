@@ -161,3 +161,8 @@ void memory_free(void *block)
         account_count_blocks(-bytes);
     free(block);
 }
+
+size_t memory_block_bytes(const void *block)
+{
+    return block == NULL ? 0 : malloc_usable_size((void *)block) + sizeof(size_t);
+}

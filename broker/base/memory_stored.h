@@ -10,4 +10,7 @@
 void *memory_allocate_stored(size_t size);
 void memory_free_stored(void *block);
 
+/* What any block of the heap takes there. 0 for NULL. */
+size_t memory_block_bytes(const void *block);
+
 #endif

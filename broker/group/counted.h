@@ -14,7 +14,7 @@
 /* Counts a block that the heap has given or moved. It took `bytes_before` until then. */
 static inline void *counted_block(void *block, size_t bytes_before)
 {
-    account_set(ACCOUNT_GROUPS, &bytes_before, state_block_bytes(block));
+    account_set(ACCOUNT_GROUPS, &bytes_before, memory_block_bytes(block));
     return block;
 }
 
@@ -31,14 +31,14 @@ static inline char *counted_copy_text(const void *bytes, size_t size)
 
 static inline void counted_free(void *block)
 {
-    (void)counted_block(NULL, state_block_bytes(block));
+    (void)counted_block(NULL, memory_block_bytes(block));
     memory_free_stored(block);
 }
 
 /* For an array that may grow by base/array.h. Its owner counts it with counted_block. */
 static inline void counted_free_array(void *items)
 {
-    (void)counted_block(NULL, state_block_bytes(items));
+    (void)counted_block(NULL, memory_block_bytes(items));
     memory_free(items);
 }
 

@@ -216,7 +216,7 @@ static void remove_expired(struct group *group, int64_t now_ms)
         }
         write->early_offsets += is_kept;
         group->coordinator->relief.lacking_bytes -=
-            (int64_t)(state_block_bytes(entry) + entry->committed.metadata_size);
+            (int64_t)(memory_block_bytes(entry) + entry->committed.metadata_size);
         error = group_write_offset(write, &offset, true);
         expired_add(&expired, entry);
     }

@@ -393,7 +393,7 @@ static size_t bytes_kept(struct group_coordinator *coordinator, int64_t kept_ms)
 {
     size_t bytes = 0;
     for (struct trashed *entry = coordinator->trash; entry != NULL; entry = entry->hh.next)
-        bytes += is_over(coordinator, entry, kept_ms) ? 0 : state_block_bytes(entry);
+        bytes += is_over(coordinator, entry, kept_ms) ? 0 : memory_block_bytes(entry);
     return bytes;
 }
 

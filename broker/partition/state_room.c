@@ -2,7 +2,6 @@
 /* The mark for new state, and the reserve above it. */
 #include "partition/state_room.h"
 
-#include <malloc.h>
 #include <stdatomic.h>
 
 enum {
@@ -53,9 +52,4 @@ void state_room_loaded(void)
 {
     for (enum account_kind kind = 0; kind < ACCOUNT_KINDS; kind++)
         full_bytes[kind] = 0;
-}
-
-size_t state_block_bytes(const void *block)
-{
-    return block == NULL ? 0 : malloc_usable_size((void *)block) + sizeof(size_t);
 }

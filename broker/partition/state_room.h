@@ -19,7 +19,4 @@ enum error state_room_to_go_on(enum account_kind kind, size_t bytes);
 /* Stored state was loaded. It takes nothing from the reserves. */
 void state_room_loaded(void);
 
-/* What a block takes of the heap, and 0 for NULL. Any thread. */
-size_t state_block_bytes(const void *block);
-
 #endif

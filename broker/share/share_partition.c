@@ -4,6 +4,7 @@
 #include "share/share_partition.h"
 
 #include "base/assertion.h"
+#include "base/memory_stored.h"
 #include "base/report.h"
 #include "partition/state_room.h"
 #include "share/dead_letters.h"
@@ -263,7 +264,7 @@ static void share_partition_free(struct share_partition *share)
 static void recount(struct share_partition *share)
 {
     account_set(ACCOUNT_GROUPS, &share->counted_bytes,
-                state_block_bytes(share) + state_block_bytes(share->window.runs));
+                memory_block_bytes(share) + memory_block_bytes(share->window.runs));
 }
 
 static void serve(struct task *task)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Entries by key, and their records in Kafka's schemas ShareSnapshot and ShareUpdate, both ways. */
 #include "base/assertion.h"
+#include "base/memory_stored.h"
 #include "share/state_internal.h"
 #include "wire/share_state_records.h"
 #include "wire/writer.h"
@@ -69,7 +70,7 @@ static void entry_set(struct state_entry *entry, const struct state_value *value
         state_ranges_done(&entry->value.ranges);
     entry->value = *value;
     account_set(ACCOUNT_GROUPS, &entry->counted_bytes,
-                state_block_bytes(entry) + state_block_bytes(value->ranges.each) +
+                memory_block_bytes(entry) + memory_block_bytes(value->ranges.each) +
                     sizeof(UT_hash_bucket));
 }
 

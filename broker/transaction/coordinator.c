@@ -4,6 +4,7 @@
 #include "transaction/state.h"
 
 #include "base/assertion.h"
+#include "base/memory_stored.h"
 #include "transaction/hold.h"
 
 enum { DROPS_A_TURN = 1000 };
@@ -24,8 +25,8 @@ struct transaction *transaction_find(struct transaction_coordinator *coordinator
 static void recount(struct transaction *transaction)
 {
     account_set(ACCOUNT_TRANSACTIONS, &transaction->counted_bytes,
-                state_block_bytes(transaction) + sizeof(UT_hash_bucket) +
-                    state_block_bytes(transaction->record.partitions));
+                memory_block_bytes(transaction) + sizeof(UT_hash_bucket) +
+                    memory_block_bytes(transaction->record.partitions));
 }
 
 struct transaction *transaction_make(struct transaction_coordinator *coordinator, struct slice id)

@@ -36,12 +36,12 @@ static enum error hold(struct epoch_group *group, struct slice name)
 enum error epoch_group_room_for_topics(const struct epoch_group *group, const struct names *names,
                                        const struct names *before)
 {
-    size_t bytes = state_block_bytes(names->items);
+    size_t bytes = memory_block_bytes(names->items);
     for (uint32_t i = 0; i < names->count; i++) {
         if (epoch_group_topic(group, names->items[i]) == NULL)
             bytes += sizeof(struct epoch_topic) + names->items[i].size;
     }
-    return epoch_group_room(group, bytes, state_block_bytes(before->items));
+    return epoch_group_room(group, bytes, memory_block_bytes(before->items));
 }
 
 enum error epoch_group_hold_topics(struct epoch_group *group, const struct names *names)

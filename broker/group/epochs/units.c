@@ -28,7 +28,7 @@ static int by_unit(const void *a, const void *b)
 bool units_add(struct units *units, struct unit unit)
 {
     if (units->count == units->capacity) {
-        size_t before = state_block_bytes(units->items);
+        size_t before = memory_block_bytes(units->items);
         if (!array_room(units->items, units->capacity, units->count, 1))
             return false;
         (void)counted_block(units->items, before);

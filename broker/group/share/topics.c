@@ -33,7 +33,7 @@ struct share_topic *share_topic_reserve(struct share_group *group, const struct 
             return NULL;
         }
     }
-    size_t before = state_block_bytes(topic->slots);
+    size_t before = memory_block_bytes(topic->slots);
     if (!array_extend(topic->slots, topic->slot_count, slot_count))
         return NULL;
     (void)counted_block(topic->slots, before);

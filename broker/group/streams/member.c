@@ -103,7 +103,7 @@ enum error streams_offsets_set(struct task_offsets *offsets, const struct topolo
         return ERROR_NONE;
     uint32_t room = count < TOPOLOGY_TASKS_MAX ? count : TOPOLOGY_TASKS_MAX;
     struct task_offsets read = {0};
-    size_t bytes = room * sizeof *read.items, before = state_block_bytes(offsets->items);
+    size_t bytes = room * sizeof *read.items, before = memory_block_bytes(offsets->items);
     if (bytes > before && state_room_to_go_on(ACCOUNT_GROUPS, bytes - before) != ERROR_NONE)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     if (room > 0 && (read.items = counted_allocate(bytes)) == NULL)
