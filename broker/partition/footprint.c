@@ -33,10 +33,13 @@ void footprint_add(struct partition *partition)
     recount(footprint);
 }
 
+/* If some logs must stay closed anyway, the room to list and to delete them comes first. */
 static bool has_room_for_log(const struct footprint *footprint)
 {
+    size_t count = footprint->replica_count, upkeep = count * UPKEEP_BYTES;
+    size_t all_logs = count * (REPLICA_BYTES + LOG_BYTES) - footprint->used_bytes;
     return footprint->used_bytes + LOG_BYTES <= footprint->granted_bytes ||
-           account_may_load(LOG_BYTES + (size_t)footprint->replica_count * UPKEEP_BYTES);
+           account_may_load(LOG_BYTES + upkeep + MIN(all_logs, upkeep));
 }
 
 static void state_set(struct partition *partition, enum log_footprint state)
