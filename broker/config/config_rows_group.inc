@@ -23,7 +23,7 @@ NODE_NUMBER(INT, "offset.metadata.max.bytes", "4096", 0, INT32_MAX, FIXED, SAME,
 NODE_NUMBER(INT, "offsets.commit.timeout.ms", "5000", 1, INT32_MAX, FIXED, OWN,
             "Milliseconds a commit waits for the offsets topic's replicas."),
 NODE_NUMBER(INT, "offsets.load.buffer.size", "5242880", 1, INT32_MAX, FIXED, OWN, NO_EFFECT),
-NODE_NUMBER(INT, "offsets.retention.minutes", "2147483647", 1, INT32_MAX, FIXED, KEEPS,
+NODE_NUMBER(INT, "offsets.retention.minutes", "10080", 1, INT32_MAX, FIXED, KEEPS,
             "Minutes the offsets of a group without members are kept. Unless it is set, they stay "
             "for seven days, and then until the log's start passes them or memory is short."),
 NODE_NUMBER(LONG, "offsets.retention.check.interval.ms", "600000", 1, INT64_MAX, FIXED, OWN,

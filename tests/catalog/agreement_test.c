@@ -110,7 +110,7 @@ TEST(a_rolling_change_ends_with_the_last_node)
         {"", "log.cleanup.policy=", "", "log.cleanup.policy=;"},
         {"log.message.timestamp.type=LogAppendTime", "",
          "log.message.timestamp.type=LogAppendTime;"},
-        {"offsets.retention.minutes=99999", "", "", "offsets.retention.minutes=2147483647;"},
+        {"offsets.retention.minutes=99999", "", "offsets.retention.minutes=99999;"},
         {"", "topicfs.trash.retention.ms=0", "topicfs.trash.retention.ms=86400000;"},
         {"min.insync.replicas=2", "", "min.insync.replicas=2;"},
         {"min.insync.replicas=2", "min.insync.replicas=1", ""},

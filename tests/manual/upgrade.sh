@@ -39,7 +39,8 @@ type_on 1 guides/upgrade.md 4
 check_equal 'the node runs the old release' "$old_version" "$(cat "$one/.brokers/1/version")"
 check_equal 'and has all records' "$(seq 200)" "$(cat "$one/orders/0")"
 for number in "${NODES[@]}"; do type_on "$number" guides/upgrade.md 2; done
-type_on 1 guides/upgrade.md 3
+type_on 3 guides/upgrade.md 3
+check_empty 'the two releases agree on the defaults' grep -h event=setting_agreed "$TEST_DIR"/[123]/node.log
 check_equal 'so has the upgraded cluster' "$(seq 200)" "$(cat "$one/orders/0")"
 check 'it goes on with its backup' on 1 topicfs backup now
 

@@ -175,7 +175,8 @@ void broker_share_settings(const struct broker *broker, struct slice group_id,
         config_node_boolean(node, "errors.deadletterqueue.auto.create.topics.enable");
 }
 
-/* The default is the largest value, so it wins while the nodes differ. */
+/* The key keeps Kafka's default. Each node derives the agreed value with its own default, so two
+ * releases with different ones would overrule each other without end. */
 int64_t group_offsets_retention_ms(const struct config_set *config)
 {
     enum config_source source;
