@@ -46,7 +46,7 @@ bool produce_effort_end(struct produce_effort *effort, const struct codec_contex
 {
     if (effort->left == NULL)
         codec_turn_end();
-    if (!effort->is_compressed)
+    if (effort->left == NULL || !effort->is_compressed)
         return true;
     effort->limits->decompressed_bytes_max = effort->decompressed_bytes_max;
     /* A very large scratch buffer is gone already. */
