@@ -30,8 +30,9 @@ void write_room_set_moving(size_t *counted, size_t bytes)
 {
     if (bytes == *counted)
         return;
-    if (bytes < *counted && room.waits_since_ms != 0 &&
-        (room.given += *counted - bytes) >= PROGRESS_BYTES)
+    size_t given = bytes < *counted ? *counted - bytes : 0;
+    if (given > 0 && room.waits_since_ms != 0 &&
+        atomic_fetch_add(&room.given, given) + given >= PROGRESS_BYTES)
         room.waits_since_ms = 0;
     room.moving += bytes - *counted; /* It wraps when it shrinks, and the sum wraps back. */
     account_set(ACCOUNT_WRITERS, counted, bytes);

@@ -218,21 +218,18 @@ static enum error answer_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-bool mirror_nodes_gather(struct broker *broker, struct client_gather *gather)
+void mirror_nodes_gather(struct broker *broker, struct client_gather *gather)
 {
-    bool is_whole = true;
     client_gather_init(gather, broker, SLICE_NULL);
     catalog_for_nodes(node, broker->catalog) {
         if (node->fenced && node->id != broker->node_id)
             continue;
         struct client_request *request = client_gather_add(gather, API_MIRROR_PROGRESS, 0);
-        is_whole = is_whole;
         request->target = client_to_node(node->id);
         request->channel = CALL_READ;
         request->error_of = answer_error;
         request->should_retry = client_never_retry;
     }
-    return is_whole;
 }
 
 static void node_answered(struct client_gather *gather, struct client_request *request)
@@ -249,7 +246,7 @@ static void round_run(struct procedure *self)
     struct mirror_control *control = container_of(self, struct mirror_control, rounds.procedure);
     struct mirror_rounds *rounds = &control->rounds;
     struct client_gather *gather = &rounds->gather;
-    (void)mirror_nodes_gather(control->broker, gather);
+    mirror_nodes_gather(control->broker, gather);
     gather->answered = node_answered;
     list_each(struct client_request, request, &gather->requests, link)
         if (mirror_control_leads(control) &&

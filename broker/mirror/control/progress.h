@@ -42,9 +42,8 @@ void mirror_rounds_forget(struct mirror_control *control);
 const struct mirror_place *mirror_place_of(const struct mirror_control *control,
                                            const struct uuid *topic_id, int32_t partition);
 
-/* Initialises the gather, with an unsent MirrorProgress for this node and for each that is up.
- * False: out of memory, and some are missing. */
-bool mirror_nodes_gather(struct broker *broker, struct client_gather *gather);
+/* Initialises the gather, with an unsent MirrorProgress for this node and for each that is up. */
+void mirror_nodes_gather(struct broker *broker, struct client_gather *gather);
 
 void mirror_progress_handle(struct mirror_service *service, struct request *request);
 

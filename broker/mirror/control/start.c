@@ -209,8 +209,7 @@ static bool check_findings(struct mirror_job *job, bool unswitches)
 
 static bool probes_send_await(struct mirror_job *job, struct client_gather *probes, bool is_first)
 {
-    if (!mirror_nodes_gather(job->broker, probes))
-        return mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
+    mirror_nodes_gather(job->broker, probes);
     list_each(struct client_request, request, &probes->requests, link) {
         struct mirror_progress_request *body = request->body;
         body->client = slice_of(job->definition.client);
