@@ -99,7 +99,15 @@ TEST(a_fixed_block_is_zeroed_and_no_fault_hits_it)
 }
 
 /* A sanitizer's heap ends the process at a real limit. */
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define IS_SANITIZED
+#elif defined(__has_feature) /* Clang 14 defines neither of those. */
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+#define IS_SANITIZED
+#endif
+#endif
+
+#ifndef IS_SANITIZED
 
 static int64_t measure_nothing(void)
 {
