@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the catalog costs in memory on every node, and what the commands on their way will add. The
- * figures depend only on the image, so one node can reckon for another. Inside the monitor. */
+/* What the catalog costs in memory on every node, and what proposed commands will add. The
+ * figures depend only on the image, so each node can compute them for any other. Inside the
+ * monitor. */
 #ifndef BROKER_CATALOG_COSTS_H
 #define BROKER_CATALOG_COSTS_H
 

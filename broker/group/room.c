@@ -102,7 +102,8 @@ enum error group_room_for_sync(const struct group *group, const struct group_syn
 
 /* ---- offsets ---- */
 
-/* What the offset adds. `ret_is_new`: it is more than the next step of an existing one. */
+/* The bytes that storing the offset adds. `ret_is_new`: the group has no offset for that partition
+ * yet, or its metadata is new or much longer. */
 static size_t offset_bytes(struct group *group, const struct group_commit *commit,
                            const struct group_offset *offset, bool *ret_is_new)
 {

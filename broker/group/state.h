@@ -319,7 +319,7 @@ struct group_write {
     void *context;
     void (*done)(struct group_write *write, enum error error);
     bool forgets_topic;
-    uint32_t early_offsets;  /* Of an expiry: so many go only for a lack of memory. */
+    uint32_t early_offsets;  /* The offsets that this write removes only to free memory. */
     struct trashed *trashed; /* It enters the trash when the batch is committed. */
     struct arena scratch;    /* For one offset at a time. */
     /* The rest belongs to sequence.c. */

@@ -132,8 +132,8 @@ struct io_loop {
     uint32_t connection_peak;  /* Since memory was last given back. */
     size_t held_bytes;         /* By its connections: net/budget.h */
     size_t counted_bytes;      /* Of them, in the account. */
-    size_t memory_bytes_max;   /* What the account allowed all loops, */
-    int64_t reviewed_ms;       /* at this time. */
+    size_t memory_bytes_max;   /* The account's bound for the requests of all loops. */
+    int64_t reviewed_ms;       /* When this loop last asked for that bound. */
     bool has_early_clients;    /* A connection may wait for net_release_clients. */
     bool settling;
     bool closing;

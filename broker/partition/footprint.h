@@ -2,9 +2,9 @@
 /* The replicas' part of the account of memory. Inside the monitor.
  *
  * A replica grows when it is written and read, so it is granted its full cost when it is assigned.
- * The table counts the larger of its grant and of what it uses. Replicas beyond the grant come from
- * an earlier release, or from a higher limit. Their logs open as long as the account lets stored
- * state load, and the others answer with OUT_OF_MEMORY. */
+ * The table counts the larger of its grant and of what it uses. Replicas beyond the grant were
+ * stored under a higher limit, or by the last release. Their logs open as long as the account lets
+ * stored state load, and the others answer with OUT_OF_MEMORY. */
 #ifndef BROKER_PARTITION_FOOTPRINT_H
 #define BROKER_PARTITION_FOOTPRINT_H
 

@@ -37,7 +37,7 @@ struct password_check {
 
 struct hashing {
     struct executor *executor;
-    int64_t millicores; /* Its share. */
+    int64_t millicores; /* The CPU that checks of passwords may use. */
     int64_t running;
     struct timer rest;
     struct list waiting;

@@ -52,7 +52,7 @@ struct holder {
     bool was_called; /* Its seat comes from the line. */
     int64_t seated_ms, linked_ms;
     int64_t busy_since_ms;
-    int64_t cost_ms; /* Its longest turn on this seat: about what a rest would waste. */
+    int64_t cost_ms; /* The reader's longest turn. Dropping its records wastes about so much. */
     uint32_t turn_count;
     size_t reserved_bytes; /* So much counts at least during its turns. */
 };

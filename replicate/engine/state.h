@@ -113,7 +113,7 @@ struct engine {
     uint64_t snapshot_index;
     unsigned snapshot_threshold, snapshot_trailing;
     size_t snapshot_bytes; /* Of the last one that was taken. */
-    /* Of the entries that libraft keeps in memory: those since that snapshot, and those before. */
+    /* The bytes of libraft's entries in memory: those after the last snapshot, and the rest. */
     size_t fresh_bytes, trailing_bytes;
     bool is_log_large;
 

@@ -33,7 +33,7 @@ enum {
     TOLD_MS = 20,    /* The readers that waited for a failure all get it within this time. */
     FILES_MAX = 256, /* Each holds a descriptor. */
     AHEAD_MAX = 16,
-    REPLACEMENTS_MAX = 8, /* Of a damaged file, each within TURN_MS of the last. */
+    REPLACEMENTS_MAX = 8, /* New downloads of a damaged file, each within TURN_MS of the last. */
 };
 
 enum entry_state { ENTRY_QUEUED, ENTRY_RUNNING, ENTRY_READY, ENTRY_FAILED };
