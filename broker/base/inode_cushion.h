@@ -7,7 +7,7 @@
  *
  * The cushion is a MiB of pages that the kernel may take at once (MADV_FREE). Touching them again
  * is an allocation that may reclaim inodes, and the other pages bridge the time until these are
- * free. Without pressure a touch allocates nothing. */
+ * free. Without pressure only the first touch of a page allocates it. */
 #ifndef BROKER_BASE_INODE_CUSHION_H
 #define BROKER_BASE_INODE_CUSHION_H
 

@@ -87,6 +87,11 @@ struct catalog_node {
     struct catalog_listener listeners[CATALOG_LISTENERS_MAX];
 };
 
+static inline bool catalog_node_has_stopped(const struct catalog_node *node)
+{
+    return node->fenced && node->shutting_down;
+}
+
 /* What a configuration is kept for. From ACL on they are since CATALOG_LEVEL_SECURITY: their pairs
  * are data and not keys of the configuration table, and broker/secure says how they read. */
 enum catalog_resource {

@@ -46,6 +46,14 @@ static void apply(struct fixture *f, const struct catalog_command *command)
     memory_free(bytes);
 }
 
+static void enrol(struct fixture *f, int32_t id)
+{
+    struct catalog_command command = {.kind = CATALOG_NODE_REGISTER,
+                                      .node = {.id = id, .port = 9092}};
+    (void)snprintf(command.node.host, sizeof command.node.host, "10.0.0.%d", id);
+    apply(f, &command);
+}
+
 static void fence(struct fixture *f, int32_t id, bool fenced)
 {
     apply(f, &(struct catalog_command){.kind = CATALOG_NODE_FENCE,
@@ -90,7 +98,7 @@ static void beat(struct fixture *f, int32_t id)
     struct link_complaints complaints = {0};
     link_waits_look(f->views[id], &f->conditions[id]);
     for (int32_t other = 0; !f->sends_no_probes[id] && other < f->count; other++) {
-        if (other != id)
+        if (other != id && !catalog_node_has_stopped(catalog_node_find(f->catalog, other)))
             probe(f, id, other);
     }
     if (!f->sends_no_probes[id])
@@ -133,10 +141,7 @@ static struct fixture *make(void **state, int32_t count)
     assert_int_equal(catalog_new(executor, &f->catalog), ERROR_NONE);
     apply(f, &(struct catalog_command){.kind = CATALOG_CLUSTER_INIT, .cluster_id = {{1}}});
     for (int32_t id = 0; id < count; id++) {
-        struct catalog_command command = {.kind = CATALOG_NODE_REGISTER,
-                                          .node = {.id = id, .port = 9092}};
-        (void)snprintf(command.node.host, sizeof command.node.host, "10.0.0.%d", id);
-        apply(f, &command);
+        enrol(f, id);
         fence(f, id, false);
     }
     for (int32_t id = 0; id < count; id++) {
@@ -225,6 +230,30 @@ TEST(a_node_that_sends_no_probes_is_no_fault)
     run(f, 10000);
     cut(f, 1, 2, true);
     run(f, 10000);
+    assert_int_equal(f->ever_blamed, 0);
+}
+
+/* Node 1 probes for seconds before it registers again, and nobody probes it until then. Then a
+ * heartbeat of node 2 comes late, so the controller still has the one before. */
+TEST(a_slow_start_after_a_clean_stop_is_no_bad_link)
+{
+    struct fixture *f = make(state, 3);
+    f->shares_no_partitions = true;
+    run(f, 5000);
+    f->is_paused[1] = true;
+    run(f, BEAT_MS);
+    apply(f, &(struct catalog_command){.kind = CATALOG_NODE_SHUTDOWN,
+                                       .node_id = 1,
+                                       .node_epoch = catalog_node_find(f->catalog, 1)->epoch});
+    fence(f, 1, true);
+    run(f, 2000);
+    f->is_paused[1] = false;
+    run(f, 5000);
+    f->is_paused[2] = true;
+    enrol(f, 1);
+    run(f, 1000);
+    f->is_paused[2] = false;
+    run(f, 3000);
     assert_int_equal(f->ever_blamed, 0);
 }
 

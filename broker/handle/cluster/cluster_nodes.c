@@ -73,7 +73,7 @@ static void compare_fenced(struct cluster_view *view, const struct catalog_node 
     (void)name_of(now, name);
     if (now->fenced && verdict_of(view, now->id).steps_back)
         view_happened(view, &happening, "%s is sick, and is fenced", name);
-    else if (now->fenced && now->shutting_down)
+    else if (catalog_node_has_stopped(now))
         view_happened(view, &happening, "%s has stopped", name);
     else if (now->fenced)
         view_happened(view, &happening,
@@ -136,8 +136,10 @@ static void see_node(struct cluster_view *view, const struct catalog_node *now)
         node->obstacle = OBSTACLE_NONE;
         node->link.heard_ms = 0;
     }
-    if (now->epoch !=
-        was.epoch) { /* The waits for a node that restarts are no fault of the link. */
+    /* The waits for a node that restarts are no fault of the link. A stopped node gets no probes,
+     * so no answer would end the wait for the last one. */
+    if (now->epoch != was.epoch ||
+        (catalog_node_has_stopped(now) && !catalog_node_has_stopped(&was))) {
         node->link = (struct link_peer){0};
         node->complaints.count = 0;
     }

@@ -142,8 +142,7 @@ static void turn_take(struct timer *timer)
         if (node->id == broker->node_id)
             continue;
         bool is_due = place++ % turns == prober->turn % turns;
-        bool has_stopped = node->fenced && node->shutting_down;
-        if (is_due && !has_stopped && !is_under_way(prober, node->id))
+        if (is_due && !catalog_node_has_stopped(node) && !is_under_way(prober, node->id))
             probe_send(prober, node->id, 1 + prober->turn / turns, turns * turn_ms);
     }
     prober->turn++;
