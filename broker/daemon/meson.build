@@ -89,10 +89,19 @@ if c_compiler.get_linker_id() == 'ld.bfd' and c_compiler.has_header_symbol('elf.
     program_link_args += c_compiler.get_supported_link_arguments('-Wl,-z,pack-relative-relocs')
 endif
 
+# The libraries in C++ are linked in, because shared ones cost an idle node more memory, and the image 2.5 MB.
+# Tests use the shared ones, which link faster. The compiler's C++ runtime may be newer than Debian's. So it is hidden
+# from a module of the host that loads that one.
+static_cxx_dep = declare_dependency(link_args: '-Wl,--exclude-libs,libstdc++.a', dependencies: [
+    c_compiler.find_library('protobuf', static: true),
+    c_compiler.find_library('snappy', static: true),
+    c_compiler.find_library('stdc++', static: true),
+])
+
 if is_variable('engine_dep')
     topicfs = executable('topicfs', '../commands/main.c', install: true, pie: true,
         link_args: program_link_args,
-        dependencies: [static_rooms_dep, protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
+        dependencies: [static_rooms_dep, static_cxx_dep, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
 endif
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.

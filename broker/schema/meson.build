@@ -53,9 +53,3 @@ protobuf_shim = custom_target('protobuf_shim', input: 'protobuf/shim.cc', output
 schema_needs = [base_dep, json_dep, record_dep, compiler.find_library('m'), protobuf, compiler.find_library('stdc++')]
 schema_library = build_target('schema', schema_sources, protobuf_shim, dependencies: schema_needs, target_type: room_type)
 schema_dep = declare_dependency(link_with: schema_library, dependencies: schema_needs)
-
-# For installed programs, in front of their other dependencies. The shared library costs an idle node more memory.
-# Tests use that one, which links faster. The compiler's C++ runtime may be newer than the one that Debian has, so it is
-# linked in too. It is hidden, because libsnappy loads Debian's.
-protobuf_static = declare_dependency(link_args: '-Wl,--exclude-libs,libstdc++.a',
-    dependencies: [compiler.find_library('protobuf', static: true), compiler.find_library('stdc++', static: true)])

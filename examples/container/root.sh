@@ -22,7 +22,10 @@ for applet in $(busybox --list); do
     [ -e "usr/bin/$applet" ] || ln -s busybox "usr/bin/$applet"
 done
 
+# The long names in Protobuf and the C++ runtime take 0.9 MB. A crash report needs the names of topicfs's own functions.
+objcopy --wildcard --strip-symbol='_Z*' usr/bin/topicfs
 # The packages of one source have the same long licence.
+gzip -9n usr/share/doc/*/copyright
 hardlink --quiet --content usr/share/doc
 
 mv usr/share/ca-certificates.crt etc/ssl/certs/

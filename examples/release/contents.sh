@@ -15,7 +15,7 @@ licences_of() {
         # These files are in free form.
         case $1 in
         busybox) names=GPL-2 ;;
-        libgcc-s1 | libstdc++6) names='GPL-3+ with the GCC Runtime Library Exception' ;;
+        libgcc-s1) names='GPL-3+ with the GCC Runtime Library Exception' ;;
         libgnutls30* | librtmp1 | libtasn1-6) names=LGPL-2.1+ ;;
         *krb5* | libk5crypto3) names='MIT and others in its copyright file' ;;
         *) names='see its copyright file' ;;
@@ -38,7 +38,7 @@ printf '\n== %s\n' "$1"
 [ ! -e DEBIAN/control ] || { echo; grep -E '^(Version|Depends|Recommends):' DEBIAN/control; }
 if [ -n "$(find . -path '*/bin/topicfs')" ]; then
     printf '\nCompiled into the programs:\n'
-    list_packages libraft-dev libprotobuf-dev uthash-dev
+    list_packages libraft-dev libprotobuf-dev libsnappy-dev uthash-dev
 fi
 bundled=$(find . -path '*/share/doc/packages')
 if [ -n "$bundled" ]; then

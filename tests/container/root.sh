@@ -20,10 +20,11 @@ check 'any uid writes the directories for data and scripts' podman run --rm --us
     'touch /var/lib/kafka/data/a /bitnami/kafka/a /tmp/a /mnt/kafka/a /etc/confluent/docker/a a && ! touch /usr/bin/a 2> /dev/null'
 check 'curl and wget run, and the certificates and licences are there' podman exec kafka sh -c \
     'curl --version > /dev/null && command -v wget > /dev/null && grep -q CERTIFICATE /usr/lib/ssl/cert.pem &&
-     test -s /usr/share/doc/libc6/copyright && grep -q "^busybox " /usr/share/doc/packages'
+     zcat /usr/share/doc/libc6/copyright.gz | grep -q Copyright && grep -q "^busybox " /usr/share/doc/packages'
 # shellcheck disable=SC2016 # For the container's shell.
 check_empty 'and so is each licence that a copyright file refers to' podman exec kafka sh -c \
-    'for text in $(grep -rhoE "/usr/share/common-licenses/[[:alnum:].-]*[[:alnum:]]" /usr/share/doc); do test -s "$text" || echo "$text"; done'
+    'for text in $(zcat /usr/share/doc/*/copyright.gz | grep -oE "/usr/share/common-licenses/[[:alnum:].-]*[[:alnum:]]"); do
+        test -s "$text" || echo "$text"; done'
 check_error 'a pipe finds its time zone' 'behind -- the program' podman exec kafka topicfs pipe a b --window 1d --zone Europe/Berlin
 check_encodings podman exec -i neighbour topicfs
 check_same "the image has the text of topicfs's own licence" /usr/share/common-licenses/Apache-2.0 <(podman exec kafka cat /usr/share/doc/topicfs/LICENSE)

@@ -67,7 +67,7 @@ sources=$(echo topicfs-"$version"-sources-*)
 check_equal "$sources has the listed files" "$(packed_files < "$sources")" "$(listed_files "$sources")"
 for file in "$archive" "$image"; do
     check_empty "and the source of each package in $file" grep -vxFf <(packed_files < "$sources") \
-        <(contents_of "$file" | sed -nE '/^  (libprotobuf|uthash)-dev /d; s|.*\(source: (\S+) ([0-9]+:)?(\S+)\)$|topicfs-sources/\1_\3.dsc|p')
+        <(contents_of "$file" | sed -nE '/^  (libprotobuf|libsnappy|uthash)-dev /d; s|.*\(source: (\S+) ([0-9]+:)?(\S+)\)$|topicfs-sources/\1_\3.dsc|p')
 done
 check_empty 'each bundled package has a named licence' grep -B 1 'see its copyright file' CONTENTS-*
 
