@@ -40,9 +40,8 @@ fill_and_free() {
 # throttle N OPERATIONS: so many writes a second to its device, 0: as many as it takes. The group stays: its file is the
 # kernel's.
 throttle() {
-    local device number group=$TEST_CGROUP
-    device=${disk_devices[$1]}
-    number=$(lsblk -dno MAJ:MIN "$device" | tr -d ' ')
+    local number group=$TEST_CGROUP
+    number=$(mountpoint -d "$TEST_DIR/$1/data")
     if [ -e "$group/io.max" ]; then
         echo "$number wiops=${2/#0/max}" > "$group/io.max"
     else

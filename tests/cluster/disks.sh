@@ -13,16 +13,9 @@ disks_make() {
     done
 }
 
-# Prints nothing; the device of node N is in disk_devices[N] until it is unmounted.
 disk_mount() {
-    local status
-    disk_devices[$1]=$(losetup --find --show "$TEST_DIR/$1/disk.img") || return
-    mount_device "${disk_devices[$1]}" "$TEST_DIR/$1/data"
-    status=$?
-    losetup --detach "${disk_devices[$1]}"
-    return $status
+    mount_image "$TEST_DIR/$1/disk.img" "$TEST_DIR/$1/data"
 }
-declare -A disk_devices=()
 
 disk_unmount() {
     wait_for 10 umount "$TEST_DIR/$1/data"

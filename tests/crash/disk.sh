@@ -20,7 +20,7 @@ format_image() {
 # mount_device DEVICE DIRECTORY
 mount_device() {
     if [ "$(head -c 4 "$1" | tr -d '\0')" = XFSB ]; then
-        mount -o nouuid "$1" "$2" # The last mount of this UUID may live on: see mount_disk.
+        mount -o nouuid "$1" "$2" # The last mount of this UUID may live on: see mount_image.
         return
     fi
     # Without a journal ext4 is repaired first, as at boot. Status 1 means that it was.
@@ -40,15 +40,21 @@ make_disk() {
     mount_disk 2> "$TEST_DIR/mount.log" || skip_all "$TEST_NAME: no loop device: $(cat "$TEST_DIR/mount.log")"
 }
 
-# By a loop device of its own each time: a mount namespace made meanwhile by somebody else may keep the last one, and the
-# file system on it, from ending. Detached at once, it goes with its last mount.
-mount_disk() {
+# mount_image FILE DIRECTORY
+# A mount namespace that somebody else has made meanwhile may keep the last mount. When that ends, it writes its old
+# blocks to its file. So the new mount then gets a copy. The loop device is detached at once, and goes with its last mount.
+mount_image() {
     local device status
-    device=$(losetup --find --show "$TEST_DIR/disk.img") || return
-    mount_device "$device" "$TEST_DIR/data"
+    [ -z "$(losetup --associated "$1")" ] || { cp --sparse=always "$1" "$1.copy" && mv "$1.copy" "$1"; } || return
+    device=$(losetup --find --show "$1") || return
+    mount_device "$device" "$2"
     status=$?
     losetup --detach "$device"
     return $status
+}
+
+mount_disk() {
+    mount_image "$TEST_DIR/disk.img" "$TEST_DIR/data"
 }
 
 # Appends to file $1 until its file system has no free block. A large write that is refused may take none of the last
@@ -61,9 +67,6 @@ fill_disk() {
     done
 }
 
-# Where another mount namespace keeps the file system, the blocks that its device has cached would reach the image
-# later, over those of the next mount.
 unmount_disk() {
-    blockdev --flushbufs "$(findmnt -no SOURCE "$TEST_DIR/data")"
     wait_for 10 umount "$TEST_DIR/data"
 }

@@ -16,13 +16,19 @@ make_disk $((512 + (4 + work_ms / 150) * CUTS))M "$file_system"
 
 # The cut is a cut: what was flushed is there after it, what was not is gone.
 echo kept > "$TEST_DIR/data/kept"
+touch "$TEST_DIR"/data/kept.{1..32} # The inode of kept.16 then lies in a block that does not change before the cut.
 sync "$TEST_DIR/data/kept"
+mount --bind --mkdir "$TEST_DIR/data" "$TEST_DIR/held" # As a container that starts now holds the mount.
 echo lost > "$TEST_DIR/data/lost"
 "$TEST_DIR/power_cut" "$TEST_DIR/data" || skip_all "$TEST_NAME: this $file_system cannot be shut down"
 unmount_disk && mount_disk
 check_equal 'a power cut keeps what was flushed' kept "$(cat "$TEST_DIR/data/kept")"
 check_not 'and loses what was not' test -s "$TEST_DIR/data/lost"
-rm -f "$TEST_DIR/data/kept" "$TEST_DIR/data/lost"
+echo later > "$TEST_DIR/data/kept.16"
+sync -f "$TEST_DIR/data"
+unmount_disk && umount "$TEST_DIR/held" && mount_disk
+check_equal 'the mount from before the cut writes nothing later' later "$(cat "$TEST_DIR/data/kept.16")"
+rm -f "$TEST_DIR"/data/kept* "$TEST_DIR/data/lost"
 
 settings=(num.partitions=3 log.segment.bytes=1048576 "topicfs.journal.bytes=$journal_bytes")
 # With these checkpoints one flush follows the other.

@@ -13,7 +13,7 @@ seq -f "$TEST_DIR/data/%g" $FILES | xargs touch
 limit_set driver memory 10
 # Without the cushion a round is killed most of the time, but not always.
 for round in 1 2 3; do
-    { umount "$TEST_DIR/data" && mount_disk; } || fail 'a new mount forgets the inodes'
+    { sync -f "$TEST_DIR/data" && unmount_disk && mount_disk; } || fail 'a new mount forgets the inodes'
     # The blocks of the inodes are then cached outside the group, so it has no pages to give back.
     head -c 64M "$(findmnt -no SOURCE "$TEST_DIR/data")" > /dev/null
     check "round $round opens all files" in_limit driver "$driver" "$TEST_DIR/data" $FILES
