@@ -32,6 +32,7 @@ needs jq qemu-aarch64
 mkdir "$TEST_DIR/binfmt"
 with_qemu true || skip_all "$TEST_NAME: needs Linux 6.7 and user namespaces"
 cross_configure
+export QEMU_SET_ENV=GCONV_PATH=$SYSROOT/usr/lib/aarch64-linux-gnu/gconv
 all_tests > "$TEST_DIR/tests"
 # shellcheck disable=SC2016 # For awk.
 check_empty 'each exempt test exists' awk 'NR == FNR { known[$1]; next } /^[a-z]/ && !($1 in known)' "$TEST_DIR/tests" "$exempt"

@@ -305,12 +305,13 @@ TEST(buffered_records_outlast_a_moment_without_memory)
     end_last(&kernel);
 }
 
-/* A process for which a signal waits that will end it. */
+/* A process for which a signal waits that will end it. It is a shell, because an emulator catches
+ * all signals of its own programs. */
 static pid_t doomed_process(void)
 {
     pid_t child = fork();
     if (child == 0)
-        _exit(raise(SIGSTOP));
+        _exit(execl("/bin/sh", "sh", "-c", "kill -STOP $$", NULL));
     assert_int_equal(waitpid(child, NULL, WUNTRACED), child);
     assert_int_equal(kill(child, SIGTERM), 0);
     return child;

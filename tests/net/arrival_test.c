@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A connection is late if the network loses its answers, and not if the client is at fault. */
 #include "node.h"
+#include "tests/net/packet_loss.h"
 #include "tests/test.h"
 
-#include <linux/filter.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -28,19 +28,6 @@ static int begin(struct node *node)
     return client_connect(node);
 }
 
-/* The client's system neither takes nor acknowledges them. */
-static void lose_large_packets(int client)
-{
-    struct sock_filter steps[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_LEN, 0),
-        BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, SMALL_PACKET_BYTES, 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, 0),
-        BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
-    };
-    struct sock_fprog filter = {sizeof steps / sizeof steps[0], steps};
-    assert_int_equal(setsockopt(client, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter), 0);
-}
-
 /* The Fetch makes the answers large. */
 static void ask(int client, int32_t size)
 {
@@ -54,9 +41,10 @@ static void ask(int client, int32_t size)
 
 TEST(it_is_late_until_the_answers_arrive)
 {
+    skip_without_packet_loss();
     struct node node;
     int client = begin(&node), unused = 0;
-    lose_large_packets(client);
+    assert_int_equal(lose_packets_above(client, SMALL_PACKET_BYTES), 0);
     ask(client, 2000);
     node_wait(&node, is_late, 1);
     assert_int_equal(setsockopt(client, SOL_SOCKET, SO_DETACH_FILTER, &unused, sizeof unused), 0);
@@ -69,9 +57,10 @@ TEST(it_is_late_until_the_answers_arrive)
 
 TEST(it_stays_late_if_the_client_gives_up)
 {
+    skip_without_packet_loss();
     struct node node;
     int client = begin(&node);
-    lose_large_packets(client);
+    assert_int_equal(lose_packets_above(client, SMALL_PACKET_BYTES), 0);
     ask(client, 2000);
     node_wait(&node, is_late, 1);
     (void)close(client);
@@ -83,10 +72,12 @@ TEST(it_stays_late_if_the_client_gives_up)
 /* As a consumer does that a large record has hung, and then killed. */
 TEST(a_client_that_does_not_read_and_crashes_is_not_late)
 {
+    skip_without_packet_loss();
     struct node node, clock;
     int client = begin(&node), bad = begin(&clock);
     ask(client, LARGE_BYTES);
-    lose_large_packets(bad); /* The other node's looks show that this one has had as many. */
+    /* The other node's looks show that this one has had as many. */
+    assert_int_equal(lose_packets_above(bad, SMALL_PACKET_BYTES), 0);
     ask(bad, 2000);
     node_wait(&clock, was_late_twice, 1);
     (void)close(client);

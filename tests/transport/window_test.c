@@ -3,9 +3,9 @@
 #include "client_fixture.h"
 
 #include "base/byteorder.h"
+#include "tests/net/packet_loss.h"
 #include "tests/test.h"
 
-#include <linux/filter.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -36,26 +36,19 @@ static void throttled_start(struct throttled *one)
     assert_int_equal(asked_wait(&one->first.asked), ERROR_NONE);
 }
 
-static void link_cut(int descriptor)
-{
-    struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-    const struct sock_fprog filter = {1, &drop};
-    assert_int_equal(setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter),
-                     0);
-}
-
 /* Three links wait at the same time, to keep the test short. */
 TEST(only_a_dead_link_ends_the_wait)
 {
     static struct throttled sound, cut, unthrottled;
     static uint8_t request[2 * REQUEST_BYTES];
+    skip_without_packet_loss();
     throttled_start(&sound);
     throttled_start(&cut);
-    link_cut(cut.descriptor);
+    assert_int_equal(lose_packets_above(cut.descriptor, 0), 0);
     world_start(&unthrottled.world, 0, 0);
     unthrottled.world.user_timeout_ms = TIMEOUT_MS;
     unthrottled.descriptor = connection_make(&unthrottled.world);
-    link_cut(unthrottled.descriptor);
+    assert_int_equal(lose_packets_above(unthrottled.descriptor, 0), 0);
     beat_start(&unthrottled.world, &unthrottled.first, 1, 0);
     assert_int_equal(poll(NULL, 0, 2 * TIMEOUT_MS), 0); /* The broker reads nothing. */
     assert_int_equal(asked_wait(&cut.large.asked), ERROR_NETWORK);
