@@ -24,7 +24,7 @@ done
 
 # The long names in Protobuf and the C++ runtime take 0.9 MB. A crash report needs the names of topicfs's own functions.
 objcopy --wildcard --strip-symbol='_Z*' usr/bin/topicfs
-# The packages of one source have the same long licence.
+# The copyright files are long, and the packages of one source have the same one.
 gzip -9n usr/share/doc/*/copyright
 hardlink --quiet --content usr/share/doc
 

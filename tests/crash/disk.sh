@@ -41,8 +41,9 @@ make_disk() {
 }
 
 # mount_image FILE DIRECTORY
-# A mount namespace that somebody else has made meanwhile may keep the last mount. When that ends, it writes its old
-# blocks to its file. So the new mount then gets a copy. The loop device is detached at once, and goes with its last mount.
+# Another test's container may still hold the previous mount of FILE. When the container ends, the kernel writes that
+# mount's cached blocks into FILE. So a FILE that still has a loop device is replaced by a copy first.
+# The new loop device is detached at once, so the last unmount frees it.
 mount_image() {
     local device status
     [ -z "$(losetup --associated "$1")" ] || { cp --sparse=always "$1" "$1.copy" && mv "$1.copy" "$1"; } || return
