@@ -1,5 +1,5 @@
 project('topicfs', 'c',
-    version: '0.8.0',
+    version: '0.9.0',
     meson_version: '>=1.0',
     # C23, by the name that Debian 12's meson and compilers also know.
     default_options: ['c_std=gnu2x', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false'])

@@ -31,6 +31,8 @@ TURNS = 6
 TURNS_OF_LONG = 3
 # The scripts that take a release, and the first data format that has their subject.
 UPGRADES = {"node/upgrade": 1, "cluster/upgrade": 1, "crash/journal_upgrade": 4, "mirror/upgrade": 5}
+# Release 0.7.0. The package has a step of its own for the upgrade from it.
+SHARED_PIPE_USER = "abed9fd9"
 # The README names these, Debian 12 and 13.
 DEBIANS = ("bookworm", "trixie")
 # A change to one of these may change the verdict on any file.
@@ -90,6 +92,8 @@ def script_tests(name: str) -> list[Test]:
     if name in UPGRADES:
         *older, last = releases(UPGRADES[name])
         return [Test(f"{name}@{last}"), *(Test(f"{name}@{one}", {"heavy", "long"}) for one in older)]
+    if name == "package/package":
+        return [Test(name), Test(f"{name}@{SHARED_PIPE_USER}", {"all"})]
     if name == "debian/fresh":
         return [Test(f"{name}@{codename}") for codename in DEBIANS]
     if name == "sim/seeds":

@@ -109,7 +109,7 @@ static const struct sample {
     /* abed9fd9 */
     SAMPLE("differs", "7 0 1 2 3 1 2", difference_note, .offset = 7, .having_count = 1,
            .lacking_count = 2, .having = {3}, .lacking = {1, 2}),
-    /* 0.8.0 */
+    /* b536acda */
     SAMPLE("mirror.", "client=a\ntopics=*\ngroups=*\nschemas=false\nacls=false\nquotas=false\n"
                       "rate=0\nlag.max.ms=0\nstate=paused\nsource=b\n"
                       "source.was.open=true\npaused.for=rules",

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # All clients of logs.sh read its hardest logs.
 limit_seconds=300
-release=abed9fd9
 . "$(dirname "$0")/connect.sh"
+release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt")
 . "$source_root/tests/released.sh"
 . "$suite_dir/logs/table.bash"
 

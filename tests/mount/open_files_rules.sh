@@ -6,7 +6,7 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/released.sh
-release=abed9fd9 . "$source_root/tests/released.sh"
+release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt") . "$source_root/tests/released.sh"
 
 needs python3
 [ "$(id -u)" -eq 0 ] || skip_all 'only root can call as other users'

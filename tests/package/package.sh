@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
 # all of it but a purge that is told to take them. The manual's tour and the demos work on the service.
-# A second user stays out until the documented command. Under systemd, 0.7.0 is upgraded while its pipes run.
+# A second user stays out until the documented command. Under systemd, a release is upgraded while its pipes run.
+# Usage: package.sh [RELEASE], by default the last one
 limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
-release=abed9fd9
+release=${1:-$(awk 'END { print $1 }' "$source_root/tests/releases.txt")}
 . "$source_root/tests/released.sh"
 
 needs unshare setpriv curl ss kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
@@ -24,18 +25,21 @@ check_empty 'lintian has nothing to say' lintian --allow-root "$package"
 dpkg-deb -R "$package" "$TEST_DIR/before"
 sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
-# The package with the program, the units and the user of 0.7.0.
+# The package with the version, the program, the units and the user of the release.
 pack_release() {
     local tree=$TEST_DIR/released file source
     cp -a "$TEST_DIR/before" "$tree" && install "$TOPICFS_OLD" "$tree/usr/bin/topicfs" || return
-    find "$tree" -path '*/systemd/*' -type f ! -name '*.service' -delete
+    sed -i "s/^Version: .*/Version: $("$TOPICFS_OLD" --version | cut -d ' ' -f 2)/" "$tree/DEBIAN/control"
+    # The pipes of 0.7.0 share one user, so it has no generator and no drop-in.
+    git -C "$source_root" cat-file -e "$release:examples/debian/pipe_user.conf" 2> /dev/null ||
+        find "$tree" -path '*/systemd/*' -type f ! -name '*.service' -delete
     for file in $(find "$tree" -name '*.service') "$tree/usr/lib/sysusers.d/topicfs.conf"; do
         source=${file##*/}
         git -C "$source_root" show "$release:examples/debian/${source/.conf/.sysusers}" > "$file" || return
     done
     dpkg-deb -Znone -b "$tree" "$TEST_DIR/released.deb" > /dev/null
 }
-check 'the package of 0.7.0 is made' pack_release
+check 'the package of the release is made' pack_release
 check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-load.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs-pipes.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-security.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
 check_equal "it recommends the authorities for S3, and the programs of the manual's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
@@ -272,8 +276,8 @@ dpkg -P topicfs
 rm -rf /var/lib/topicfs /var/lib/private/topicfs-pipes /etc/topicfs
 groupdel topicfs-users
 
-say '0.7.0 installs' dpkg -i /released.deb
-say 'a user is admitted before the upgrade' sh -c 'groupadd --system topicfs-users && usermod -aG topicfs-users nobody'
+say 'the release installs' dpkg -i /released.deb
+say 'a user is admitted before the upgrade' sh -c 'groupadd --force --system topicfs-users && usermod -aG topicfs-users nobody'
 mkdir /mnt/kafka/logs
 say 'its pipes start' start_pipes
 say "and the guide's" start_pipe_of_guide

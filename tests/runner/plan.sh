@@ -53,7 +53,7 @@ check_not 'and leaves out a script that needs an older one' grep -x mount/rules_
 awk -v cache="${history%/*}" '!/^#/ { print cache "/topicfs-" $1 }' tests/releases.txt | xargs -d '\n' touch
 check 'until that release is built' grep -x mount/rules_upgrade <(chosen ci)
 check_empty 'ci then has every light test' lacking "$TEST_DIR/light" . < <(chosen ci)
-check_empty 'and the sanitizers, the package and the last release' lacking "$all" "^(asan|tsan|fuzz|package)|upgrade@$release" < <(chosen ci)
+check_empty 'and the sanitizers, the package and the last release' lacking "$all" "^(asan|tsan|fuzz|package/[a-z_]*$)|upgrade@$release" < <(chosen ci)
 check_equal 'the releases of a run are named' "release 922f401" "$(tests/run.sh --list mount/rules_upgrade mount/read | grep ^release)"
 
 # ---- turns ----

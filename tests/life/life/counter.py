@@ -38,8 +38,6 @@ class SharedCounter(User):
         return self.world.run(*PROGRAM, way, mount / self.name, f"{way}-{self.goal}", str(self.goal))
 
     def write(self) -> None:
-        if self.world.has_old_nodes:  # The last release cannot check a condition.
-            return
         if not self.goal:
             self.create()
         self.goal += STEP

@@ -20,19 +20,12 @@ class Known(NamedTuple):
         return bool(re.match(self.user, user) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
 
 
-EMPTIED = r"^((?!\nupgrade).)*empties=[1-9]"  # Under the last release.
-
 TODAY = [
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
           "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|lose|move|elect|restart|kill|upgrade|omit|differ|correct|roll)"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
-LAST_RELEASE = [
-    Known("a fetch returns only the empty batch of a segment that compaction has emptied",
-          "(reread|consume|standby).*client=(kcat|librdkafka|kafkajs|sarama)", r"(\S+ )?lacks", rf"{EMPTIED}(?!.*\nupgrade)"),
-    Known("librdkafka has given up at such batches, which shows later with a reader that lags",
-          "consume.*client=(kcat|librdkafka)", "lacks.*too large to fetch", EMPTIED),
-]
+LAST_RELEASE: list[Known] = []
 
 
 def explain(fault: Fault) -> str | None:

@@ -210,7 +210,7 @@ RECIPES: dict[str, list[Sample]] = {
 }
 
 # List here the kinds, directories and paths that the last release lacks, because the test of the upgrade begins with it.
-UNRELEASED: set[str] = {".versioned"}
+UNRELEASED: set[str] = set()
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
