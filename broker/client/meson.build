@@ -24,6 +24,7 @@ client_library = build_target('client', files(
     'producer.c',
     'producer_attempt.c',
     'producer_epochs.c',
+    'producer_lanes.c',
     'producer_numbers.c',
     'producer_throttle.c',
     'record_lines.c',

@@ -66,12 +66,20 @@ static void done_due(struct task *task)
 {
     struct client_batch *batch = container_of(task, struct client_batch, task);
     struct producer_queue *queue = batch->queue;
+    struct producer_partition *partition = queue->partition;
     bool has_failed = batch->error != ERROR_NONE;
     client_halves_free(&batch->halves);
+    lane_leave(batch);
     batch->done(batch); /* It may free the batch. */
     queue->batch_count--;
+    partition->batch_count--;
     if (has_failed && --queue->failed_count == 0)
         queue_pump(queue);
+    if (!partition->holds_back)
+        return;
+    partition->holds_back = false;
+    for (uint32_t lane = 0; lane < PLAIN_LANES && partition->lanes[lane] != NULL; lane++)
+        queue_pump(partition->lanes[lane]);
 }
 
 static void results_set(struct client_batch *batch, enum error error)
@@ -84,6 +92,8 @@ static void results_set(struct client_batch *batch, enum error error)
     if (has_conditions(batch) && !batch->may_be_stored)
         number_return(batch);
     number_epoch_end(batch);
+    if (batch->may_be_stored)
+        lane_doubt_begin(batch);
     if (batch->may_be_stored && batch->stage == CLIENT_BATCH_NUMBERED)
         (void)number_stage_set(batch, CLIENT_BATCH_IN_DOUBT);
 }
@@ -153,6 +163,8 @@ static void batch_stored(struct client_batch *batch)
     struct producer_queue *queue = batch->queue;
     if (number_is_current(batch))
         queue->established_until_ms = now_of(queue) + ESTABLISHED_MS;
+    if (number_is_current(batch) || batch->stage == CLIENT_BATCH_NEW)
+        lane_doubts_end(queue);
     if (batch->stage != CLIENT_BATCH_NEW && batch->order > queue->stored_order)
         queue->stored_order = batch->order;
     queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
@@ -345,7 +357,8 @@ static void queue_pump(struct producer_queue *queue)
                          "the leader had forgotten the producer, and stored later records first");
         else if (now_of(queue) >= batch->deadline_ms)
             batch_finish(batch, batch->error);
-        else if (error == ERROR_NONE && !may_follow(batch, route.leader_epoch))
+        else if (error == ERROR_NONE &&
+                 (!may_follow(batch, route.leader_epoch) || lane_holds_back(batch)))
             return;
         else if (error != ERROR_NONE || !batch_send(batch, &route))
             back_off(queue);
@@ -367,22 +380,37 @@ static void backoff_over(struct timer *timer)
 static void id_given(void *context, enum error error, const char *reason);
 
 /* NULL: out of memory. */
-static struct producer_queue *queue_get(struct client_producer *producer,
-                                        const struct client_batch *batch, uint32_t lane)
+static struct producer_partition *partition_get(struct client_producer *producer,
+                                                const struct client_batch *batch)
 {
-    struct producer_queue *queue;
-    const struct queue_key key = {batch->topic_id, batch->partition, lane};
-    _Static_assert(sizeof key == sizeof key.topic_id + 2 * sizeof lane, "hashed as bytes");
-    HASH_FIND(hh, producer->queues, &key, sizeof key, queue);
-    if (queue != NULL)
-        return queue;
+    struct producer_partition *partition;
+    const struct partition_key key = {batch->topic_id, batch->partition};
+    _Static_assert(sizeof key == sizeof key.topic_id + sizeof key.index, "hashed as bytes");
+    HASH_FIND(hh, producer->partitions, &key, sizeof key, partition);
+    if (partition != NULL)
+        return partition;
+    partition = memory_new(sizeof *partition);
+    partition->key = key;
+    HASH_ADD(hh, producer->partitions, key, sizeof key, partition);
+    if (partition->hh.tbl != NULL)
+        return partition;
+    memory_free(partition);
+    return NULL;
+}
+
+static struct producer_queue *queue_get(struct client_producer *producer,
+                                        struct producer_partition *partition, uint32_t lane)
+{
+    if (partition->lanes[lane] != NULL)
+        return partition->lanes[lane];
     if (producer->epochs[lane] == NULL)
         producer->epochs[lane] = producer_epochs_new(producer->broker, id_given, producer);
     if (producer->is_stopping)
         producer_epochs_stop(producer->epochs[lane]);
-    queue = memory_new(sizeof *queue);
-    *queue = (struct producer_queue){.key = key,
+    struct producer_queue *queue = partition->lanes[lane] = memory_new(sizeof *queue);
+    *queue = (struct producer_queue){.key = {partition->key.topic_id, partition->key.index, lane},
                                      .producer = producer,
+                                     .partition = partition,
                                      .next = {.producer_id = PRODUCER_ID_NONE},
                                      .established_until_ms = INT64_MIN,
                                      .timer = {.fire = backoff_over},
@@ -390,33 +418,22 @@ static struct producer_queue *queue_get(struct client_producer *producer,
     list_init(&queue->waiting);
     list_init(&queue->in_flight);
     list_init(&queue->link);
-    HASH_ADD(hh, producer->queues, key, sizeof key, queue);
-    if (queue->hh.tbl != NULL)
-        return queue;
-    memory_free(queue);
-    return NULL;
+    return queue;
 }
 
-/* The first idle lane, or else the one with the fewest batches. NULL: out of memory. */
-static struct producer_queue *lane_choose(struct client_producer *producer,
-                                          const struct client_batch *batch)
+static void partition_free(struct client_producer *producer, struct producer_partition *partition)
 {
-    struct producer_queue *best = NULL;
-    for (uint32_t lane = 1; lane < LANES && (best == NULL || best->batch_count > 0); lane++) {
-        struct producer_queue *queue = queue_get(producer, batch, lane);
-        if (best == NULL || (queue != NULL && queue->batch_count < best->batch_count))
-            best = queue;
+    ASSERT(partition->batch_count == 0);
+    HASH_DEL(producer->partitions, partition);
+    for (uint32_t lane = 0; lane < LANES; lane++) {
+        struct producer_queue *queue = partition->lanes[lane];
+        if (queue == NULL)
+            continue;
+        list_remove(&queue->link);
+        executor_timer_stop(executor_of(queue), &queue->timer);
+        memory_free(queue);
     }
-    return best;
-}
-
-static void queue_free(struct client_producer *producer, struct producer_queue *queue)
-{
-    ASSERT(queue->batch_count == 0);
-    HASH_DEL(producer->queues, queue);
-    list_remove(&queue->link);
-    executor_timer_stop(executor_of(queue), &queue->timer);
-    memory_free(queue);
+    memory_free(partition);
 }
 
 static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
@@ -424,18 +441,18 @@ static void topic_changed(struct catalog_watcher *watcher, const struct catalog_
     wake_queues(container_of(watcher, struct client_producer, watcher), &topic->id);
 }
 
-/* A queue that still has batches is freed when the next topic is deleted. */
+/* A partition that still has batches is freed when the next topic is deleted. */
 static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_topic *topic)
 {
     struct client_producer *producer = container_of(watcher, struct client_producer, watcher);
-    struct producer_queue *queue, *next;
-    HASH_ITER(hh, producer->queues, queue, next)
+    struct producer_partition *partition, *next;
+    HASH_ITER(hh, producer->partitions, partition, next)
     {
-        const struct uuid *id = &queue->key.topic_id;
-        if (queue->batch_count == 0 &&
+        const struct uuid *id = &partition->key.topic_id;
+        if (partition->batch_count == 0 &&
             (uuid_equals(id, &topic->id) ||
              catalog_topic_find_id(producer->broker->catalog, id) == NULL))
-            queue_free(producer, queue);
+            partition_free(producer, partition);
     }
     wake_queues(producer, &topic->id);
 }
@@ -468,8 +485,8 @@ void client_producer_free(struct client_producer *producer)
 {
     if (producer == NULL)
         return;
-    while (producer->queues != NULL)
-        queue_free(producer, producer->queues);
+    while (producer->partitions != NULL)
+        partition_free(producer, producer->partitions);
     catalog_unwatch(producer->broker->catalog, &producer->watcher);
     client_lane_give(producer->broker, &producer->connection);
     for (uint32_t lane = 0; lane < LANES; lane++)
@@ -504,11 +521,11 @@ static bool may_read(const struct client_batch *batch)
 
 enum error client_producer_send(struct client_producer *producer, struct client_batch *batch)
 {
-    struct producer_queue *queue =
-        has_conditions(batch) ? lane_choose(producer, batch) : queue_get(producer, batch, 0);
+    struct producer_partition *partition = partition_get(producer, batch);
     batch->may_be_stored = batch->stage != CLIENT_BATCH_NEW;
-    if (queue == NULL)
+    if (partition == NULL)
         return ERROR_OUT_OF_MEMORY;
+    struct producer_queue *queue = queue_get(producer, partition, lane_choose(partition, batch));
     batch->queue = queue;
     batch->broker = producer->broker;
     batch->answered = batch_answered;
@@ -516,7 +533,7 @@ enum error client_producer_send(struct client_producer *producer, struct client_
     batch->order = queue->next_order++;
     batch->error = ERROR_REQUEST_TIMED_OUT; /* Until an attempt fails otherwise. */
     batch->is_resumed = batch->stage == CLIENT_BATCH_NUMBERED;
-    queue->batch_count++;
+    lane_enter(batch);
     producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
     list_push(&queue->waiting, &batch->link);
     if (batch->stage == CLIENT_BATCH_STORED)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The idempotent producer (KIP-98, KIP-360). It stores each batch once and in order, and has one
- * queue for each partition.
+/* The idempotent producer (KIP-98, KIP-360). It stores each batch once, and the batches of one
+ * writer in order.
  *
  *   client_producer_send --> waiting --> in flight (at most five) --> own replica shows it --> done
  *                               ^            |
@@ -12,10 +12,15 @@
  * A batch gets a new number only when it is certainly not in the log. One that a foreign broker
  * finds too large is sent in parts, one at a time (halves.h).
  *
- * A batch with conditions (append.conditions) takes a lane: a further queue of its partition, with
- * a producer id of its own and one batch in flight. So it holds up no plain batch, and it has no
- * order with any other batch. A caller that needs one waits for `done`. It is never sent in parts,
- * and needs acks -1. Its user needs READ on the topic, or it gets TOPIC_AUTHORIZATION_FAILED.
+ * A partition has several such queues, its lanes, each with a producer id of its own. A batch takes
+ * the first lane that has room in flight, so that many writers share a commit. A writer stays in
+ * its lane while it has a batch there, and after a failure in doubt until the lane has stored a
+ * later batch. Writers without a lane join one that has such a doubt.
+ *
+ * A batch with conditions (append.conditions) takes one of the lanes that are kept for such batches
+ * and have one in flight. So it holds up no plain batch, and it has no order with any other batch.
+ * A caller that needs one waits for `done`. It is never sent in parts, and needs acks -1. Its user
+ * needs READ on the topic, or it gets TOPIC_AUTHORIZATION_FAILED.
  *
  *   DUPLICATE_RESOURCE    A record has come. No attempt is stored, or ever will be.
  *   OFFSET_OUT_OF_RANGE   The log cannot tell.
@@ -62,6 +67,8 @@ struct client_batch {
     struct partition_append append; /* Buffer, batch, facts, acks and the fields for copies. */
     struct slice user;              /* Another node checks this user's rights. Borrowed. */
     int64_t deadline_ms;            /* Monotonic. Throttles move it. */
+    uint32_t writer;                /* Batches with the same number keep their order. */
+    bool follows_all;               /* It also stays behind the earlier batches of other writers. */
     /* To resume a batch of the previous program, set these to what `save` was given last. */
     enum client_batch_stage stage;
     struct client_sequence sequence;
@@ -94,7 +101,8 @@ struct client_batch {
     struct own_replica_wait own;
     struct list link;
     struct task task;
-    uint64_t order;
+    uint64_t order;   /* In its lane. */
+    uint64_t arrival; /* In its partition. */
     bool is_in_flight;
     bool is_refused_at_once;
     bool is_resumed;
@@ -115,7 +123,7 @@ void client_producer_prepare(struct client_producer *producer);
 void client_producer_stop(struct client_producer *producer);
 
 /* `done` comes exactly once, never from inside a call of this file. After a failure nothing more is
- * sent to the partition until `done` has returned, so it can withdraw the batches that follow.
+ * sent in that lane until `done` has returned, so it can withdraw the batches that follow.
  * OUT_OF_MEMORY: `done` does not come. */
 enum error client_producer_send(struct client_producer *producer, struct client_batch *batch);
 

@@ -9,8 +9,11 @@
 #include "handle/ask/backend.h"
 #include "handle/broker.h"
 
-/* Lane 0 has the plain batches. Epochs of one id fence each other, so each lane has its own id. */
-enum { LANES = 1 + 32 };
+/* The first lanes have the plain batches. Epochs of one id fence each other, so each lane has its
+ * own id. */
+enum { PLAIN_LANES = 16, CONDITION_LANES = 32, LANES = PLAIN_LANES + CONDITION_LANES };
+
+enum { WRITER_SLOTS = 64 };
 
 struct client_producer {
     struct broker *broker;
@@ -18,9 +21,29 @@ struct client_producer {
     /* A broker answers a client in order, so batches with conditions have their own connection. */
     struct client_lane connection;
     bool is_stopping;
-    struct producer_queue *queues;
+    struct producer_partition *partitions;
     struct list backing_off; /* Queues whose timer runs. */
     struct catalog_watcher watcher;
+};
+
+/* The writers that have one slot count as one writer. */
+struct writer_slot {
+    uint32_t batch_count; /* While it has a batch or a doubt, its batches go to `lane`. */
+    bool has_doubt;
+    uint8_t lane;
+};
+
+struct producer_partition {
+    struct partition_key {
+        struct uuid topic_id;
+        int32_t index;
+    } key;
+    UT_hash_handle hh;
+    struct producer_queue *lanes[LANES]; /* NULL: not used yet. The plain ones have no gap. */
+    struct writer_slot writers[WRITER_SLOTS];
+    uint32_t batch_count; /* Of all lanes. */
+    uint64_t next_arrival;
+    bool holds_back; /* A batch may be waiting for those of other lanes. */
 };
 
 struct queue_key {
@@ -31,12 +54,15 @@ struct queue_key {
 
 struct producer_queue {
     struct queue_key key;
-    UT_hash_handle hh;
     struct client_producer *producer;
+    struct producer_partition *partition;
     struct list waiting; /* Both lists are in the order of client_producer_send. */
     struct list in_flight;
     uint32_t batch_count;  /* Batches whose `done` has not returned. */
     uint32_t failed_count; /* The failed ones among them. */
+    /* An attempt of a failed batch may still reach the leader. Only a stored batch of this lane
+     * stops that, because it has a later epoch. */
+    bool has_doubt;
     uint64_t next_order;
     int32_t leader_epoch;        /* The epoch of the batches in flight. */
     struct client_sequence next; /* Without a producer id, the next batch begins an epoch. */
@@ -65,6 +91,22 @@ static inline struct partition *replica_of(const struct producer_queue *queue)
     return partition_table_find_id(queue->producer->broker->partitions, &queue->key.topic_id,
                                    queue->key.partition);
 }
+
+/* ---- producer_lanes.c ---- */
+
+uint32_t lane_choose(struct producer_partition *partition, const struct client_batch *batch);
+
+/* The first counts a batch in its queue, its partition and its writer's slot. The second frees only
+ * the slot, before `done`. */
+void lane_enter(struct client_batch *batch);
+void lane_leave(const struct client_batch *batch);
+
+/* See producer_queue.has_doubt. */
+void lane_doubt_begin(const struct client_batch *batch);
+void lane_doubts_end(struct producer_queue *queue);
+
+/* Whether the batch has to wait for an earlier one in another lane. */
+bool lane_holds_back(const struct client_batch *batch);
 
 /* ---- producer_numbers.c ---- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The producer's batches with conditions: their lanes, their numbers and their outcomes. */
+/* The producer's lanes, and the numbers and outcomes of batches with conditions. */
 #include "client/producer.h"
 
 #include "client/peer_fixture.h"
@@ -134,6 +134,128 @@ static void answer_lose(struct scene *s)
 }
 
 FIXTURE(broker_fixture_setup, broker_fixture_teardown);
+
+/* ---- plain batches ---- */
+
+static void line_send(struct scene *s, struct write *w, uint32_t writer, bool follows_all)
+{
+    write_init(s, w, REMOTE, "k", -1);
+    w->batch.writer = writer;
+    w->batch.follows_all = follows_all;
+    assert_int_equal(client_producer_send(s->producer, &w->batch), ERROR_NONE);
+    run(s);
+}
+
+static void answer_all(struct scene *s)
+{
+    while (!list_empty(&s->peers.calls))
+        answer(s, ERROR_NONE);
+}
+
+static void writes_end(struct write *writes, int count)
+{
+    for (int i = 0; i < count; i++)
+        write_end(&writes[i], ERROR_NONE, false);
+}
+
+static int64_t id_of(const struct write *w)
+{
+    return w->batch.sequence.producer_id;
+}
+
+/* The writers 0 to count - 1 send a batch each. */
+static void crowd_send(struct scene *s, struct write *writes, int count)
+{
+    for (int i = 0; i < count; i++)
+        line_send(s, &writes[i], (uint32_t)i, false);
+}
+
+TEST(the_batches_of_64_writers_are_in_flight_together)
+{
+    static struct write writes[64];
+    struct scene s;
+    scene_begin(&s, state, false);
+    for (int round = 0; round < 2; round++) { /* The first batch of a new id goes alone. */
+        uint32_t before = s.peers.started;
+        for (int i = 0; i < 64; i++) {
+            write_init(&s, &writes[i], REMOTE, "k", -1);
+            writes[i].batch.writer = 1000 + (uint32_t)i;
+            assert_int_equal(client_producer_send(s.producer, &writes[i].batch), ERROR_NONE);
+        }
+        run(&s);
+        assert_int_equal(s.peers.started - before, round == 0 ? 13 : 64);
+        while (!list_empty(&s.peers.calls))
+            peers_answer_produce(&s.peers, ERROR_NONE);
+        writes_end(writes, 64);
+    }
+    scene_end(&s);
+}
+
+TEST(the_batches_of_one_writer_stay_in_one_lane)
+{
+    struct write writes[12];
+    struct scene s;
+    scene_begin(&s, state, false);
+    for (int i = 0; i < 12; i++)
+        line_send(&s, &writes[i], 7, false);
+    answer_all(&s);
+    for (int i = 0; i < 12; i++) {
+        assert_int_equal(id_of(&writes[i]), id_of(&writes[0]));
+        assert_int_equal(writes[i].batch.sequence.base_sequence, i);
+    }
+    writes_end(writes, 12);
+    scene_end(&s);
+}
+
+TEST(after_a_doubt_the_next_batch_has_a_later_epoch_of_the_same_id)
+{
+    struct write crowd[11], next[4];
+    struct scene s;
+    scene_begin(&s, state, false);
+    crowd_send(&s, crowd, 11);
+    struct write *doubted[] = {&crowd[5], &crowd[10]}; /* The first of two further lanes. */
+    for (int i = 0; i < 2; i++)
+        client_producer_cancel(&doubted[i]->batch);
+    run(&s);
+    line_send(&s, &next[0], 10, false);
+    line_send(&s, &next[1], 5, false);
+    line_send(&s, &next[2], 40, false); /* It may be the next command of a script. */
+    answer_all(&s);
+    for (int i = 0; i < 3; i++) {
+        const struct write *before = doubted[i == 0];
+        assert_int_equal(id_of(&next[i]), id_of(before));
+        assert_true(next[i].batch.sequence.producer_epoch > before->batch.sequence.producer_epoch);
+    }
+    line_send(&s, &next[3], 10, false);
+    answer_all(&s);
+    assert_int_equal(id_of(&next[3]), id_of(&crowd[0])); /* The doubts are over. */
+    writes_end(next, 4);
+    for (int i = 0; i < 11; i++)
+        write_end(&crowd[i], i == 5 || i == 10 ? ERROR_INTERRUPTED : ERROR_NONE, true);
+    scene_end(&s);
+}
+
+TEST(a_batch_that_follows_all_waits_for_the_other_lanes)
+{
+    struct write writes[7], *last_line = &writes[5], *next = &writes[6];
+    struct scene s;
+    scene_begin(&s, state, false);
+    crowd_send(&s, writes, 6);
+    answer(&s, ERROR_NONE); /* That makes room in the first lane. */
+    line_send(&s, next, 6, true);
+    answer_lose(&s);
+    while (!last_line->is_done) {
+        assert_false(next->batch.is_in_flight);
+        answer(&s, ERROR_NONE);
+    }
+    assert_true(next->batch.is_in_flight);
+    answer_all(&s);
+    assert_int_not_equal(id_of(next), id_of(last_line));
+    writes_end(writes, 7);
+    scene_end(&s);
+}
+
+/* ---- batches with conditions ---- */
 
 TEST(of_many_writers_one_wins_and_the_lanes_are_bounded)
 {

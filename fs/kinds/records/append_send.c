@@ -267,7 +267,7 @@ void append_send(struct append_op *op)
     int64_t deadline_ms = op->deadline_ms != 0 ? op->deadline_ms
                                                : executor_monotonic_ms(tree_executor(tree)) +
                                                      tree->options.write_timeout_ms;
-    op->op.is_in_line = true; /* The producer keeps the order of a partition's batches. */
+    op->op.is_in_line = true; /* Later appends get `follows_all`. */
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);
     if (op->bytes.size > 0 && op->batches != NULL) /* A tail is saved as its batch. */
@@ -277,6 +277,8 @@ void append_send(struct append_op *op)
         sent->topic_id = op->topic_id;
         sent->user = principal_user(op->op.caller);
         sent->deadline_ms = deadline_ms;
+        sent->writer = op->file == NULL ? 0 : (uint32_t)op->file->opener;
+        sent->follows_all = late_line_precedes(&op->op, &op->topic_id, sent->partition);
         sent->save = tree->kept != NULL ? batch_save : NULL;
         sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
