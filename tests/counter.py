@@ -23,14 +23,11 @@ Result = TypeVar("Result")
 class Latest(NamedTuple):
     end: int = 0  # One above the offset of the key's latest record.
     number: int = 0
-
-    @property
-    def version(self) -> str:
-        return f"0:{self.end - 1}" if self.end else "none"
+    version: str = "none"
 
 
 def latest_of(version: str, value: str) -> Latest:
-    return Latest(int(version.removeprefix("0:")) + 1, int(value.split()[0]))
+    return Latest(int(version.split(":")[1]) + 1, int(value.split()[0]), version)
 
 
 class ByOffset:

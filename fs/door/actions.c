@@ -212,6 +212,7 @@ static void open_call(struct session *session)
     if (session->action != FILES_OPEN)
         op->flags = O_WRONLY | (session->appends ? O_APPEND : creates ? O_CREAT : O_TRUNC);
     if (creates) {
+        op->overwrites = !session->appends;
         op->opens = call_open_inode;
         node_op_run(op, NEED_CHANGE, session->directory->class->make_file);
     } else {

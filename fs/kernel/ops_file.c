@@ -183,6 +183,7 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
     memcpy(op->name, name, strlen(name) + 1);
     op->op.name = op->name;
     op->flags = info->flags & ~O_TRUNC; /* It is new. */
+    op->overwrites = (info->flags & O_TRUNC) != 0;
     op->uid = fuse_req_ctx(request)->uid;
     op->thread = fuse_req_ctx(request)->pid;
     op->by_maker = restore_is_by_maker(directory, fuse_req_ctx(request)->pid);

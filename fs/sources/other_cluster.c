@@ -104,11 +104,8 @@ static const char *group_explain(enum error error, bool is_queue)
     .request_fail = request_fail_as_client, .failure_report = failure_report_as_client
 
 static const struct abilities other_topicfs = {
-    AS_CLIENT,
-    .has_text_positions = true,
-    .syncs = true,
-    .policy_error = ERROR_QUOTA_EXCEEDED,
-    .help = &other_topicfs_help,
+    AS_CLIENT,     .has_text_positions = true,           .has_conditions = true,
+    .syncs = true, .policy_error = ERROR_QUOTA_EXCEEDED, .help = &other_topicfs_help,
 };
 
 static const struct abilities any_kafka = {

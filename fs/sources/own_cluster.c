@@ -132,6 +132,7 @@ const struct abilities own_cluster_abilities = {
     .has_text_positions = true,
     .has_exact_sizes = true,
     .tells_setbacks = true,
+    .has_conditions = true,
     .syncs = true,
     .has_fast_link = true,
     .checks_rights = true,

@@ -26,6 +26,7 @@ struct abilities {
     bool has_exact_sizes;    /* A size of 0 never means "not known". */
     bool tells_setbacks;     /* The catalog says when a log was cut. */
     bool has_watches;        /* A wait for growth is the backend's, and has no time limit. */
+    bool has_conditions;     /* Leaders check the conditions of a write. */
     bool syncs;              /* Leaders can be asked for more than the acknowledgement. */
     /* A round trip and a download are cheap, so look-ups ask leaders and waits are short. */
     bool has_fast_link;

@@ -127,7 +127,7 @@ struct node_op {
     const struct inode_class *makes; /* See partition_make. */
     bool by_maker;                   /* See restore_is_by_maker. */
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
-    bool overwrites;        /* store: the file was opened without O_APPEND. */
+    bool overwrites;        /* store: opened without O_APPEND. make_file: with O_TRUNC. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
     bool is_resolved;       /* store: the input is what the program before gave value_resolve. */
     enum creation creation; /* Of a lookup: see restore_creation. */

@@ -349,6 +349,13 @@ struct kept_key_file {
     int64_t since;   /* These two are those of struct key_put. */
     uint8_t condition;
     uint8_t deletes; /* The record is a tombstone. */
+    /* These fields are for fs/kinds/keys/key_basis.c. */
+    uint64_t basis_bytes;   /* So much of the text is the stored value. */
+    uint64_t next_position; /* The program's last append ended here. */
+    uint16_t losses;        /* The races that its stores have lost. It wraps. */
+    uint8_t basis;          /* enum key_basis. */
+    uint8_t has_read;
+    uint8_t appends; /* It was opened with O_APPEND. */
 };
 
 /* Copies as much as both sides know, and gives what lies behind the struct. Null: it is none. */

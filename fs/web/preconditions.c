@@ -9,9 +9,29 @@
 #include <errno.h>
 #include <stdio.h>
 
-static bool tag_is_listed(struct slice header, const char *tag)
+static bool is_key_with_version(const struct open_file *file)
 {
-    return http_header_lists(header, tag) || http_header_lists(header, "*");
+    return file != NULL && file->ops == &key_file_ops && !version_is_none(key_file_version(file));
+}
+
+static const char *tag_write(struct version version, char ret_tag[KEY_TAG_BYTES])
+{
+    char text[VERSION_TEXT_BYTES];
+    (void)snprintf(ret_tag, KEY_TAG_BYTES, "\"%s\"", version_write(version, text));
+    return ret_tag;
+}
+
+/* A client may also name a key's version without the topic's id. */
+static bool tag_is_listed(const struct open_file *file, struct slice header, const char *tag)
+{
+    char plain[KEY_TAG_BYTES];
+    if (http_header_lists(header, tag) || http_header_lists(header, "*"))
+        return true;
+    if (!is_key_with_version(file))
+        return false;
+    struct version version = key_file_version(file);
+    version.topic_id = UUID_ZERO;
+    return http_header_lists(header, tag_write(version, plain));
 }
 
 int precondition_check_read(struct transfer *transfer, const char *tag)
@@ -19,20 +39,18 @@ int precondition_check_read(struct transfer *transfer, const char *tag)
     struct slice if_match = transfer_header(transfer, "If-Match");
     struct slice if_none = transfer_header(transfer, "If-None-Match");
     http_response_header(transfer->call->response, "ETag", tag);
-    if (if_match.size > 0 && !tag_is_listed(if_match, tag))
+    if (if_match.size > 0 && !tag_is_listed(transfer->session.file, if_match, tag))
         return 412;
     /* A proxy that compresses makes the tag weak, and that is enough for this header. */
     (void)prefix_take(&if_none, "W/");
-    return tag_is_listed(if_none, tag) ? 304 : 200;
+    return tag_is_listed(transfer->session.file, if_none, tag) ? 304 : 200;
 }
 
 bool precondition_key_tag(const struct transfer *transfer, char ret_tag[KEY_TAG_BYTES])
 {
-    char text[VERSION_TEXT_BYTES];
-    const struct open_file *file = transfer->session.file;
-    if (file == NULL || file->ops != &key_file_ops || version_is_none(key_file_version(file)))
+    if (!is_key_with_version(transfer->session.file))
         return false;
-    (void)snprintf(ret_tag, KEY_TAG_BYTES, "\"%s\"", version_write(key_file_version(file), text));
+    (void)tag_write(key_file_version(transfer->session.file), ret_tag);
     return true;
 }
 

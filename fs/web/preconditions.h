@@ -3,12 +3,13 @@
 #ifndef FS_WEB_PRECONDITIONS_H
 #define FS_WEB_PRECONDITIONS_H
 
+#include "fs/formats/version.h"
 #include "fs/web/transfer.h"
 
 /* Gives the response this ETag. Returns the status of a read: 200, 304 or 412. */
 int precondition_check_read(struct transfer *transfer, const char *tag);
 
-enum { KEY_TAG_BYTES = 40 };
+enum { KEY_TAG_BYTES = VERSION_TEXT_BYTES + 2 };
 
 /* False: the open file is no key, or has no version. */
 bool precondition_key_tag(const struct transfer *transfer, char ret_tag[KEY_TAG_BYTES]);

@@ -114,7 +114,7 @@ class SocketWriter:
 
 class HttpWriter(SocketWriter):
     ANSWER_END = b"\r\n\r\n"
-    SUCCESS = re.compile(rb'(?s)^HTTP/1.1 20[14].*ETag: ("0:\d+")')
+    SUCCESS = re.compile(rb'(?s)^HTTP/1.1 20[14].*ETag: ("0:\d+[^"]*")')
 
     def __init__(self, port: int, topic: str) -> None:
         super().__init__(port)

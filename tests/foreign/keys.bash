@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# check_keys MOUNT TOPIC BROKERS: what TOPIC/.keys owes on every mount that can write. It makes the topic.
+# check_keys MOUNT TOPIC BROKERS [kafka]: what TOPIC/.keys owes on every mount that can write. It makes the topic.
+# With `kafka` the mount has no conditional writes.
 # shellcheck shell=bash
 
 key_names() { find "$1" -mindepth 1 -printf '%f\n' | LC_ALL=C sort; }
 key_put() { printf %s "$2" > "$1"; }
+key_add() { printf %s "$2" >> "$1"; }
 key_is() { [ "$(cat "$1" 2> /dev/null)" = "$2" ]; }
 
 check_keys() {
@@ -22,7 +24,16 @@ check_keys() {
     check_equal 'the record of another client is shown at once' newer "$(cat "$keys/k7")"
 
     key_put "$keys/ann" one
-    printf ' two' >> "$keys/ann"
+    if [ "${4:-}" = kafka ]; then
+        check_error 'without conditions a shell hears that >> is refused' 'Invalid argument' key_add "$keys/ann" ' lost'
+        check_error 'so is an edit' 'Invalid argument' truncate -s 1 "$keys/ann"
+        check_error 'and a rename' 'not permitted' mv "$keys/ann" "$keys/anna"
+        check 'touch makes a key' eval 'touch "$keys/touched" && rm "$keys/touched"'
+        add() { key_put "$1" "$(cat "$1")$2"; }
+    else
+        add() { key_add "$@"; }
+    fi
+    add "$keys/ann" ' two'
     check_equal 'a writer reads its write, and >> adds to the value' 'one two' "$(cat "$keys/ann")"
     send <<< ann:x
     rm "$keys/ann"
@@ -45,7 +56,7 @@ check_keys() {
     printf '{"topic":"%s","key":"%s","payload":"aborted"}\n' "$topic" k1 "$topic" k2 "$topic" k3 >&5
     check_equal 'an open transaction is not shown' v1 "$(cat "$keys/k1")"
     key_put "$keys/k2" mi
-    printf ne >> "$keys/k2"
+    add "$keys/k2" ne
     rm "$keys/k3"
     check_equal 'a writer reads its changes behind it' 'mine k2' "$(cat "$keys/k2") $(key_names "$keys" | grep -x 'k[23]')"
     echo abort >&5

@@ -11,7 +11,7 @@ start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
     transaction.state.log.num.partitions=1 log.retention.ms=-1
 for options in write write,compat; do
     mount_remote far "$BOOTSTRAP" -o "$options,cache_dir=$TEST_DIR/cache"
-    check_keys "$far" "${options#*,}" "$BOOTSTRAP"
+    check_keys "$far" "${options#*,}" "$BOOTSTRAP" "${options/write,compat/kafka}"
     versioned=$far/${options#*,}/.keys/.versioned/new
     if [ $options = write ]; then
         check 'a topicfs cluster takes a conditional write' key_put "$versioned" $'none 1\n'
@@ -26,6 +26,11 @@ done
 mount_remote far "$BOOTSTRAP" -o "write,acks=1,cache_dir=$TEST_DIR/cache"
 check_error 'a condition needs acks=all' 'Invalid argument' key_put "$far/write/.keys/.versioned/few" $'none 1\n'
 check 'or a durable write' dd of="$far/write/.keys/.versioned/few" oflag=dsync status=none <<< 'none 1'
+exec 5>> "$far/write/.keys/few"
+printf +far >&5
+key_add "$MOUNT/write/.keys/few" +near
+exec 5>&-
+check_equal 'an append uses acks=all by itself, and follows the winner' 1+near+far "$(cat "$far/write/.keys/few")"
 check 'cp needs neither' cp "$far/write/.keys/few" "$far/write/.keys/copy"
 unmount_remote far
 

@@ -106,6 +106,53 @@ TEST(nor_does_a_line_with_a_version)
     end_last(&kernel);
 }
 
+/* The program is killed at each step of a close that loses, reads the winner and stores again. */
+TEST(an_append_to_a_key_is_stored_once_behind_the_winner)
+{
+    struct kernel kernel;
+    begin_first(&kernel, *state);
+    bool is_answered = false;
+    for (uint64_t steps = 0; !is_answered; steps++) {
+        assert_true(steps < FAULTS_MAX);
+        assert_int_equal(kernel_append(&kernel, "orders/.kv/0", "k\told\n"), 0);
+        struct opened writer = writer_open(&kernel, "orders/.keys/k");
+        assert_int_equal(put(&kernel, &writer, "+"), 0);
+        assert_int_equal(kernel_append(&kernel, "orders/.kv/0", "k\twinner\n"), 0);
+        struct fuse_req *request = request_new(&kernel);
+        op_ask(100 + steps, false);
+        kernel.ops.flush(request, writer.node, &writer.info);
+        for (uint64_t i = 0; i < steps && request->answers == 0; i++)
+            assert_true(simulated_executor_step(kernel.broker->executor));
+        is_answered = request->answers > 0;
+
+        op_ask(0, false);
+        end_and_begin(&kernel, *state);
+        request_free(request);
+        op_ask(100 + steps, true);
+        assert_int_equal(kernel_flush(&kernel, writer.node, &writer.info), 0);
+        op_ask(0, false);
+
+        kernel_release(&kernel, writer.node, &writer.info);
+        expect_text(&kernel, "orders/.keys/k", "winner+");
+    }
+    end_last(&kernel);
+}
+
+TEST(so_is_one_that_the_release_stores)
+{
+    struct kernel kernel;
+    begin_first(&kernel, *state);
+    assert_int_equal(kernel_append(&kernel, "orders/.kv/0", "k\told\n"), 0);
+    struct opened writer = writer_open(&kernel, "orders/.keys/k");
+    assert_int_equal(put(&kernel, &writer, "+"), 0);
+    assert_int_equal(kernel_append(&kernel, "orders/.kv/0", "k\twinner\n"), 0);
+
+    kernel_release(&kernel, writer.node, &writer.info);
+
+    expect_text(&kernel, "orders/0", "old\nwinner\nwinner+\n");
+    end_last(&kernel);
+}
+
 TEST(the_condition_of_an_open_file_outlives_a_restart)
 {
     struct kernel kernel;

@@ -6,7 +6,12 @@
 
 TEST(a_version_is_read_as_it_is_written)
 {
-    static const char *const texts[] = {"none", "0:0", "0:41", "2147483647:9223372036854775806"};
+    static const char *const texts[] = {"none",
+                                        "0:0",
+                                        "0:41",
+                                        "2147483647:9223372036854775806",
+                                        "0:41:q1Z-_AAAAAAAAAAAAAAAAQ",
+                                        "2147483647:9223372036854775806:q1Z-_AAAAAAAAAAAAAAAAQ"};
     char again[VERSION_TEXT_BYTES];
     struct version version;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
@@ -31,6 +36,11 @@ TEST(other_texts_are_refused)
                                         " 0:1",
                                         "0:1 ",
                                         "0:1:2",
+                                        "0:1:",
+                                        "0:1:AAAAAAAAAAAAAAAAAAAAAA",
+                                        "0:1:q1Z-_AAAAAAAAAAAAAAAAQx",
+                                        "0::q1Z-_AAAAAAAAAAAAAAAAQ",
+                                        "none:q1Z-_AAAAAAAAAAAAAAAAQ",
                                         "None",
                                         "0:1x",
                                         "2147483648:0",

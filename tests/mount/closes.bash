@@ -13,9 +13,11 @@ errors_name() { grep -qF -- "$1" "$at/.errors"; }
 refuses_keyless() { ! append_line "$1" keyless 2> /dev/null; }
 
 # leave_to_job FILE BEGINNING REST: the script closes the file before its job goes on.
+# Not every broker takes an append to a key.
 leave_to_job() {
     rm -f "$TEST_DIR/closed" && mkfifo "$TEST_DIR/closed"
-    bash -c 'exec 3>> "$0"; printf %s "$1" >&3; { read -r < "$3"; printf %b "$2" >&3; } & exec 3>&-; echo > "$3"; wait' \
+    bash -c 'if [[ $0 == */.keys/* ]]; then exec 3> "$0"; else exec 3>> "$0"; fi
+        printf %s "$1" >&3; { read -r < "$3"; printf %b "$2" >&3; } & exec 3>&-; echo > "$3"; wait' \
         "$@" "$TEST_DIR/closed"
 }
 

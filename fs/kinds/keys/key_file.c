@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "key". An open file has a copy of the value, which it edits as any file. If the copy has
- * changed, the last close(2) or an fsync(2) appends it as one record. The state of a writer is used
- * inside the monitor only. */
+ * changed, the last close(2) or an fsync(2) appends it as one record. key_basis.c handles the races
+ * of such copies. The state of a writer is used inside the monitor only. */
 #include "fs/kinds/keys/key_file.h"
 
 #include "client/produce.h"
@@ -37,6 +37,18 @@ static void state_save(struct tree *tree, struct open_file *file)
     if (file->is_writable && !list_empty(&file->link))
         kept_put_with(tree->kept, KEPT_KEY_FILE, file->kernel_number, &state->kept,
                       sizeof state->kept, key_bytes(&state->key));
+}
+
+void key_file_save(struct tree *tree, struct open_file *file)
+{
+    const struct text *headers = &key_file_of(file)->headers;
+    if (list_empty(&file->link))
+        return;
+    kept_begin(tree->kept);
+    kept_put(tree->kept, KEPT_TEXT, file->kernel_number, file->text.bytes, file->text.size);
+    kept_put(tree->kept, KEPT_HEADERS, file->kernel_number, headers->bytes, headers->size);
+    state_save(tree, file);
+    kept_end(tree->kept);
 }
 
 void key_file_refuse(struct tree *tree, struct open_file *file, enum error error)
@@ -78,6 +90,10 @@ static bool reply_read(struct op *op)
 static void read_start(struct node_op *op)
 {
     const struct text *text = text_of(op->file);
+    if (key_draft_of(op->file->inode) == NULL && !key_file_of(op->file)->kept.has_read) {
+        key_file_of(op->file)->kept.has_read = true;
+        state_save(op->op.tree, op->file);
+    }
     size_t left = (uint64_t)op->value < text->size ? text->size - (size_t)op->value : 0;
     if (left > 0)
         text_add_bytes(&op->text, text->bytes + op->value, left < op->number ? left : op->number);
@@ -166,7 +182,7 @@ static bool reply_edited(struct op *op)
                                    : reply_written(op->tree, op->fuse, node_op_of(op)->input.size);
 }
 
-static void write_start(struct node_op *op)
+static void draft_write(struct node_op *op)
 {
     uint64_t size = text_of(op->file)->size;
     uint64_t at = (op->flags & O_APPEND) ? size : op->number;
@@ -203,7 +219,10 @@ void key_file_write(struct tree *tree, struct fuse_req *request, struct open_fil
     op->number = io->position;
     op->flags = io->appends ? O_APPEND : 0;
     op->thread = request_thread(tree, request);
-    node_op_run(op, NEED_WRITE, key_is_versioned(file->inode) ? key_versioned_write : write_start);
+    node_op_run(op, NEED_WRITE,
+                key_is_versioned(file->inode)       ? key_versioned_write
+                : key_draft_of(file->inode) != NULL ? draft_write
+                                                    : key_basis_write);
     open_file_release_outside(tree, file);
 }
 
@@ -215,10 +234,12 @@ static void key_write_refused(struct tree *tree, struct open_file *file, struct 
 
 void key_file_truncate(struct node_op *op)
 {
-    if (key_is_versioned(op->op.inode))
-        node_op_fail(op, ERROR_NOT_PERMITTED, "this file cannot be cut: write it anew");
-    else if (op->file == NULL)
+    if (op->file == NULL)
         node_op_fail(op, ERROR_NOT_PERMITTED, "a key is cut through an open file: use ftruncate");
+    else if (key_is_versioned(op->op.inode))
+        key_versioned_truncate(op);
+    else if (key_draft_of(op->op.inode) == NULL)
+        key_basis_truncate(op);
     else if (key_file_edit(op, SLICE_EMPTY, op->number, op->number))
         op->truncated(op);
 }
@@ -236,12 +257,16 @@ static void stored(struct tree *tree, struct open_file *file, enum error error, 
 {
     struct key_file *state = key_file_of(file);
     bool has_version = offset >= 0 && !state->kept.deletes;
-    state->version = has_version ? (struct version){state->kept.partition, offset} : VERSION_NONE;
+    state->version = has_version
+                         ? (struct version){state->kept.partition, offset, file->inode->topic_id}
+                         : VERSION_NONE;
     if (error != ERROR_NONE)
         state->refused = error;
-    else if (state->kept.condition == KEY_CONDITION_WISHED)
+    else
+        key_basis_stored(state);
+    if (error == ERROR_NONE && state->kept.condition == KEY_CONDITION_WISHED)
         state->kept.condition = KEY_CONDITION_NONE;
-    else if (offset >= 0)
+    if (offset >= 0)
         state->kept.since = offset + 1;
     handed_over(tree, file);
 }
@@ -289,7 +314,9 @@ void key_file_store(struct node_op *op)
 {
     struct open_file *file = op->file;
     struct key_file *state = key_file_of(file);
-    if (state->is_storing && op->op.fuse != NULL) { /* An interrupted call has begun it. */
+    if (state->is_storing &&
+        (op->op.fuse != NULL ||
+         state->kept.basis != KEY_BASIS_NONE)) { /* An interrupted call has begun it. */
         node_op_spawn(op, store_later_run);
     } else if (state->refused != ERROR_NONE) {
         op->op.verb = NULL; /* The first reason stays the last line of .errors. */
@@ -300,12 +327,17 @@ void key_file_store(struct node_op *op)
     } else {
         const struct key_version place = {.partition = state->kept.partition,
                                           .timestamp = state->kept.least_timestamp};
+        /* Without conditions, only the empty value of touch(1) has a basis. */
+        bool depends = state->kept.basis != KEY_BASIS_NONE && tree_can(op->op.tree)->has_conditions;
         state->is_changed = false;
         state->is_storing = true;
+        state->storing_bytes = file->text.size;
         key_put_start(&(struct key_put){
             op, key_bytes(&state->key), value_of(file), key_bytes(&state->headers), &place, 1, file,
-            handed_over, stored, sync_start, (enum key_condition)state->kept.condition,
-            state->kept.since});
+            handed_over, stored, sync_start,
+            depends ? KEY_CONDITION_NEEDED : (enum key_condition)state->kept.condition,
+            state->kept.since, .lost = depends ? key_basis_lost : NULL,
+            .losses = state->kept.losses});
     }
 }
 
@@ -317,9 +349,35 @@ static void store_at_end(struct node_op *op)
         key_file_store(op);
 }
 
+/* The call has reported a failure, so no later one may store the text. */
+static void loser_end(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct key_file *state = key_file_of(op->file);
+    if (!op->op.inside)
+        monitor_enter(tree->monitor);
+    if (state->loser == op && !tree->closing) { /* Otherwise the next program repeats the call. */
+        state->loser = NULL;
+        stored(tree, op->file, op->op.error, -1);
+    }
+    if (!op->op.inside)
+        monitor_leave(tree->monitor);
+}
+
 static bool reply_stored(struct op *op)
 {
-    return op->fuse == NULL || op_reply_status(op);
+    if (op->error != ERROR_NONE)
+        loser_end(node_op_of(op));
+    return op_reply_status(op);
+}
+
+static bool reply_released(struct op *op)
+{
+    if (op->inside)
+        open_file_release(op->tree, node_op_of(op)->file);
+    else
+        open_file_release_outside(op->tree, node_op_of(op)->file);
+    return true;
 }
 
 static void key_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
@@ -328,7 +386,10 @@ static void key_fsync(struct tree *tree, struct fuse_req *request, struct open_f
     /* The door's close of a conditional write ends with acks=all, as a post to a partition does. A
      * sync would also wait for the records of all other writers. */
     op->flags = tree->guard.visitors != NULL && key_is_versioned(file->inode) ? 0 : O_SYNC;
-    node_op_run(op, NEED_READ, file->is_writable ? store_at_end : op_end);
+    node_op_run(op, NEED_READ,
+                !file->is_writable              ? op_end
+                : key_is_versioned(file->inode) ? key_versioned_sync
+                                                : key_file_store);
 }
 
 static void key_abandon(struct tree *tree, struct open_file *file)
@@ -376,23 +437,24 @@ static void release_expect(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* Nobody hears of a condition that fails at the release. So a close that may be the last for its
- * program decides. A shell has closed a copy before the first write. */
+/* Nobody hears of a condition that fails at the release, and a restart does not repeat its race. So
+ * a close that may be the last for its program decides. A shell has closed a copy before the first
+ * write. A line of `.versioned` is not decided early, because its rest may still come. */
 static bool close_decides(struct tree *tree, struct open_file *file, pid_t closer,
                           enum close_kind kind)
 {
     struct key_file *state = key_file_of(file);
     monitor_enter(tree->monitor);
-    uint8_t condition = state->kept.condition;
+    bool is_exclusive = state->kept.condition == KEY_CONDITION_WISHED;
     bool has_text = file->text.size > 0, is_first = !state->saw_close;
+    bool depends =
+        state->kept.basis == KEY_BASIS_EDIT || (state->kept.basis == KEY_BASIS_APPEND && has_text);
     state->saw_close = true;
     monitor_leave(tree->monitor);
-    return condition != KEY_CONDITION_NONE && kind != CLOSE_LAST &&
-           (kind == CLOSE_UNKNOWN ||
-            (condition == KEY_CONDITION_NEEDED &&
-             !writer_is_other_process(closer, atomic_load(&file->writer))) ||
-            (condition == KEY_CONDITION_WISHED && has_text && is_first &&
-             !writer_is_other_process(closer, file->opener)));
+    if (kind == CLOSE_UNKNOWN)
+        return is_exclusive || depends;
+    return kind == CLOSE_OF_COPY && is_exclusive && has_text && is_first &&
+           !writer_is_other_process(closer, file->opener);
 }
 
 static void key_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
@@ -423,7 +485,9 @@ static void key_release(struct tree *tree, struct open_file *file)
         key_abandon(tree, file);
         return;
     }
-    struct node_op *op = file_op_new(tree, NULL, file, "close", reply_stored);
+    open_file_hold(file);
+    struct node_op *op = file_op_new(tree, NULL, file, "close", reply_released);
+    op->op.is_late = true; /* Readers wait also while it repeats a lost race. */
     node_op_run(op, NEED_WRITE, store_at_end);
 }
 

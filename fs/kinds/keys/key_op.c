@@ -15,6 +15,8 @@ enum { HISTORY_MIB_MAX = 16, MISSES_MAX = 8, ENTRY_BYTES = 40, PAGE_NAMES_MAX = 
 /* `sed -i.bak`, tar, and mv from another filesystem remove a key just before they write it. */
 enum { REPLACING_MS = 60000 };
 
+enum { WINNER_LOOK_MS = 20 };
+
 struct key_reading {
     struct key_op *key;
     struct scan scan;
@@ -268,7 +270,10 @@ static void answer_take(struct key_op *key, enum error error, const char *reason
 
 static void query_answered(struct key_query *query)
 {
-    answer_take(container_of(query, struct key_op, query), query->error, query->reason);
+    struct key_op *key = container_of(query, struct key_op, query);
+    if (query->error == ERROR_NONE && !query->is_withdrawn && query->name[0] != '\0')
+        key->since = key_query_next_since(query);
+    answer_take(key, query->error, query->reason);
 }
 
 struct op_proof {
@@ -320,7 +325,6 @@ static void state_done(void *state)
     struct key_op *key = state;
     key_found_done(&key->query.found);
     listing_done(&key->query.listing);
-    text_done(&key->moved_headers);
 }
 
 static const struct op_state_class state_class = {sizeof(struct key_op), state_cancel, state_done};
@@ -359,6 +363,7 @@ static void ask(struct node_op *op, const char *name, enum key_view view, enum k
     key->op = op;
     key->then = then;
     key->view = view;
+    key->misses = 0;
     key->has_claim = claim != NULL;
     if (claim != NULL)
         key->claim = *claim;
@@ -384,5 +389,54 @@ void key_op_ask(struct node_op *op, const char *name, enum key_view view, enum k
 void key_op_prove(struct node_op *op, const char *name, const struct key_claim *claim,
                   void (*then)(struct key_op *key))
 {
-    ask(op, name, KEY_HEADERS, KEYS_OF_NOW, key_put_is_repeated(&op->op) ? NULL : claim, then);
+    ask(op, name, claim->needs_value ? KEY_RECORD : KEY_HEADERS, KEYS_OF_NOW,
+        key_put_is_repeated(&op->op) ? NULL : claim, then);
+}
+
+/* ---- asking after a lost race ---- */
+
+static void winner_found(struct key_op *key);
+
+static void winner_ask(struct key_op *key, const char *name)
+{
+    if (executor_monotonic_ms(tree_executor(key->op->op.tree)) < key->loss.until_ms)
+        key_op_ask(key->op, name, KEY_RECORD, KEYS_OF_NOW, winner_found);
+    else
+        node_op_fail(key->op, ERROR_REQUEST_TIMED_OUT,
+                     "other writers or an open transaction keep changing the key, so this call has "
+                     "not changed it%s: try again later",
+                     key->op->moves_into != NULL ? ", but its value is copied to the new name"
+                                                 : "");
+}
+
+static void winner_wait_run(struct node_op *op)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (!node_op_pause_await(op, WINNER_LOOK_MS))
+        return;
+    struct key_op *key = node_op_state(op, &state_class);
+    memcpy(name, key->query.name, sizeof name); /* The question overwrites it. */
+    winner_ask(key, name);
+}
+
+static void winner_found(struct key_op *key)
+{
+    const struct key_found *found = &key->query.found;
+    if (key->since == key->loss.since &&
+        (found->version_count == 0 || found->latest.partition == key->loss.partition))
+        node_op_spawn(key->op, winner_wait_run);
+    else
+        key->loss.then(key);
+}
+
+void key_op_ask_after(struct node_op *op, const char *name, struct key_loss loss)
+{
+    struct key_op *key = node_op_state(op, &state_class);
+    if (key == NULL)
+        return;
+    if (key->loss.until_ms != 0)
+        loss.until_ms = key->loss.until_ms;
+    key->op = op;
+    key->loss = loss;
+    winner_ask(key, name);
 }

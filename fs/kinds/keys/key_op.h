@@ -55,17 +55,25 @@ struct key_op;
 /* The op goes on only if the key has this version. */
 struct key_claim {
     struct version version;
-    bool needs_now; /* See key_proof. */
+    bool needs_now;   /* See key_proof. */
+    bool needs_value; /* The view is KEY_RECORD. */
     /* Comes just before the proof fails the op. May be NULL. */
     void (*refused)(struct key_op *key, enum error error);
+};
+
+/* A condition that has not held. */
+struct key_loss {
+    int32_t partition;
+    int64_t since;
+    int64_t until_ms; /* Monotonic: the op fails if it has not won by then. */
+    void (*then)(struct key_op *key);
 };
 
 struct key_op {
     struct node_op *op;
     struct key_query query;
     struct settings_wait settings; /* For the caller. It is stopped with the op. */
-    struct text moved_headers;     /* For the caller. It is freed with the op. */
-    int64_t since;                 /* After key_op_prove: for key_put. */
+    int64_t since;                 /* For a key_put that depends on the answer. */
 
     /* Private. */
     bool has_claim;
@@ -76,6 +84,7 @@ struct key_op {
     uint32_t misses;
     int64_t missed_offset;
     struct key_reading *reading;
+    struct key_loss loss;
 };
 
 /* Fills query.found, and op->text as the view has the key. `then` comes unless the op has failed,
@@ -88,6 +97,11 @@ void key_op_ask(struct node_op *op, const char *name, enum key_view view, enum k
 void key_op_prove(struct node_op *op, const char *name, const struct key_claim *claim,
                   void (*then)(struct key_op *key));
 
+/* Asks for KEY_RECORD until the index reaches further than it did for the lost condition: an open
+ * transaction may hide the winner. The op fails with ETIMEDOUT at the `until_ms` of its first loss.
+ */
+void key_op_ask_after(struct node_op *op, const char *name, struct key_loss loss);
+
 /* Names are data here, so every operation needs READ. True: the op has failed. */
 bool key_op_is_forbidden(struct node_op *op);
 
@@ -95,6 +109,15 @@ bool key_op_is_forbidden(struct node_op *op);
 
 /* Whether an open key has a value that is not stored yet. */
 bool key_file_is_changed(const struct open_file *file);
+
+/* ---- key_move.c ---- */
+
+/* Carries out the rename of a key. */
+void key_move_start(struct node_op *op);
+/* Stores op->input_text under the rename's new name, and goes on with `then`. */
+void key_move_put(struct node_op *op, void (*then)(struct node_op *op));
+/* Fails a rename whose source is missing. */
+void key_move_fail(struct node_op *op);
 
 /* ---- key_put.c ---- */
 
@@ -129,9 +152,14 @@ struct key_put {
     /* `offset` is the record's, or -1. */
     void (*stored)(struct tree *tree, struct open_file *file, enum error error, int64_t offset);
     void (*then)(struct node_op *op); /* Comes unless the op has failed. */
-    /* With one place only: the key has no record there at or after `since`. */
+    /* The key has no record in the first place at or after `since`. */
     enum key_condition condition;
     int64_t since;
+    /* Comes in place of `stored` and `then` if the condition has not held, and the op still waits.
+     * May be NULL. With it the put has acks=all, and a repeated request keeps no `since`. */
+    void (*lost)(struct node_op *op);
+    uint16_t losses;    /* Tells this put from the earlier ones of the request. */
+    bool is_unrepeated; /* A repeated request does not find this put again. */
 };
 
 /* Whether the previous program has sent this request's record. It keeps the condition that it had

@@ -24,12 +24,14 @@ static void size_set(struct tree *tree, struct open_file *file, uint64_t size)
 void key_file_prepare(struct key_file *state, struct key_op *key, const struct key_version *place)
 {
     struct key_found *found = &key->query.found;
+    text_done(&state->key);
+    text_done(&state->headers);
     state->key = found->key;
     state->headers = found->headers;
     state->kept.partition = place->partition;
     state->kept.least_timestamp = place->timestamp;
     state->kept.since = key->since;
-    state->version = key_found_version(found);
+    state->version = key_found_version(found, key->op->op.inode->topic_id);
     found->key = found->headers = (struct text){0};
 }
 
@@ -57,13 +59,17 @@ static void open_end(struct settings_wait *wait)
         }
     }
     if (key_is_versioned(inode))
-        key_versioned_show(op, key_found_version(found));
+        key_versioned_show(op, key_found_version(found, inode->topic_id));
     struct open_file *file = open_file_begin(op, inode);
     if (file == NULL)
         return;
     struct key_file *state = key_file_of(file);
     key_file_prepare(state, key, &place);
     state->kept.condition = is_exclusive(op) ? KEY_CONDITION_WISHED : KEY_CONDITION_NONE;
+    state->kept.basis =
+        file->is_writable && !(op->flags & O_TRUNC) ? KEY_BASIS_APPEND : KEY_BASIS_NONE;
+    state->kept.basis_bytes = state->kept.next_position = op->text.size;
+    state->kept.appends = (op->flags & O_APPEND) != 0;
     state->is_changed = file->is_writable && ((op->flags & O_TRUNC) || !key_found_has_value(found));
     state->last_child = file->is_writable ? writer_last_child(file->opener) : 0;
     file->is_rendered = true;
@@ -110,7 +116,7 @@ void key_file_open(struct node_op *op, struct inode *inode)
     state->found_ms = 0;
     if (node_op_opens_to_change(op)) /* The kernel then sets sizes by itself. */
         state->sizes = KEY_SIZES_SEVERAL;
-    if (op->found != NULL && !(op->flags & O_APPEND))
+    if (op->overwrites || is_exclusive(op))
         op->flags |= O_TRUNC; /* The key may have got a value since its look-up. */
     enum key_view view = (op->flags & O_TRUNC)         ? KEY_HEADERS
                          : node_op_opens_to_change(op) ? KEY_RECORD

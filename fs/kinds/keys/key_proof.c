@@ -56,6 +56,11 @@ static int64_t known_to(const struct key_query *query, int32_t partition)
     return offset;
 }
 
+int64_t key_query_next_since(const struct key_query *query)
+{
+    return known_to(query, key_found_partition(&query->found, query->answerer->part_count));
+}
+
 static bool index_agrees(const struct key_found *found, struct version version)
 {
     if (version_is_none(version))
@@ -98,8 +103,10 @@ static void difference_judge(struct key_proof *proof)
     const struct version version = proof->version;
     (void)version_write(version, wanted);
     if (version_is_none(version) || version.offset < known_to(query, version.partition)) {
-        proof_fail(proof, ERROR_EXISTS, "the key's version is %s and not %s: read it again",
-                   version_write(key_found_version(&query->found), present), wanted);
+        proof_fail(
+            proof, ERROR_EXISTS, "the key's version is %s and not %s: read it again",
+            version_write(key_found_version(&query->found, proof->directory->topic_id), present),
+            wanted);
         return;
     }
     struct source *source = query->answerer->parts[version.partition].source;
@@ -157,6 +164,11 @@ void key_proof_start(struct tree *tree, struct inode *inode, struct key_proof *p
         proof_fail(proof, ERROR_NOT_PERMITTED,
                    "a version is that of a committed record: use a mount without "
                    "isolation=read_uncommitted");
+    else if (!uuid_is_zero(&proof->version.topic_id) &&
+             !uuid_equals(&proof->version.topic_id, &topic->id))
+        proof_fail(proof, ERROR_EXISTS,
+                   "the version is of another topic, such as a deleted one with this name: read "
+                   "the key again");
     else if (larger(named, proof->partition) >= topic->partition_count)
         proof_fail(proof, ERROR_OFFSET_OUT_OF_RANGE, "the topic has no partition %" PRId64,
                    larger(named, proof->partition));

@@ -45,14 +45,17 @@ void key_proof_start(struct tree *tree, struct inode *inode, struct key_proof *p
 /* Makes `done` come soon, perhaps from inside. Accepts a proof that is not under way. */
 void key_proof_cancel(struct key_proof *proof);
 
-static inline struct version key_found_version(const struct key_found *found)
+static inline struct version key_found_version(const struct key_found *found, struct uuid topic_id)
 {
     return key_found_has_value(found)
-               ? (struct version){found->latest.partition, found->latest.offset}
+               ? (struct version){found->latest.partition, found->latest.offset, topic_id}
                : VERSION_NONE;
 }
 
 /* The partition for the key's next record. */
 int32_t key_found_partition(const struct key_found *found, uint32_t partition_count);
+
+/* For a write_condition there, which holds while the key is as found. Only during `done`. */
+int64_t key_query_next_since(const struct key_query *query);
 
 #endif

@@ -124,7 +124,7 @@ static enum error batch_add(struct append_op *append, struct append_batch **end,
     if (error != ERROR_NONE)
         return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
     struct append_batch *batch = append_batch_add(append, end, place->partition, &built);
-    batch->ordinal = slice_is_null(put->value); /* A rename has both under one request. */
+    batch->ordinal = 2U * put->losses + slice_is_null(put->value);
     struct partition_append *sent = &batch->sent.append;
     return batch_header_read(sent->batch, sent->size, &sent->facts.header);
 }
@@ -138,11 +138,12 @@ bool key_put_is_repeated(const struct op *op)
 
 static void condition_add(struct append_batch *batch, const struct key_put *put)
 {
-    ASSERT(batch != NULL); /* A put with a condition has one place, which is no tombstone. */
+    ASSERT(batch != NULL); /* A put with a condition begins with a place that is no tombstone. */
     const struct op *op = &put->op->op;
     struct kept_condition kept = {.since = put->since};
-    bool is_dropped =
-        !kept_condition_resume(op->tree->kept, op->request, 0, &kept) && key_put_is_repeated(op);
+    bool is_dropped = put->lost == NULL &&
+                      !kept_condition_resume(op->tree->kept, op->request, 0, &kept) &&
+                      key_put_is_repeated(op);
     if (put->condition == KEY_CONDITION_NEEDED ||
         (put->condition == KEY_CONDITION_WISHED && batch->sent.append.acks == -1 && !is_dropped))
         write_conditions_add(&batch->conditions, &(struct write_condition){kept.since, put->key});
@@ -183,19 +184,25 @@ static void put_finish(struct append_op *append, const struct append_outcome *ou
                          ? append->batches->sent.append.base_offset
                          : -1;
     /* A program repeats an interrupted write(2), which would then be stored behind itself. */
-    bool is_unheard =
-        error == ERROR_NONE && op->op.complete && put->condition == KEY_CONDITION_NEEDED;
+    bool is_unheard = error == ERROR_NONE && op->op.complete &&
+                      put->condition == KEY_CONDITION_NEEDED && put->lost == NULL;
+    /* Retention or compaction may have passed the condition of a file that was open for long. */
+    bool has_lost = put->lost != NULL && !op->op.complete &&
+                    (error == ERROR_DUPLICATE_RESOURCE ||
+                     (error == ERROR_OFFSET_OUT_OF_RANGE && !outcome->has_stored));
     kept_begin(tree->kept);
     kept_drop(tree->kept, KEPT_TAIL, append->id);
     kept_batches_drop(tree->kept, append->id);
-    if (put->file != NULL)
+    if (put->file != NULL && !has_lost)
         put->stored(tree, put->file, is_unheard ? ERROR_REQUEST_TIMED_OUT : error, offset);
     kept_end(tree->kept);
     if (put->file != NULL)
         open_file_release(tree, put->file);
     /* Only one of the two ops writes the failure to .errors. */
     op_complete(&append->op, op->op.complete ? error : ERROR_NONE, reason);
-    if (!op->op.complete && error == ERROR_NONE)
+    if (!op->op.complete && has_lost)
+        put->lost(op);
+    else if (!op->op.complete && error == ERROR_NONE)
         put->then(op);
     else if (!op->op.complete)
         op_complete(&op->op, error, reason);
@@ -223,8 +230,11 @@ static struct append_op *append_new(const struct key_put *put)
     append->context = putting;
     append->finish = put_finish;
     append->settings = append_settings_of(op->tree, op->inode);
-    append->id = op->request != 0 ? op->request : kernel_number(kept_life(op->tree->kept), append);
-    append->is_durable = put->condition == KEY_CONDITION_NEEDED && (put->op->flags & O_SYNC);
+    append->id = op->request != 0 && !put->is_unrepeated
+                     ? op->request
+                     : kernel_number(kept_life(op->tree->kept), append);
+    append->is_durable =
+        put->condition == KEY_CONDITION_NEEDED && (put->lost != NULL || (put->op->flags & O_SYNC));
     append->op.reply = put_reply;
     append->op.caller = op->caller;
     bool has_writer = put->file != NULL && put->file->roster_id != 0;

@@ -7,7 +7,8 @@
  *
  * The version is part of the text and not of a name, because a kernel before 6.18 would keep an
  * inode for each. A shell ignores close(2), so the write(2) that ends the line stores. The open
- * file's text keeps that newline, which tells the next program too that the line is over.
+ * file's text keeps that newline, which tells the next program too that the line is over. A write
+ * that looks like a full buffer may also be the last one, and then the last close stores.
  *
  * A client of the door says where its text ends. So it may send any bytes, and its close stores. */
 #include "base/typed_text.h"
@@ -111,6 +112,14 @@ static bool has_value_elsewhere(const struct key_found *found)
     return false;
 }
 
+/* The shell's `read` gets only the first line of such a value. A new value that is made from that
+ * line would drop the others. A repeated request has passed this check before. */
+static bool replaces_several_lines(const struct node_op *op)
+{
+    return op->text.size > 1 && memchr(op->text.bytes, '\n', op->text.size - 1) != NULL &&
+           !key_put_is_repeated(&op->op);
+}
+
 static void first_write_go_on(struct settings_wait *wait)
 {
     struct key_op *key = container_of(wait, struct key_op, settings);
@@ -125,6 +134,9 @@ static void first_write_go_on(struct settings_wait *wait)
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "the key has values in several partitions, and one condition cannot cover "
                      "them: delete it with rm");
+    } else if (replaces_several_lines(op)) {
+        line_refuse(op, "the key's value has several lines, and this file takes one, so nothing is "
+                        "stored. " OTHER_WAYS_REASON);
     } else if (key_put_place(key, &place)) {
         key_file_prepare(state, key, &place);
         state->kept.condition = KEY_CONDITION_NEEDED;
@@ -161,7 +173,9 @@ static void first_write(struct node_op *op)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     else
         key_op_prove(op, op->op.inode->file_name,
-                     &(struct key_claim){.version = order.version, .refused = first_write_refused},
+                     &(struct key_claim){.version = order.version,
+                                         .needs_value = !order.deletes && !is_of_door(op),
+                                         .refused = first_write_refused},
                      version_proved);
 }
 
@@ -197,12 +211,28 @@ void key_versioned_write(struct node_op *op)
         piece_add(op, op->input);
 }
 
-void key_versioned_end(struct node_op *op)
+/* Before the first write this is O_TRUNC, which changes nothing. */
+void key_versioned_truncate(struct node_op *op)
 {
-    if (is_of_door(op) || !key_file_is_changed(op->file))
-        key_file_store(op);
-    else if (line_is_over(op)) /* The kernel repeats that write after a restart. */
-        node_op_done(op, ERROR_NONE);
+    if (op->number == 0 && key_file_of(op->file)->kept.condition == KEY_CONDITION_NONE)
+        op->truncated(op);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this file can only be emptied, before its first write: write it anew");
+}
+
+void key_versioned_sync(struct node_op *op)
+{
+    if (is_of_door(op) || !key_file_is_changed(op->file) || line_is_over(op))
+        key_versioned_end(op);
     else
         line_refuse(op, NO_NEWLINE_REASON);
+}
+
+void key_versioned_end(struct node_op *op)
+{
+    if (!is_of_door(op) && key_file_is_changed(op->file) && line_is_over(op))
+        node_op_done(op, ERROR_NONE); /* The kernel repeats that write after a restart. */
+    else
+        key_file_store(op);
 }

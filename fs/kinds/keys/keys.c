@@ -256,7 +256,7 @@ static void remove_found(struct key_op *key)
     const struct key_found *found = &key->query.found;
     if (!key_found_has_value(found)) {
         kept_batches_drop(op->op.tree->kept, op->op.request);
-        node_op_done(op, op->moves_into != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
+        node_op_done(op, ERROR_NOT_FOUND);
     } else if (key_put_place(key, &unused)) {
         key_put_start(&(struct key_put){op, key_bytes(&found->key), SLICE_NULL,
                                         key_bytes(&found->headers), found->versions,
@@ -276,49 +276,16 @@ static void keys_remove_file(struct node_op *op)
     } else if (key_name_read(op->name, &name)) {
         key_op_ask(op, op->name, KEY_HEADERS, KEYS_AS_FOUND, remove_found);
     } else {
-        node_op_done(op, op->moves_into != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
+        node_op_done(op, ERROR_NOT_FOUND);
     }
 }
 
-/* A source without headers is mostly the edited copy of the target. */
-static void target_found(struct key_op *key)
+static void draft_moved(struct node_op *op)
 {
-    const struct text *headers =
-        key->moved_headers.size > 0 ? &key->moved_headers : &key->query.found.headers;
-    struct key_version place;
-    if (key_put_place(key, &place))
-        key_put_start(&(struct key_put){
-            key->op, key_bytes(&key->query.found.key), key_bytes(&key->op->input_text),
-            key_bytes(headers), &place, 1, .then = keys_remove_file,
-            .condition = (key->op->flags & O_EXCL) ? KEY_CONDITION_WISHED : KEY_CONDITION_NONE,
-            .since = key->since});
-}
-
-static void target_ask(struct node_op *op)
-{
-    if (op->flags & O_EXCL)
-        key_op_prove(op, op->moves_to, &(struct key_claim){.version = VERSION_NONE}, target_found);
-    else
-        key_op_ask(op, op->moves_to, KEY_HEADERS, KEYS_AS_FOUND, target_found);
-}
-
-/* After a restart ENOENT would count as a rename that the previous program has done. */
-static void source_lost(struct node_op *op)
-{
-    node_op_fail(op, ERROR_STALE,
-                 "the file is gone, and a restart drops temporary files: check the key's value");
-}
-
-static void source_found(struct key_op *key)
-{
-    struct node_op *op = key->op;
-    op->input_text = op->text;
-    key->moved_headers = key->query.found.headers;
-    op->text = key->query.found.headers = (struct text){0};
-    if (key_found_has_value(&key->query.found))
-        target_ask(op);
-    else
-        source_lost(op);
+    struct key_draft *draft = key_draft_find(op->op.tree, op->op.inode, op->name);
+    if (draft != NULL)
+        key_draft_drop(op->op.tree, draft);
+    node_op_done(op, ERROR_NONE);
 }
 
 static void keys_move(struct node_op *op)
@@ -336,11 +303,11 @@ static void keys_move(struct node_op *op)
     else if (draft != NULL && draft->refused != ERROR_NONE)
         node_op_fail(op, draft->refused, "a write to this file failed, so it is not stored");
     else if (draft != NULL)
-        target_ask(op);
+        key_move_put(op, draft_moved);
     else if (key_name_read(op->name, &name))
-        key_op_ask(op, op->name, KEY_RECORD, KEYS_AS_FOUND, source_found);
+        key_move_start(op);
     else
-        source_lost(op);
+        key_move_fail(op);
 }
 
 void keys_close(struct tree *tree)

@@ -3,7 +3,8 @@
  *
  *   keys.c (names), key_file.c (open files) --> key_op.c --> key_index.h --> key_store.h
  *      '--> key_draft.c (temporary files)   |--> key_proof.h (versions)
- *           key_versioned.c (conditions)    '--> key_put.c --> the producer */
+ *           key_versioned.c (conditions)    '--> key_put.c --> the producer
+ *           key_basis.c (races of >> and edits), key_move.c (renames) */
 #ifndef FS_KEYS_H
 #define FS_KEYS_H
 

@@ -4,5 +4,5 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../keys.bash"
 
 mount_remote far "$APACHE" -o "write,cache_dir=$TEST_DIR/cache"
-check_keys "$TEST_DIR/far" "keys$$" "$APACHE"
+check_keys "$TEST_DIR/far" "keys$$" "$APACHE" kafka
 unmount_remote far
