@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that make only plain calls: calls.py [UID] read FILE | write FILE | halves FOLDER COPIES | try MOUNT ACT..."""
+"""Programs that make only plain calls: calls.py [UID] read FILE | write FILE | crowd FILE WAY... | halves FOLDER COPIES | try MOUNT ACT..."""
 import os
 import sys
 import time
+
+ECHO_LOOP = 'while IFS= read -r line; do echo "$line" >> "$0" && echo ok; done 2>&1'
 
 
 def wait_for_bytes(file: int) -> bytes:
@@ -29,6 +31,59 @@ def write(path: str) -> None:
         except OSError as error:
             answer = str(error)
         os.write(1, answer.encode() + b"\n")
+
+
+def write_lines(path: str, way: str, shared: int) -> None:
+    """One program of a crowd. It appends each line of its input, and answers with a line."""
+    if way == "echo":
+        os.execvp("bash", ["bash", "-c", ECHO_LOOP, path])
+    try:
+        file = shared if way == "shared" else os.open(path, os.O_WRONLY | os.O_APPEND)
+        for line in sys.stdin.buffer:
+            os.write(1, b"ok\n" if os.write(file, line) == len(line) else b"a short write\n")
+        os.close(file)
+    except OSError as error:
+        os.write(1, f"{error} ({way} descriptor)\n".encode())
+
+
+def start_programs(path: str, ways: tuple[str, ...]) -> list[int]:
+    """Returns the pipes that lead to them."""
+    inlets: list[int] = []
+    shared = -1
+    for way in ways:
+        if way == "shared" and shared < 0:
+            try:
+                shared = os.open(path, os.O_WRONLY | os.O_APPEND)
+            except OSError as error:
+                os.write(1, f"{error} (shared descriptor)\n".encode())
+                sys.exit(1)
+        outlet, inlet = os.pipe()
+        inlets.append(inlet)
+        if os.fork() == 0:
+            os.dup2(outlet, 0)
+            for file in outlet, *inlets:
+                os.close(file)
+            write_lines(path, way, shared)
+            sys.exit(0)
+        os.close(outlet)
+    if shared >= 0:
+        os.close(shared)
+    return inlets
+
+
+def crowd(path: str, *ways: str) -> None:
+    """Starts a program for each way: own, echo or shared. A line of its input has the number of a program, and a line for it."""
+    from concurrent.futures import ThreadPoolExecutor
+
+    inlets = start_programs(path, ways)
+    feeders = [ThreadPoolExecutor(1) for _ in ways]  # A program that hangs must hold up neither the others nor the story.
+    for line in sys.stdin.buffer:
+        number, _, text = line.partition(b" ")
+        feeders[int(number)].submit(os.write, inlets[int(number)], text)
+    for feeder, inlet in zip(feeders, inlets):
+        feeder.shutdown()
+        os.close(inlet)
+    sys.exit(any([os.wait()[1] for _ in ways]))
 
 
 def halves(folder: str, copies: str) -> None:
@@ -99,6 +154,8 @@ if arguments[0].isdigit():  # The user changes only now, because it may have no 
     os.setuid(uid)
 if arguments[0] == "try":
     try_acts(*arguments[1:])
+elif arguments[0] == "crowd":
+    crowd(*arguments[1:])
 elif arguments[0] == "halves":
     halves(*arguments[1:])
 else:

@@ -24,6 +24,7 @@ from .known import explain
 from .meetings import Meeting, Record, meetings_in
 from .stage import USERS, Stage
 from .story import Line, Story, parse, text_of
+from .writers import WRITERS
 
 
 def let_happen(stage: Stage, event: Line) -> None:
@@ -84,13 +85,13 @@ def run(name: str, story: Story, record: Record) -> None:
 
 def stories(arguments: argparse.Namespace, record: Record) -> Iterator[tuple[str, Story]]:
     for name in arguments.stories:
-        yield (name, draw(int(name), Counter())) if name.isdigit() else (Path(name).stem, parse(Path(name).read_text()))
+        yield (name, draw(int(name), Counter(), arguments.writer)) if name.isdigit() else (Path(name).stem, parse(Path(name).read_text()))
     random, end = Random(os.environ["TEST_SEED"]), time.monotonic() + 60 * arguments.minutes
     drawn: dict[str, set[Meeting]] = {}
     while not arguments.stories and time.monotonic() < end:
         record.refresh()
         playing = Counter(meeting for process in multiprocessing.active_children() for meeting in drawn[process.name])
-        story = draw(seed := random.randrange(1 << 32), record.counts + playing)
+        story = draw(seed := random.randrange(1 << 32), record.counts + playing, arguments.writer)
         drawn[name := f"fresh-{seed:x}"] = meetings_in(story)
         yield name, story
 
@@ -113,6 +114,7 @@ def main() -> int:
     parser.add_argument("--minutes", type=float, default=10, help="how long to begin fresh stories")
     parser.add_argument("--jobs", type=int, default=3, help="how many stories run at a time")
     parser.add_argument("--record", type=Path, default=TEST_DIR / "record", help="a file that keeps the played stories' meetings between runs")
+    parser.add_argument("--writer", choices=list(WRITERS), help="each drawn story has this writer in at least half of its topics")
     parser.add_argument("--print", action="store_true", help="only print the named stories")
     arguments = parser.parse_args()
     if arguments.print and not arguments.stories:

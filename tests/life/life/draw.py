@@ -19,6 +19,7 @@ MISTAKES = {"omit", "differ"}
 ENDS = {"away": "back", "network": "heal"}
 TOPICS = "abcdef"
 CANDIDATES = 10
+WATCHERS = ["tail-f", "tail-F", "rsyslog", "logtail"]  # They could notice that further writers get inodes of their own.
 
 
 class Plot(NamedTuple):
@@ -98,6 +99,16 @@ def draw_cluster(random: Random, plot: Plot) -> Options:
     return cluster
 
 
+def meet_crowd(random: Random, topic: Options, crowd: Line, readers: Story) -> Story:
+    """Most readers of a crowd's topic move to its file and mount. Returns one more that follows that file."""
+    place = {"file": crowd.options["file"], "at": crowd.options["at"]}
+    for reader in readers:
+        if place["file"] in USERS[reader.verb].files and "at" in reader.options and random.random() < 0.7:
+            reader.options.update(place)
+    verb = random.choice(WATCHERS)
+    return [Line(verb, {"topic": topic["topic"]} | USERS[verb].draw(random, topic) | place)]
+
+
 def draw_lines(random: Random, plot: Plot) -> Story:
     cluster = draw_cluster(random, plot)
     opening, rest = [Line("cluster", cluster)], draw_events(random, plot.events, cluster)
@@ -125,6 +136,8 @@ def draw_lines(random: Random, plot: Plot) -> Story:
         for first, second in itertools.permutations(lines[early:], 2):  # Two readers meet at one file, if they can.
             if first.options.get("file") in USERS[second.verb].files and "at" in first.options and "at" in second.options:
                 second.options.update(file=first.options["file"], at=first.options["at"])
+        if writer == "append-many":
+            lines += meet_crowd(random, topic, lines[0], lines[early:])
         for line in lines[early:]:
             if random.random() < 0.75:
                 opening.append(line)
@@ -133,9 +146,11 @@ def draw_lines(random: Random, plot: Plot) -> Story:
     return opening + rest
 
 
-def draw(seed: int, counts: Counter[Meeting]) -> Story:
-    """The same seed and counts give the same story."""
+def draw(seed: int, counts: Counter[Meeting], writer: str | None = None) -> Story:
+    """The same arguments give the same story. At least half of its topics get the `writer`."""
     random = Random(seed)
     plot = draw_plot(random, counts)
+    if writer:
+        plot = plot._replace(writers=plot.writers[:len(TOPICS) // 2] + [writer] * (len(TOPICS) // 2))
     stories = [draw_lines(random, plot) for _ in range(CANDIDATES)]
     return max(stories, key=lambda story: sum(counts[meeting] == 0 for meeting in meetings_in(story))) if counts else stories[0]

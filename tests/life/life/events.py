@@ -18,13 +18,14 @@ from wire import FAULTS
 from .contents import directory_of
 from .damage import Damage
 from .hosts import inside
+from .judge import Record
 from .readers import Bookmark
 from .settings import AUTHORIZER, POLICIES, POLICY, RETENTION_KEYS, RULES, harmful_value, policy_in, with_unit
 from .stage import Stage
 from .story import Options
 from .witness import WITNESS, await_retention, check_guards, create_witness
 from .world import NEVER_MS, SECONDS, TOPICFS, Topic, require
-from .writers import BATCH_RECORDS, BATCHES, FIRST_CHANGED
+from .writers import BATCH_RECORDS, BATCHES
 
 HARMFUL_KEYS = ["log.retention.ms", "log.retention.bytes", POLICY]
 REQUEST_TIMED_OUT = 7
@@ -46,7 +47,7 @@ def retention(stage: Stage, by: str = "size") -> None:
     starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
     for topic in topics:
         for place in topic.places:
-            topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - (2 * BATCH_RECORDS if by == "size" else 0))
+            topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - (topic.segment_records if by == "size" else 0))
         stage.configure(topic, key, topic.segment_bytes if by == "size" else 1)
     require("retention acts", lambda: all(stage.offset_at(place, EARLIEST) > start for place, start in starts.items()))
     for topic in topics:
@@ -86,6 +87,12 @@ def write_spent_segments(stage: Stage, count: int) -> None:
         topic.spent_segments = 0
 
 
+def first_replaced(turn: list[Record]) -> Record:
+    """A turn has so few keys that more than a segment of records follows the first that comes again, however they are batched."""
+    firsts: dict[bytes | None, Record] = {}
+    return next(firsts[record.key] for record in turn if firsts.setdefault(record.key, record) is not record)
+
+
 def compaction(stage: Stage, empties: str = "0") -> None:
     """It `empties` at least so many segments in a row. The cleaner is held back between these events, so that the judge can
     demand every other record."""
@@ -98,8 +105,7 @@ def compaction(stage: Stage, empties: str = "0") -> None:
         stage.configure(topic, "min.compaction.lag.ms", 0)
     for topic in topics:
         for place in topic.places:
-            # The last turn's second batch replaces this record. More than a segment of records follows, however they are batched.
-            replaced = topic.ledger.partitions[place[1]][FIRST_CHANGED - BATCHES * BATCH_RECORDS]
+            replaced = first_replaced(topic.ledger.partitions[place[1]][-BATCHES * BATCH_RECORDS:])
             for node in stage.holders_of(place):
                 require(f"node {node.number} compacts {place}", lambda: all(
                     record.offset != replaced.offset for record in stored_records(node.data / ("%s-%d" % place))))
@@ -447,7 +453,7 @@ def roll(stage: Stage, node: str = "1", by: str = "size") -> None:
         write_key(one, key, stage.agreed.get(key))
         end_and_start(stage, one)
     for topic in topics:
-        kept = 2 * BATCH_RECORDS * ROLLED_BYTES // topic.segment_bytes if by == "size" else 0
+        kept = topic.segment_records * ROLLED_BYTES // topic.segment_bytes if by == "size" else 0
         for place in topic.places:
             topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - kept)
 

@@ -4,6 +4,7 @@ import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Callable, Iterator, NamedTuple
 
@@ -13,6 +14,7 @@ from sweep.nodes import Node
 from .consumers import CONSUMERS
 from .contents import compare_replicas
 from .counter import SharedCounter
+from .crowd import Crowd
 from .delay import Delay
 from .judge import Ledger
 from .own_mount import OwnMount
@@ -33,7 +35,7 @@ from .writers import WRITERS, ByFile, ByTx, Writer
 
 ALL_READERS: dict[str, type[User]] = READERS | {"windows": Windows, "delay": Delay, "schemas": Schemas, "table": Table}
 ALL_READERS |= {"http": Http, "http-claim": Worker, "mount": OwnMount, "standby": Standby, "counter": SharedCounter}
-WRITERS |= {"post": Post}
+WRITERS |= {"post": Post, "append-many": Crowd}
 USERS = WRITERS | ALL_READERS | CONSUMERS | LIMITED
 
 
@@ -168,9 +170,26 @@ class Stage(World):
     @contextmanager
     def writing(self) -> Iterator[None]:
         """The writers take a turn meanwhile. Those of .tx do not, because a restart may abort their transaction."""
-        writes = self.background.submit(self.let_write, [user for user in self.users if not isinstance(user, ByTx)])
-        yield
-        writes.result()
+        with self.crowding():
+            writes = self.background.submit(self.let_write, [user for user in self.users if not isinstance(user, (ByTx, Crowd))])
+            yield
+            writes.result()
+
+    @contextmanager
+    def crowding(self) -> Iterator[None]:
+        """The event begins while each crowd has writes under way."""
+        crowds, is_over = [user for user in self.users if isinstance(user, Crowd)], threading.Event()
+        for step in Crowd.gather, Crowd.begin_round, Crowd.await_first_answer:
+            for crowd in crowds:
+                self.ask(crowd, partial(step, crowd))
+        with ThreadPoolExecutor(max(len(crowds), 1)) as threads:
+            writes = {crowd: threads.submit(crowd.keep_writing, is_over) for crowd in crowds if crowd in self.users}
+            try:
+                yield
+            finally:
+                is_over.set()
+        for crowd, result in writes.items():
+            self.ask(crowd, result.result)
 
     @contextmanager
     def trying(self) -> Iterator[None]:

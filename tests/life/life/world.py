@@ -66,6 +66,7 @@ class Topic:
     has_orders: bool  # Its values are JSON.
     has_transactions: bool = False
     schema_changes: int = 0
+    segment_records: int = 48  # The bytes of a segment hold at least so many.
     undecided: tuple[bytes | None, ...] = ()  # The stored values of an open transaction.
     spent_segments: int = 0  # The writer's next turn begins with so many segments of records that it then replaces.
 

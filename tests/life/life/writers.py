@@ -30,9 +30,9 @@ ORDER_GRACE_MS = 4 * ORDER_STEP_MS
 FIRST_ORDER_MS = 1_584_921_600_000  # Berlin's clocks change about 300 orders later.
 
 
-def order(serial: int, size: int) -> bytes:
+def order(serial: int, step: int, size: int) -> bytes:
     """The times are out of order, but by less than the grace."""
-    fields = {"n": serial, "at": FIRST_ORDER_MS + (serial + 3 * (serial % 5 == 0)) * ORDER_STEP_MS, "shop": "abc"[serial % 3],
+    fields = {"n": serial, "at": FIRST_ORDER_MS + (step + 3 * (serial % 5 == 0)) * ORDER_STEP_MS, "shop": "abc"[serial % 3],
               "tip": serial % 7 or None, "x": ""}
     return json.dumps(fields, separators=(",", ":")).encode()[:-2].ljust(size, b"x") + b'"}'
 
@@ -45,10 +45,14 @@ class Writer(User):
         self.serials = itertools.count()
         topic.has_transactions = self.is_transactional
 
+    def step_of(self, serial: int) -> int:
+        """The time of an order, in steps."""
+        return serial
+
     def value(self, word: bytes) -> bytes:
         serial = next(self.serials)
         if self.topic.has_orders and word != ABORTED:
-            return order(serial, self.topic.record_bytes - serial % 23)
+            return order(serial, self.step_of(serial), self.topic.record_bytes - serial % 23)
         return (b"%s-%d-" % (word, serial)).ljust(self.topic.record_bytes - serial % 23, b"x") + b"-%d" % serial
 
     def batches(self) -> Iterator[list[Record]]:
