@@ -22,6 +22,7 @@ bench_programs = [
     executable('drive_peer', 'drive_peer.c', link_with: bench_measure, dependencies: [peer_dep, net_dep, threads]),
     executable('drive_librdkafka', 'drive_librdkafka.c', link_with: bench_measure, dependencies: rdkafka),
     executable('drive_file', 'drive_file.c', link_with: bench_measure),
+    executable('drive_writers', 'drive_writers.c', link_with: bench_measure, dependencies: threads),
     executable('drive_table', 'drive_table.c', dependencies: [fs_dep, table_dep]),
     executable('transactional_producer', '../cluster/transactional_producer.c', dependencies: rdkafka),
 ]
