@@ -48,6 +48,7 @@ struct device_mark device_mark_of(struct slice request)
     if (header.opcode == FUSE_FLUSH && size >= sizeof flush) {
         memcpy(&flush, body, sizeof flush);
         mark.flushed_file = flush.fh;
+        mark.lock_owner = flush.lock_owner;
     }
     if (header.opcode == FUSE_INTERRUPT && size >= sizeof interrupt) {
         memcpy(&interrupt, body, sizeof interrupt);

@@ -28,6 +28,7 @@ struct device_mark {
     bool waits_for_poll;
     uint64_t poll_file, poll_handle; /* See device_wake_poll. */
     uint64_t flushed_file;           /* The handle that a close(2) is for; else 0. */
+    uint64_t lock_owner;             /* Whose locks that close(2) ends. */
     uint64_t interrupts; /* The answer_to of the request that a signal came for; else 0. */
 };
 

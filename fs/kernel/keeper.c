@@ -308,7 +308,8 @@ static bool close_settle(struct keeper *keeper, struct waiting *waiting,
     struct kept_file file;
     struct kept_behind behind;
     pid_t writer = 0;
-    if (mark->flushed_file == 0)
+    if (mark->flushed_file == 0 ||
+        file_value(keeper, waiting, KEPT_RANGE_LOCKS, mark->lock_owner).size > 0)
         return false;
     (void)kept_read(file_value(keeper, waiting, KEPT_FILE, mark->flushed_file), &file, sizeof file);
     struct slice saved = file_value(keeper, waiting, KEPT_WRITER, mark->flushed_file);

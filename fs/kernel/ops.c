@@ -172,6 +172,7 @@ static struct node_op *name_op(fuse_req_t request, fuse_ino_t parent, const char
 static bool reply_lookup(struct op *op)
 {
     mistake_note_lookup(op);
+    ops_note_stale(op);
     return reply_entry(op);
 }
 
@@ -377,7 +378,7 @@ static const char *entry_at(struct tree *tree, const struct open_file *file, uin
         inode_unref(&tree->inodes, inode, 1);
         return NULL;
     }
-    if (plus && is_known_at_once(tree, inode) && !own_inode_is_taken(tree, inode) &&
+    if (plus && is_known_at_once(tree, inode) && !own_inode_is_taken(inode) &&
         prune_admits(tree, inode)) {
         struct stat stat;
         guard_stat(tree, file->caller, inode, &stat);
@@ -492,7 +493,13 @@ static void ops_readdirplus(fuse_req_t request, fuse_ino_t number, size_t size, 
 
 static void ops_init(void *context, struct fuse_conn_info *connection)
 {
-    (void)context;
+    struct tree *tree = context;
+    /* The kernel hears only the first program's answer, and release 0.8.0 left it the locks. */
+    tree->keeps_range_locks = tree->kept == NULL ||
+                              slice_is_null(kept_first_request_left(tree->kept)) ||
+                              kept_left(tree->kept, KEPT_KEEPS_RANGE_LOCKS, 0).size > 0;
+    if (tree->keeps_range_locks)
+        kept_put(tree->kept, KEPT_KEEPS_RANGE_LOCKS, 0, &tree->keeps_range_locks, 1);
     connection->max_write = REQUEST_WRITE_BYTES_MAX;
     /* Never: the kernel would turn appends into page writes at stale offsets.
      */
@@ -571,6 +578,7 @@ void ops_fill(struct fuse_lowlevel_ops *ops)
         .access = ops_access,
     };
     ops_fill_file(ops);
+    ops_fill_locks(ops);
     ops_fill_attributes(ops);
     ops_fill_refused(ops);
     ops_fill_numbers(ops);

@@ -23,6 +23,7 @@
 void ops_fill(struct fuse_lowlevel_ops *ops);
 /* fs/kernel/ops_*.c */
 void ops_fill_file(struct fuse_lowlevel_ops *ops);
+void ops_fill_locks(struct fuse_lowlevel_ops *ops);
 void ops_fill_attributes(struct fuse_lowlevel_ops *ops);
 void ops_fill_refused(struct fuse_lowlevel_ops *ops);
 void ops_fill_numbers(struct fuse_lowlevel_ops *ops);
@@ -73,6 +74,9 @@ void ops_await_closes(struct tree *tree, const struct inode *inode);
 
 /* Replies with an error if there is one. */
 bool ops_reply_failed(struct op *op);
+
+/* Precedes the answer to a step of open(2): see fs/tree/sent_back.h. */
+void ops_note_stale(struct op *op);
 
 /* node_op_run for an op that changes what a directory holds. */
 void ops_run(struct node_op *op, void (*start)(struct node_op *op));

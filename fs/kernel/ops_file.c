@@ -8,10 +8,11 @@
 #include "fs/kinds/kinds.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
-#include "fs/tree/flock.h"
 #include "fs/tree/rehearse.h"
+#include "fs/tree/sent_back.h"
 #include "handle/broker.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 
@@ -27,6 +28,17 @@ void ops_await_closes(struct tree *tree, const struct inode *inode)
 }
 
 /* ---- opening ---- */
+
+void ops_note_stale(struct op *op)
+{
+    if (error_to_errno(op->error) != ESTALE)
+        return;
+    if (!op->inside)
+        monitor_enter(op->tree->monitor);
+    sent_back_note_stale(op->tree, fuse_req_ctx(op->fuse)->pid);
+    if (!op->inside)
+        monitor_leave(op->tree->monitor);
+}
 
 /* Frees op->file, inside the monitor or outside. */
 static void drop_file(struct op *op, struct open_file *file)
@@ -66,7 +78,8 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
         .flags = op->flags,
         .direct_io = !op->file->ops->is_immutable,
         .keep_cache = op->file->ops->is_immutable,
-        .noflush = !hears_of_closes(op->file),
+        /* Any close ends its process's locks of fcntl(2). */
+        .noflush = !hears_of_closes(op->file) && op->op.tree->range_lock_count == 0,
         .fh = op->file->kernel_number,
     };
     op->file->text = op->text;
@@ -91,6 +104,7 @@ static bool reply_open(struct op *op)
     struct node_op *node = node_op_of(op);
     struct open_file *file = node->file;
     bool taken = false;
+    ops_note_stale(op);
     if (!ops_reply_failed(op)) {
         struct fuse_file_info info;
         open_info(node, &info);
@@ -105,6 +119,12 @@ static bool reply_open(struct op *op)
     return taken;
 }
 
+static void open_start(struct node_op *op)
+{
+    sent_back_open_begin(op);
+    call_open(op);
+}
+
 static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
 {
     struct tree *tree = tree_of(request);
@@ -112,6 +132,9 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     const struct fuse_ctx *caller = fuse_req_ctx(request);
     /* The inode is from before a restart. The kernel repeats the look-up, so this is no error. */
     if (inode->class == &lost_class) {
+        monitor_enter(tree->monitor);
+        sent_back_note_stale(tree, caller->pid);
+        monitor_leave(tree->monitor);
         (void)ops_reply_error(request, ERROR_STALE);
         return;
     }
@@ -133,10 +156,16 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     if (inode->class->file != NULL && inode->class->file->has_layouts &&
         (info->flags & O_ACCMODE) != O_WRONLY)
         op->process = process_of(caller->pid);
+    bool only_reads = (info->flags & O_ACCMODE) == O_RDONLY;
+    op->needs_name = only_reads && sent_back_serves(inode) && sent_back_would_stop(op->process);
     restore_note_open(inode);
-    ops_await_closes(tree, inode);
+    /* close(2) does not wait for the release, and one writer after another keeps the one inode. */
+    if (!only_reads && sent_back_serves(inode) && inode->writers > 0)
+        receivers_await_releases(tree->receivers);
+    else
+        ops_await_closes(tree, inode);
     ops_toucher_before_open(tree, inode);
-    node_op_run(op, NEED_SEE, call_open);
+    node_op_run(op, NEED_SEE, open_start);
 }
 
 /* ---- creating: make, then open, one answer ---- */
@@ -147,6 +176,7 @@ static bool reply_create(struct op *op)
     struct inode *found = node->found;
     struct open_file *file = node->file;
     bool taken = false;
+    ops_note_stale(op);
     if (!ops_reply_failed(op)) {
         struct fuse_entry_param entry;
         struct fuse_file_info info;
@@ -321,10 +351,9 @@ static void ops_fsyncdir(fuse_req_t request, fuse_ino_t number, int data_only,
 
 /* Older kernels send it in spite of `noflush`. A value that no rule allows any more gets its line
  * in .errors at the release. */
-static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+static void flush_answer(fuse_req_t request, fuse_ino_t number, struct open_file *file)
 {
     struct tree *tree = tree_of(request);
-    struct open_file *file = file_of(tree, info);
     closer_judge(tree, file, fuse_req_ctx(request)->pid);
     bool has_work = open_file_has_flush(file) || file->is_buffered ||
                     (file->ops->flush != NULL && atomic_load(&file->is_unended));
@@ -332,6 +361,25 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);
+}
+
+static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+{
+    struct tree *tree = tree_of(request);
+    struct open_file *file = file_of(tree, info);
+    uint64_t asked = op_asked();
+    bool has_locks = tree->range_lock_count > 0;
+    if (has_locks) {
+        monitor_enter(tree->monitor);
+        has_locks = range_locks_close_begin(tree, file, info->lock_owner, asked);
+        monitor_leave(tree->monitor);
+    }
+    flush_answer(request, number, file);
+    if (has_locks) {
+        monitor_enter(tree->monitor);
+        range_locks_close_end(tree, asked);
+        monitor_leave(tree->monitor);
+    }
 }
 
 static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
@@ -386,17 +434,6 @@ static void ops_poll(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     (void)fuse_reply_poll(request, events);
 }
 
-static void ops_flock(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info,
-                      int operation)
-{
-    struct tree *tree = tree_of(request);
-    struct node_op *op = node_op_new(tree, request, inode_of(tree, number), NULL, op_reply_status);
-    op->op.caller = NULL; /* Having the file open is enough. */
-    op->file = file_of(tree, info);
-    op->flags = operation;
-    node_op_run(op, NEED_SEE, flock_start);
-}
-
 void ops_fill_file(struct fuse_lowlevel_ops *ops)
 {
     ops->open = ops_open;
@@ -409,5 +446,4 @@ void ops_fill_file(struct fuse_lowlevel_ops *ops)
     ops->release = ops_release;
     ops->releasedir = ops_release;
     ops->poll = ops_poll;
-    ops->flock = ops_flock;
 }

@@ -10,7 +10,7 @@
 /* close(2) returns before the node hears of it, so even LOCK_NB waits a moment for a release. */
 enum { RELEASE_WAIT_MS = 50 };
 
-static bool is_same_file(const struct open_file *one, const struct open_file *other)
+bool lock_is_same_file(const struct open_file *one, const struct open_file *other)
 {
     return one->inode->identity == other->inode->identity;
 }
@@ -18,7 +18,7 @@ static bool is_same_file(const struct open_file *one, const struct open_file *ot
 static bool is_refused(const struct tree *tree, const struct open_file *file, int mode)
 {
     list_each(const struct open_file, other, &tree->open_files, link)
-        if (other != file && other->lock != 0 && is_same_file(file, other) &&
+        if (other != file && other->lock != 0 && lock_is_same_file(file, other) &&
             (mode == LOCK_EX || other->lock == LOCK_EX))
             return true;
     return false;
@@ -45,11 +45,11 @@ static bool lock_try(struct node_op *op)
     return true;
 }
 
-static void lock_wait_run(struct node_op *op)
+void lock_await(struct node_op *op, bool (*attempt)(struct node_op *op))
 {
     bool waits = !(op->flags & LOCK_NB);
     op->op.is_interruptible = waits;
-    while (!op->op.complete && !lock_try(op)) {
+    while (!op->op.complete && !attempt(op)) {
         int64_t waited_ns = executor_monotonic_ns(op->procedure.executor) - op->op.started_ns;
         int64_t left_ms = waits ? PROCEDURE_FOREVER : RELEASE_WAIT_MS - waited_ns / 1000000;
         if (left_ms > 0)
@@ -59,14 +59,24 @@ static void lock_wait_run(struct node_op *op)
     }
 }
 
+static void lock_wait_run(struct node_op *op)
+{
+    lock_await(op, lock_try);
+}
+
+void lock_waiters_wake(struct tree *tree, const struct open_file *file)
+{
+    list_each(struct op, op, &tree->parked, link)
+        if (op->waits_for_lock && lock_is_same_file(file, node_op_of(op)->file))
+            procedure_signal(&node_op_of(op)->procedure);
+}
+
 void flock_release(struct tree *tree, struct open_file *file)
 {
     if (file->lock == 0)
         return;
     lock_set(tree, file, 0);
-    list_each(struct op, op, &tree->parked, link)
-        if (op->waits_for_lock && is_same_file(file, node_op_of(op)->file))
-            procedure_signal(&node_op_of(op)->procedure);
+    lock_waiters_wake(tree, file);
 }
 
 /* As on a local file, a lock that changes its mode is given up first. */

@@ -142,7 +142,7 @@ static struct inode *inode_find(struct inode_table *table, const struct inode_ke
 {
     struct inode *found = NULL;
     list_each(struct inode, inode, &table->buckets[identity & (table->bucket_count - 1)], bucket) {
-        if (inode->holder != holder || inode->is_removed ||
+        if (inode->holder != holder || inode->is_removed || inode->named != NULL ||
             !inode_is(inode, key, topic_id, identity))
             continue;
         if (!inode->replaced)
@@ -237,6 +237,14 @@ struct inode *inode_renew(struct inode_table *table, struct inode *inode)
     return fresh;
 }
 
+struct inode *inode_for_writer(struct inode_table *table, struct inode *inode)
+{
+    struct inode *own = sibling_new(table, inode, inode->holder);
+    if (own != NULL)
+        own->named = inode_ref(inode);
+    return own;
+}
+
 void inode_set_removed(struct inode *inode)
 {
     inode->is_removed = true;
@@ -263,10 +271,7 @@ struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pi
 
 struct inode *inode_shared(const struct inode *inode)
 {
-    bool has_first = inode->first != NULL && inode->class->file != NULL;
-    return has_first && (inode->class->file->has_own_inodes || inode->class->render != NULL)
-               ? inode->first
-               : (struct inode *)inode;
+    return inode->first != NULL ? inode->first : (struct inode *)inode;
 }
 
 struct inode *inode_ref(struct inode *inode)
@@ -284,7 +289,8 @@ void inode_unref(struct inode_table *table, struct inode *inode, uint64_t count)
         if (inode->references > 0)
             return;
         struct inode *parent = inode->parent;
-        inode_unref(table, inode->first, 1); /* It has no `first` itself. */
+        inode_unref(table, inode->named, 1); /* It has no `named` itself, */
+        inode_unref(table, inode->first, 1); /* and this one has no `first`. */
         list_remove(&inode->bucket);
         list_remove(&inode->sibling);
         kept_inode_gone(table->kept, inode);

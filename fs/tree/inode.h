@@ -96,6 +96,7 @@ struct inode {
     uint64_t identity;       /* A hash of what it is. */
     uint64_t number;         /* st_ino: the identity; of files of records see held_inode.h. */
     struct inode *first;     /* Of one made by inode_renew: the first of its file; one reference. */
+    struct inode *named;     /* Of one made by inode_for_writer: the name's; one reference. */
     bool replaced;           /* By inode_renew: names lead to that one. */
     bool is_removed;         /* See inode_set_removed. */
     /* Not 0, and another one for whatever has the same address later: the kernel's file handles
@@ -117,11 +118,16 @@ struct inode {
     size_t name_size;
     char *file_name; /* As its directory lists it. */
     _Atomic uint32_t open_files;
+    _Atomic uint32_t writers; /* The open files that can write. */
     pid_t holder; /* Only this process finds the inode (held_inode.h); 0: the others do. */
     atomic_uint held_files; /* The open files in a directory that have a `process`. Any thread. */
     pid_t reserved_by;      /* The thread of the last look-up: see fs/tree/own_inode.h. */
     int64_t reserved_until_ms; /* Monotonic. */
-    void *state;               /* Private to class->attributes. */
+    /* These three are for fs/tree/sent_back.c. The times are monotonic. */
+    uint32_t name_needers;
+    int64_t name_needed_until_ms;
+    int64_t name_lent_until_ms;
+    void *state; /* Private to class->attributes. */
     char *error; /* The last failed operation on it, for user.kafka.error; may be NULL. */
     const struct principal *error_of; /* For whom that was; NULL: he may do everything. */
 };
@@ -163,6 +169,9 @@ struct inode *inode_ref(struct inode *inode);
  * for the caller. NULL when out of memory: then all is as before. */
 struct inode *inode_renew(struct inode_table *table, struct inode *inode);
 
+/* The same, but no look-up finds it: see sent_back.h. */
+struct inode *inode_for_writer(struct inode_table *table, struct inode *inode);
+
 /* After rmdir(2) the kernel shows a directory as empty for as long as it has the inode, which an
  * open file below it can prolong. So if that topic or group comes back, it gets another inode. */
 void inode_set_removed(struct inode *inode);
@@ -174,8 +183,7 @@ struct inode *inode_directory_named(const struct inode *parent, const char *file
  * reference on `inode`, and returns one. NULL when out of memory. */
 struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pid_t holder);
 
-/* The inode that holds what all inodes of a name share: `writer` and `error`. It is another one
- * only for kinds with file_ops.has_own_inodes. Any thread. */
+/* The inode that holds what all inodes of a name share: `writer` and `error`. Any thread. */
 struct inode *inode_shared(const struct inode *inode);
 
 /* Another number for a file whose positions mean something else in each `life`; 0: the identity. */

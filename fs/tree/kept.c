@@ -156,6 +156,7 @@ static void inode_put(struct tree *tree, struct inode *inode)
         .index = inode->index,
         .holder = inode->holder,
         .is_removed = inode->is_removed,
+        .is_for_writer = inode->named != NULL,
     };
     memcpy(value.topic_id, inode->topic_id.bytes, sizeof value.topic_id);
     (void)strncpy(value.class_name, class->name, sizeof value.class_name - 1);
@@ -214,6 +215,7 @@ void kept_open(struct tree *tree, struct open_file *file)
         .process = file->process,
         .is_writable = file->is_writable,
         .keeps_positions = file->keeps_positions,
+        .needs_name = file->needs_name,
         .is_rendered = file->is_rendered,
         .first_offset = -1,
         .limit_offset = INT64_MAX,

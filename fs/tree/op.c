@@ -203,6 +203,7 @@ void op_complete(struct op *op, enum error error, const char *reason)
     list_remove(&op->link);
     list_remove(&op->late.link);
     list_remove(&op->after_close);
+    range_locks_close_end(op->tree, op->request);
     executor_timer_stop(tree_executor(op->tree), &op->interrupt);
     bool (*defers)(struct op *) = NULL;
     if (error == ERROR_NONE && op->sized != NULL && op->fuse != NULL)

@@ -19,6 +19,7 @@
 #include "fs/tree/guard.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/open_file.h"
+#include "fs/tree/range_lock.h"
 #include "fs/tree/restore.h"
 #include "handle/ask/request.h"
 
@@ -151,6 +152,10 @@ struct node_op {
     const struct next_offsets *offsets;
     bool must_be_current;   /* An open fails unless the file shows every acknowledged record. */
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
+
+    bool may_go_back; /* These two are for fs/tree/sent_back.h. */
+    bool needs_name;
+    struct range_lock range; /* For range_lock_run. */
 };
 
 /* Zeroed and begun. `fuse` may be NULL. */

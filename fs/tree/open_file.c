@@ -11,6 +11,7 @@
 #include "fs/tree/held_inode.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/open_as.h"
+#include "fs/tree/sent_back.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/user_inode.h"
 
@@ -178,6 +179,8 @@ struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
                      "the file was looked up for another user: open it by its name");
         return NULL;
     }
+    if (sent_back_refuses(op, inode))
+        return NULL;
     if (open_file_lacks_memory(op->op.tree, inode, access != O_WRONLY, reason)) {
         op_complete(&op->op, ERROR_MEMORY_LIMIT, reason);
         return NULL;
@@ -188,7 +191,7 @@ struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
         return NULL;
     }
     struct open_file *file = op->file;
-    file->is_writable = access != O_RDONLY;
+    open_file_set_use(file, access != O_RDONLY, op->needs_name);
     file->keeps_positions = access != O_WRONLY || !(op->flags & O_APPEND);
     open_file_count(file);
     file->opener = op->thread;
@@ -201,6 +204,14 @@ struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
     if (file->is_writable)
         atomic_store(&inode_shared(inode)->writer, op->thread);
     return file;
+}
+
+void open_file_set_use(struct open_file *file, bool is_writable, bool needs_name)
+{
+    file->is_writable = is_writable;
+    file->needs_name = needs_name;
+    file->inode->writers += is_writable;
+    file->inode->name_needers += needs_name;
 }
 
 bool open_file_refuses_writing(struct node_op *op)
@@ -265,6 +276,7 @@ void open_file_free(struct tree *tree, struct open_file *file)
     if (file == NULL)
         return;
     flock_release(tree, file);
+    range_locks_release(tree, file);
     kept_close(tree, file);
     open_file_wake(tree, file);
     list_remove(&file->link);
@@ -276,6 +288,8 @@ void open_file_free(struct tree *tree, struct open_file *file)
     held_file_end(file);
     owner_give(tree, file->owner);
     file->inode->open_files--;
+    file->inode->writers -= file->is_writable;
+    file->inode->name_needers -= file->needs_name;
     open_file_release(tree, file);
 }
 

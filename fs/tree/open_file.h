@@ -30,6 +30,7 @@ struct open_file {
     bool skips_flush;     /* Set by `init`: its file_ops.flush only checks, and stores nothing. */
     bool is_buffered;     /* Its writes are answered early, so a close(2) may wait for them. */
     bool keeps_positions; /* It is read, or written where its user says. */
+    bool needs_name;      /* See sent_back_would_stop. */
     bool is_rendered;     /* `text` is what reading gives. */
     pid_t opener;         /* The thread whose open(2) it was. */
     pid_t process;        /* The opener's, if it holds a layout (held_inode.h); else 0. */
@@ -103,6 +104,9 @@ void open_file_free(struct tree *tree, struct open_file *file);
 
 /* For file_ops.open: makes op->file as op->flags say. NULL: the op has failed and is complete. */
 struct open_file *open_file_begin(struct node_op *op, struct inode *inode);
+
+/* Says once how a new file is used. */
+void open_file_set_use(struct open_file *file, bool is_writable, bool needs_name);
 
 /* For file_ops.open of a file that can only be read. True: the op was refused and is complete. */
 bool open_file_refuses_writing(struct node_op *op);

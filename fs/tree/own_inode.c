@@ -2,6 +2,7 @@
 /* Chooses between the inode of a name and a new one. */
 #include "fs/tree/own_inode.h"
 
+#include "fs/tree/sent_back.h"
 #include "fs/tree/tree.h"
 
 /* The time from a look-up to its open(2) on a busy machine. */
@@ -14,29 +15,24 @@ static bool has_own_inodes(const struct inode *inode)
            (class->file != NULL && class->file->has_own_inodes && (class->mode & S_IWUSR) != 0);
 }
 
-bool own_inode_has_writer(const struct tree *tree, const struct inode *inode)
+bool own_inode_has_writer(const struct inode *inode)
 {
-    if (inode->open_files == 0 || !has_own_inodes(inode))
-        return false;
-    list_each(const struct open_file, file, &tree->open_files, link)
-        if (file->inode == inode && file->is_writable)
-            return true;
-    return false;
+    return inode->writers > 0 && has_own_inodes(inode);
 }
 
-bool own_inode_is_taken(const struct tree *tree, const struct inode *inode)
+bool own_inode_is_taken(const struct inode *inode)
 {
-    return inode->class->render != NULL ? inode->open_files > 0 : own_inode_has_writer(tree, inode);
+    return inode->class->render != NULL ? inode->open_files > 0 : own_inode_has_writer(inode);
 }
 
 struct inode *own_inode_choose(struct tree *tree, struct inode *inode, pid_t thread)
 {
     if (!has_own_inodes(inode))
-        return inode;
+        return sent_back_choose(tree, inode, thread);
     int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
     bool is_reserved =
         now_ms < inode->reserved_until_ms && (thread == 0 || thread != inode->reserved_by);
-    if (!is_reserved && !own_inode_is_taken(tree, inode)) {
+    if (!is_reserved && !own_inode_is_taken(inode)) {
         inode->reserved_by = thread;
         inode->reserved_until_ms = now_ms + RESERVED_MS;
         return inode;

@@ -13,6 +13,8 @@
  * moment, so that two programs that open at the same time get two inodes. A name that one program
  * uses at a time keeps its one inode, with its inotify watches and its path in /proc/PID/fd.
  *
+ * Partition files have many readers and watchers, so they follow the rule of sent_back.h instead.
+ *
  * All of this is used inside the monitor. */
 #ifndef FS_OWN_INODE_H
 #define FS_OWN_INODE_H
@@ -24,10 +26,10 @@ struct inode;
 struct tree;
 
 /* Whether the inode has a writer, and its kind gives the next writer another one. */
-bool own_inode_has_writer(const struct tree *tree, const struct inode *inode);
+bool own_inode_has_writer(const struct inode *inode);
 
 /* Whether the inode is in use, so that a look-up gets another one. */
-bool own_inode_is_taken(const struct tree *tree, const struct inode *inode);
+bool own_inode_is_taken(const struct inode *inode);
 
 /* The inode for a look-up that found `inode`. Takes the caller's reference and returns one.
  * `thread` is 0 for a caller outside the node's pid namespace. */

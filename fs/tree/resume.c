@@ -7,6 +7,7 @@
 #include "fs/tree/former.h"
 #include "fs/tree/held_inode.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/sent_back.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
 #include "handle/broker.h"
@@ -117,8 +118,9 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
     monitor_enter(tree->monitor);
     if (was->holder != 0)
         inode = inode_of_holder(&tree->inodes, inode, (pid_t)was->holder);
-    if (inode != NULL && inode->is_former) { /* The name has several layouts. */
-        struct inode *fresh = inode_renew(&tree->inodes, inode);
+    if (inode != NULL && (inode->is_former || was->is_for_writer)) { /* The name has several. */
+        struct inode *fresh = was->is_for_writer ? inode_for_writer(&tree->inodes, inode)
+                                                 : inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
     }
@@ -200,7 +202,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
         return;
     file->kernel_number = id;
     file->opener = was->opener;
-    file->is_writable = was->is_writable;
+    open_file_set_use(file, was->is_writable, was->needs_name != 0);
     file->is_buffered = was->buffered_inode != 0;
     open_file_set_unended(tree, file, was->is_writable); /* Its next write tells. */
     file->keeps_positions = was->keeps_positions;
@@ -306,6 +308,10 @@ enum error resume(struct tree *tree)
         monitor_leave(tree->monitor);
         ledger_left_each(ledger, KEPT_FILE, file_take, &past);
         kept_numbers_left(tree->kept);
+        monitor_enter(tree->monitor);
+        range_locks_resume(tree);
+        sent_back_resume(tree);
+        monitor_leave(tree->monitor);
     }
     memory_free(past.inodes);
     return error;

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/formats/file_time.h"
 #include "fs/tree/activity.h"
+#include "fs/tree/sent_back.h"
 #include "handle/broker.h"
 
 #include <errno.h>
@@ -52,6 +53,7 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
     list_init(&tree->after_close);
     list_init(&tree->open_files);
     list_init(&tree->file_owners);
+    list_init(&tree->range_locks);
     tree->open_files_max =
         (uint32_t)config_node_number(broker->config, "topicfs.mount.open.files.max");
     tree->started_ms = executor_wall_clock_ms(tree_executor(tree));
@@ -76,6 +78,7 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
 
 void tree_done(struct tree *tree)
 {
+    sent_back_done(tree);
     ASSERT(list_empty(&tree->parked));
     ASSERT(list_empty(&tree->open_files));
     ASSERT(list_empty(&tree->file_owners));

@@ -70,7 +70,11 @@ struct tree {
     uint32_t open_file_count;
     uint32_t open_files_max; /* topicfs.mount.open.files.max. */
     struct list file_owners; /* struct file_owner. */
-    atomic_uint operations;  /* Ops not freed yet; any thread. */
+    struct list range_locks; /* See fs/tree/range_lock.h. */
+    atomic_uint range_lock_count;
+    bool keeps_range_locks;           /* The kernel passes the locks of fcntl(2) on. */
+    struct repeat_mark *repeat_marks; /* See fs/tree/sent_back.h. */
+    atomic_uint operations;           /* Ops not freed yet; any thread. */
     struct error_list errors;
     struct guard guard; /* Access rules. */
     struct kept *kept;  /* For the next program; NULL: the mount ends with this one. */

@@ -61,6 +61,18 @@ enum kept_kind {
     KEPT_SCHEMAS, /* For `.decoded`: see schema_set_save. */
     KEPT_COUNT,   /* struct kept_count. */
     KEPT_KNOWN = 100, /* struct kept_known. */
+    /* The id is 0. The byte 1 says that the kernel passes the locks of fcntl(2) on. */
+    KEPT_KEEPS_RANGE_LOCKS = 110,
+    KEPT_RANGE_LOCKS, /* By the owner of locks: struct kept_range_lock, several. */
+    KEPT_REPEATED,    /* By thread: the identity in its mark, 8 bytes. See sent_back.h. */
+};
+
+/* It has no size in front, and cannot grow. */
+struct kept_range_lock {
+    uint64_t file;
+    int64_t first, last;
+    int32_t type;
+    pid_t process;
 };
 
 /* A file of records on which a program may have an inotify watch. */
@@ -92,8 +104,9 @@ struct kept_inode {
     uint64_t decoded_edition; /* KEPT_DECODED_EDITION, for `.decoded`. */
     uint64_t key_size;        /* These two are the attributes of a file in `.keys`. */
     int64_t key_time_ms;
-    int64_t holder;      /* See held_inode.h. */
-    uint64_t is_removed; /* See inode_set_removed. */
+    int64_t holder;         /* See held_inode.h. */
+    uint64_t is_removed;    /* See inode_set_removed. */
+    uint64_t is_for_writer; /* See inode_for_writer. */
 };
 
 /* The last mark of a counted file, and its size. */
@@ -147,6 +160,7 @@ struct kept_file {
     /* So has a file whose writes have a condition. It is then lost to a release that would store
      * them unchecked. */
     uint64_t conditional_inode;
+    uint64_t needs_name; /* See sent_back_would_stop. */
 };
 
 /* For file_ops.save. */

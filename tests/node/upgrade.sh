@@ -35,6 +35,9 @@ hand_over() {
     check 'cleanly' wait "$NODE_PID"
     start_node "${stored_settings[@]}"
     check 'the writer goes on with the new program' wait_for 10 grep -qx $(($(wc -l < "$MOUNT/busy/0") + 10)) "$MOUNT/busy/0"
+    check_error 'fcntl(2) still excludes a further writer' 'temporarily unavailable' python3 -c 'import fcntl, os, sys
+fcntl.lockf(first := open(sys.argv[1], "a"), fcntl.LOCK_EX)
+sys.exit(os.wait()[1] >> 8) if os.fork() else fcntl.lockf(open(sys.argv[1], "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$MOUNT/busy/0"
     touch "$TEST_DIR/enough"
     check 'without an error' wait $writer
     seq "$(cat "$TEST_DIR/written")" > "$TEST_DIR/expected"

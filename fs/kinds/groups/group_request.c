@@ -32,7 +32,7 @@ static bool only_reads(const struct node_op *op)
 {
     const char *verb = op->op.verb;
     if (verb == NULL) /* A look-up or a stat(2). Each writer has an inode of its own. */
-        return !own_inode_has_writer(op->op.tree, op->op.inode);
+        return !own_inode_has_writer(op->op.inode);
     return strcmp(verb, "open") == 0 ? !node_op_opens_to_change(op) : strcmp(verb, "readdir") == 0;
 }
 

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/write_room.h"
@@ -132,6 +133,8 @@ static void conclude(struct append_op *op)
         failure_describe(op, &tally, &outcome);
     else
         receipts_fill(op);
+    if (tally.stored > 0)
+        notifier_note_write(op->op.tree, op->op.inode);
     op->finish(op, &outcome);
 }
 

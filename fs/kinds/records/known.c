@@ -138,10 +138,21 @@ struct list *known_logs(struct known_set *set)
     return topic == NULL ? NULL : &topic->files;
 }
 
+struct list *known_files(struct known_set *set, const struct inode *inode)
+{
+    const struct known_topic *topic = topic_find(set, &inode->topic_id);
+    uint32_t index = (uint32_t)inode->index;
+    return topic == NULL || index >= topic->count || topic->partitions[index] == NULL
+               ? NULL
+               : &topic->partitions[index]->files;
+}
+
 bool known_takes(const struct inode *inode)
 {
     const struct inode_class *class = inode->class;
     const struct inode *topic = topic_around(inode);
+    if (inode->named != NULL) /* No name leads a watcher to it. */
+        return false;
     if (topic == NULL || topic->class->scope != SCOPE_TOPIC)
         return inode_is_log(inode);
     if (S_ISDIR(class->mode)) /* Nothing can be read in `.blob`. */

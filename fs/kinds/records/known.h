@@ -40,6 +40,7 @@ struct known {
     uint64_t name_flush; /* The flush of the notifier that has the last touch of its name. */
     uint32_t attempts;
     bool is_sent, is_sent_by_alias;
+    bool is_owed;      /* It is due even if closed files are not followed. */
     uint64_t log_size; /* Of a log: its size when it was last due. */
 
     /* These are for touch_races.h. */
@@ -101,6 +102,9 @@ static inline bool inode_is_log(const struct inode *inode)
 
 /* The known logs, by known.link. NULL: there are none. */
 struct list *known_logs(struct known_set *set);
+
+/* The known files of an inode's partition, by known.link. NULL: there are none. */
+struct list *known_files(struct known_set *set, const struct inode *inode);
 
 /* Whether the inode is of a kind that the set holds. Any thread. */
 bool known_takes(const struct inode *inode);

@@ -68,7 +68,7 @@ static void enqueue(struct notifier *notifier, struct known *known, int64_t quic
     if (known->is_read) {
         list_push(&notifier->quick, &known->queued);
         timer_ensure(notifier, &notifier->quick_timer, quick_ms);
-    } else if (notifier->set.follows_closed) {
+    } else if (notifier->set.follows_closed || known->is_owed) {
         list_push(&notifier->slow, &known->queued);
         timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
     }
@@ -296,6 +296,8 @@ void notifier_note_entry(struct tree *tree, struct inode *inode, const struct st
 void notifier_note_use(struct tree *tree, struct inode *inode)
 {
     struct notifier *notifier = tree->kinds->notifier;
+    if (inode->named != NULL && inode->holder != 0) /* The holder's inode shows this open file. */
+        inode = inode->named;
     if (!notifier_follows(tree, inode) || S_ISDIR(inode->class->mode))
         return;
     /* The kernel may forget an inode before the release of its last file has arrived. */
@@ -312,6 +314,23 @@ void notifier_note_use(struct tree *tree, struct inode *inode)
     known_note_use(&notifier->set, known);
     if (known->is_read && !known->is_sent && !list_empty(&known->queued))
         enqueue(notifier, known, BUSY_RETRY_MS);
+}
+
+/* The kernel tells of such a write only on the writer's own inode. */
+void notifier_note_write(struct tree *tree, const struct inode *inode)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    struct list *files =
+        notifier == NULL || inode->named == NULL ? NULL : known_files(&notifier->set, inode);
+    if (files == NULL)
+        return;
+    list_each(struct known, known, files, link) {
+        if (known->inode == NULL || known->inode->identity != inode->identity)
+            continue;
+        known->is_owed = true;
+        if (list_empty(&known->queued))
+            enqueue(notifier, known, 0);
+    }
 }
 
 void notifier_note_forget(struct tree *tree, uint64_t number)
@@ -445,6 +464,7 @@ enum error notifier_touch(struct tree *tree, uint64_t number, pid_t thread,
         return error;
     dequeue(known);
     known->attempts = 0;
+    known->is_owed = false;
     known->is_looked_up = false;
     known->ticket = toucher_ticket(notifier->toucher, thread);
     return ERROR_NONE;

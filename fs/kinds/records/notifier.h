@@ -44,6 +44,8 @@ bool notifier_follows(const struct tree *tree, const struct inode *inode);
 void notifier_note_entry(struct tree *tree, struct inode *inode, const struct stat *stat);
 /* It was opened or closed. */
 void notifier_note_use(struct tree *tree, struct inode *inode);
+/* Records were written through it. */
+void notifier_note_write(struct tree *tree, const struct inode *inode);
 /* The kernel has given look-ups of this number back. */
 void notifier_note_forget(struct tree *tree, uint64_t number);
 

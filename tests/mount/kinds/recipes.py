@@ -10,7 +10,7 @@ from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, counts_
 
 # ---- the exceptions, in the words of examples/manual/topicfs-files.7.md ----
 
-APPENDERS = "Open files do not wait for each other, except for writers of one partition file"
+APPENDERS = "In these cases writers take turns in the kernel instead"
 FOLLOWER = "Any signal ends the wait"
 UNSEEN_CLOSE = "a node that is killed at that moment stores nothing"
 UNSEEN_SIGNAL = "Any signal interrupts a call that waits: it fails with **EINTR** or **ETIMEDOUT**"
