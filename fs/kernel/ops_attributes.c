@@ -155,7 +155,8 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
 
 static bool is_writer(const struct inode *inode, pid_t thread)
 {
-    return thread != 0 && atomic_load(&inode_shared(inode)->writer) == thread;
+    pid_t writer = atomic_load(&inode_shared(inode)->writer);
+    return thread != 0 && (writer == thread || process_has_thread(process_of(thread), writer));
 }
 
 /* Whether the thread copies something here: it made the topic, or opened this file to write it.
@@ -166,18 +167,40 @@ static bool is_by_copier(const struct inode *inode, pid_t thread)
     return is_writer(inode, thread) || restore_is_by_maker(inode, thread);
 }
 
-/* Modes are computed. One is refused when it would lock out those who may read, or the owner, since
- * that would not come true; unless it came with a copied file. */
+/* These also set the attributes of a directory that exists, or of a file that is up to date. */
+static bool is_copying_tool(pid_t thread)
+{
+    return writer_is_named(thread, "(cp)(install)(mv)(rsync)(tar)(bsdtar)(cpio)(unzip)");
+}
+
+/* Modes are computed. Another one is accepted only as part of a copy. Without a file's contents it
+ * must not seem to lock out those who may read, or the owner. */
 static bool mode_is_accepted(const struct inode *inode, const struct tree *tree, mode_t wanted,
-                             bool is_owner, bool is_copier)
+                             const struct fuse_ctx *caller)
 {
     struct stat shown = {.st_mode = inode->class->mode};
     gate_show_owners(tree, &shown);
     mode_t mode = shown.st_mode & PERMISSION_BITS;
     mode_t owed = mode & (tree->options.allow_other ? 0644 : 0600);
-    if ((wanted & PERMISSION_BITS) == mode || (is_copier && !S_ISDIR(inode->class->mode)))
+    if ((wanted & PERMISSION_BITS) == mode || is_writer(inode, caller->pid))
         return true;
-    return (is_owner || is_copier) && (wanted & owed) == owed;
+    if (restore_is_by_maker(inode, caller->pid))
+        return !S_ISDIR(inode->class->mode) || (wanted & owed) == owed;
+    bool is_owner = caller->uid == 0 || caller->uid == tree->uid;
+    return is_owner && (wanted & owed) == owed && is_copying_tool(caller->pid);
+}
+
+/* Times are computed too. "Now" is accepted, because touch(1) makes a partition. That program opens
+ * the file as a copier does. */
+static bool time_is_accepted(const struct inode *inode, int to_set, pid_t thread)
+{
+    if (!(to_set & FUSE_SET_ATTR_MTIME) ||
+        (to_set & (FUSE_SET_ATTR_MTIME_NOW | FUSE_SET_ATTR_SIZE)))
+        return true;
+    if (thread == 0) /* Outside this pid namespace a copier cannot be told. */
+        return true;
+    return !writer_is_named(thread, "(touch)") &&
+           (S_ISDIR(inode->class->mode) || is_by_copier(inode, thread) || is_copying_tool(thread));
 }
 
 /* What a change of attributes is refused for; NULL: it is accepted. Times, modes and owners that
@@ -186,20 +209,21 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
                                       const struct stat *wanted, int to_set,
                                       const struct fuse_ctx *caller)
 {
-    bool is_owner = caller->uid == 0 || caller->uid == tree->uid;
-    bool is_copier = is_by_copier(inode, caller->pid);
     struct stat shown = {.st_gid = tree->gid};
     gate_show_owners(tree, &shown);
     if ((to_set & FUSE_SET_ATTR_SIZE) &&
         (inode->class->file == NULL || inode->class->file->truncate == NULL))
         return TRUNCATE_REASON;
-    if ((to_set & FUSE_SET_ATTR_MODE) && !is_writer(inode, caller->pid) &&
-        !mode_is_accepted(inode, tree, wanted->st_mode, is_owner, is_copier))
-        return "modes are not stored, so this one would not restrict access: mount with -o "
-               "noallow_other to keep other users out";
-    bool keeps_group = wanted->st_gid == tree->gid || wanted->st_gid == shown.st_gid;
-    if (!is_copier && (((to_set & FUSE_SET_ATTR_UID) && wanted->st_uid != tree->uid) ||
-                       ((to_set & FUSE_SET_ATTR_GID) && !keeps_group)))
+    if ((to_set & FUSE_SET_ATTR_MODE) && !mode_is_accepted(inode, tree, wanted->st_mode, caller))
+        return "modes are not stored, so this one would change nothing: give rights in .acls or "
+               "with "
+               "topicfs.admit, or mount with -o noallow_other to keep other users out";
+    if (!time_is_accepted(inode, to_set, caller->pid))
+        return "times are not stored: a file of records has the time of its newest record";
+    bool sets_owner = (to_set & FUSE_SET_ATTR_UID) && wanted->st_uid != tree->uid;
+    bool sets_group = (to_set & FUSE_SET_ATTR_GID) && wanted->st_gid != shown.st_gid &&
+                      !(wanted->st_gid == tree->gid && is_copying_tool(caller->pid));
+    if ((sets_owner || sets_group) && !is_by_copier(inode, caller->pid))
         return "the owner cannot be changed: all files belong to the user who mounted";
     return NULL;
 }

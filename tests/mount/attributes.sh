@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tools that copy a file onto a partition set its mode, owner and times too: they succeed, and what is set by hand is true.
 . "$(dirname "$0")/../harness.sh"
-needs python3
+needs python3 rsync
 
 start_node
 mkdir "$MOUNT/orders"
@@ -29,8 +29,8 @@ import os, sys
 file = os.open("3", os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
 os.fchmod(file, 0o600)
 os.write(file, open(sys.argv[1], "rb").read())' "$source"
-command -v rsync > /dev/null && { check 'rsync -a --inplace' rsync -a --inplace "$source" 4 && check 'is there' is_stored 4; }
-for partition in 1 2 3; do check "the record of partition $partition is there, once" is_stored $partition; done
+check 'rsync -a --inplace' rsync -a --inplace "$source" 4
+for partition in 1 2 3 4; do check "the record of partition $partition is there, once" is_stored $partition; done
 check 'cp -a of a setting' cp -a "$source" "$TEST_DIR/retention.ms"
 echo 5000 > "$TEST_DIR/retention.ms"
 check 'onto another' cp -p "$TEST_DIR/retention.ms" .config/retention.ms
@@ -48,7 +48,17 @@ check_error 'chmod 700 of such a topic is still refused' 'Operation not permitte
 check 'install as the next partition' install -m 600 "$source" 7
 check 'stores the record' is_stored 7
 
-check 'by hand: a mode that all who read may go on with' chmod 644 0
+chmod 644 "$source" && chown "$(id -u):$(id -g)" "$source"
+check 'rsync -a over a file that is up to date' rsync -a --inplace --size-only "$source" 1
+check 'by hand: the mode that it has' chmod 666 0
+check 'and the owner' chown "$(stat -c %u:%g 0)" 0
+check 'and the time of now' touch 0
+for change in 'chmod 644 0' 'chmod +x 0' 'chmod 666 .info' 'chmod 755 .' 'chmod 644 .config/retention.ms' 'touch -d 2020-01-01 0' 'touch -d 2020-01-01 .'; do
+    # shellcheck disable=SC2086 # These are a command's words.
+    check_error "$change would change nothing" 'Operation not permitted' $change
+done
+check 'the reason is in .errors' grep -q 'setattr.orders/0.EPERM.*times are not stored' "$MOUNT/.errors"
+check_error 'a program that has not written the file sets no time' 'Operation not permitted' python3 -c 'import os; os.utime("0", (1, 1))'
 check_error 'a mode that would keep nobody out' 'Operation not permitted' chmod 600 0
 check 'the reason names the option that does' grep -q 'setattr.orders/0.EPERM.*noallow_other' "$MOUNT/.errors"
 check_error 'another owner' 'Operation not permitted' chown 1 0
@@ -59,6 +69,6 @@ cd / || exit 1
 stop_node
 node_options=(-o noallow_other)
 start_node
-check 'where nobody else comes in a private mode is true' chmod 600 "$MOUNT/orders/0"
+check_error 'no mode is kept where nobody else comes in' 'Operation not permitted' chmod 600 "$MOUNT/orders/0"
 stop_node
 finish
