@@ -224,6 +224,7 @@ fs_sources = files(
     'process/companion.c',
     'process/credentials.c',
     'process/inspector.c',
+    'process/last_close.c',
     'process/parcel.c',
     'process/proc.c',
     'process/size_need.c',

@@ -48,16 +48,55 @@ static enum proc_verdict verdict_of_errno(void)
     return errno == ENOENT || errno == ESRCH ? PROC_MISSING : PROC_UNKNOWN;
 }
 
-bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number)
+static unsigned long fdinfo_flags(const char *fdinfo)
 {
     const char *flags = strstr(fdinfo, "flags:");
+    return flags == NULL ? O_RDONLY : strtoul(flags + strlen("flags:"), NULL, 8);
+}
+
+bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number)
+{
     const char *number = strstr(fdinfo, "ino:");
-    return flags != NULL && number != NULL &&
-           (strtoul(flags + strlen("flags:"), NULL, 8) & O_ACCMODE) != O_RDONLY &&
+    return number != NULL && (fdinfo_flags(fdinfo) & O_ACCMODE) != O_RDONLY &&
            strtoull(number + strlen("ino:"), NULL, 10) == inode_number;
 }
 
-static enum proc_verdict descriptor_verdict(int directory, const char *name, uint64_t inode_number)
+/* execve(2) closes descriptors after it has dropped the old program, and before it maps the new. */
+static bool is_in_exec(pid_t thread)
+{
+    char status[PROC_TEXT_BYTES];
+    const char *code = proc_read(thread, "status", status) ? strstr(status, "\nVmExe:") : NULL;
+    return code != NULL && strtoul(code + strlen("\nVmExe:"), NULL, 10) == 0;
+}
+
+/* The handle of a FUSE file begins with its node id, and the kernel makes it without a request to
+ * the mount. Some kernels follow the link only after the thread's execve(2), which may be waiting
+ * for this very answer. */
+static enum proc_verdict node_verdict(const struct proc_question *question, const char *name)
+{
+    enum { FUSE_HANDLE_TYPE = 0x81 }; /* The kernel's FILEID_INO64_GEN. */
+    char path[PATH_BYTES];
+    uint32_t words[3]; /* The node id's upper and lower half, and the generation. */
+    _Alignas(struct file_handle) uint8_t room[sizeof(struct file_handle) + sizeof words];
+    struct file_handle *handle = (void *)room;
+    int mount_id;
+    if (question->node_id == 0 || is_in_exec(question->thread))
+        return PROC_WRITES;
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/%.10s", (int)question->thread, name);
+    handle->handle_bytes = sizeof words;
+    if (name_to_handle_at(AT_FDCWD, path, handle, &mount_id, AT_SYMLINK_FOLLOW) != 0)
+        return errno == EOPNOTSUPP || errno == EOVERFLOW || verdict_of_errno() == PROC_MISSING
+                   ? PROC_NO
+                   : PROC_UNKNOWN;
+    memcpy(words, room + sizeof *handle, sizeof words);
+    return handle->handle_type == FUSE_HANDLE_TYPE &&
+                   ((uint64_t)words[0] << 32 | words[1]) == question->node_id
+               ? PROC_WRITES
+               : PROC_NO;
+}
+
+static enum proc_verdict descriptor_verdict(int directory, const char *name,
+                                            const struct proc_question *question)
 {
     char text[PROC_TEXT_BYTES];
     if (name[0] == '.')
@@ -66,20 +105,27 @@ static enum proc_verdict descriptor_verdict(int directory, const char *name, uin
         return verdict_of_errno() == PROC_MISSING ? PROC_NO : PROC_UNKNOWN;
     if (strstr(text, "ino:") == NULL) /* Linux before 5.14 shows no inode number. */
         return PROC_UNKNOWN;
-    return proc_fdinfo_writes(text, inode_number) ? PROC_WRITES : PROC_NO;
+    if (!proc_fdinfo_writes(text, question->inode_number))
+        return PROC_NO;
+    enum proc_verdict verdict = node_verdict(question, name);
+    if (verdict != PROC_WRITES || strtol(name, NULL, 10) <= STDERR_FILENO)
+        return verdict;
+    return fdinfo_flags(text) & O_CLOEXEC ? PROC_HOLDS_UNTIL_EXEC : PROC_HOLDS;
 }
 
-static enum proc_verdict descriptors_verdict(int directory, uint64_t inode_number)
+static enum proc_verdict descriptors_verdict(int directory, const struct proc_question *question)
 {
     _Alignas(struct dirent64) char entries[PROC_TEXT_BYTES];
+    uint32_t found = 0;
     for (uint32_t count = 0; count < DESCRIPTORS_MAX;) {
         ssize_t size = getdents64(directory, entries, sizeof entries);
         if (size <= 0)
             return size == 0 ? PROC_NO : verdict_of_errno();
         for (ssize_t at = 0; at < size; count++) {
             const struct dirent64 *entry = (const void *)(entries + at);
-            enum proc_verdict verdict = descriptor_verdict(directory, entry->d_name, inode_number);
-            if (verdict != PROC_NO)
+            enum proc_verdict verdict = descriptor_verdict(directory, entry->d_name, question);
+            if (verdict == PROC_UNKNOWN ||
+                (verdict != PROC_NO && ++found > question->other_descriptors))
                 return verdict;
             at += entry->d_reclen;
         }
@@ -211,7 +257,7 @@ enum proc_verdict proc_answer(const struct proc_question *question)
     int directory = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
     if (directory < 0)
         return verdict_of_errno();
-    enum proc_verdict verdict = descriptors_verdict(directory, question->inode_number);
+    enum proc_verdict verdict = descriptors_verdict(directory, question);
     (void)close(directory);
     return verdict;
 }

@@ -25,6 +25,10 @@ struct proc_question {
     enum proc_topic topic;
     pid_t thread;
     uint64_t inode_number;
+    /* Only for PROC_DESCRIPTORS. The writers of one name have the same inode number, but the kernel
+     * knows the inode of each by another node id. 0: any. */
+    uint64_t node_id;
+    uint32_t other_descriptors; /* So many on that inode are known to be of other open files. */
 };
 
 enum proc_verdict {
@@ -32,7 +36,9 @@ enum proc_verdict {
     PROC_MISSING, /* It has ended, or hidepid hides it. */
     PROC_NO,
     PROC_WRITES,
-    PROC_RUNS, /* The kernel shows the system call of a sleeping thread only. */
+    PROC_HOLDS,            /* It has the file open for writing, but as no standard stream. */
+    PROC_HOLDS_UNTIL_EXEC, /* The same, with O_CLOEXEC. */
+    PROC_RUNS,             /* The kernel shows the system call of a sleeping thread only. */
     PROC_CREATES_FILE,
     PROC_CREATES_DIRECTORY,
     PROC_SENDS_ON, /* It is in sendfile(2), and has named no position. */

@@ -69,7 +69,8 @@ bool size_may_be_followed_by(const char *caller)
 bool size_may_be_passed_by(pid_t thread, uid_t uid, uint64_t inode_number)
 {
     char caller[WRITER_TEXT_BYTES];
-    const struct proc_question question = {PROC_MAPPINGS, thread, inode_number};
+    const struct proc_question question = {
+        .topic = PROC_MAPPINGS, .thread = thread, .inode_number = inode_number};
     if (is_among(writer_describe(thread, uid, caller), web_servers))
         return false;
     if (is_among(caller, "(cat)(busybox)"))

@@ -4,7 +4,6 @@
 
 #include "base/report.h"
 #include "fs/process/inspector.h"
-#include "fs/process/writer_children.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -17,7 +16,6 @@ enum {
     /* A caller is on its way to sleep: until then the kernel only says that it runs. */
     ASLEEP_TRIES = 200,
     ASLEEP_WAIT_NS = 25000, /* Times the number of the try: half a second in all. */
-    DESCENDANTS_MAX = 32,   /* A close looks at so many processes below its own. */
     FLAGS_FIELD = 9,
     PF_SIGNALED = 0x400, /* The kernel's include/linux/sched.h: killed by a signal. */
 };
@@ -145,6 +143,18 @@ bool writer_is_named(pid_t thread, const char *names)
     return strstr(names, name) != NULL;
 }
 
+/* A script has its own name, but its command line begins with its interpreter. */
+bool writer_is_shell(pid_t thread)
+{
+    static const char shells[] = "(sh)(bash)(dash)(zsh)(ksh)(mksh)(ash)(busybox)(fish)";
+    char words[PROC_TEXT_BYTES], name[WRITER_TEXT_BYTES];
+    if (!proc_read(thread, "cmdline", words))
+        return false;
+    const char *slash = strrchr(words, '/');
+    (void)snprintf(name, sizeof name, "(%.15s)", slash != NULL ? slash + 1 : words);
+    return strstr(shells, name) != NULL || writer_is_named(thread, shells);
+}
+
 /* A program in Go has any name. But its runtime catches SIGURG and each real-time signal that the C
  * library leaves to programs, which no other does. */
 static bool is_go(const char *status)
@@ -170,107 +180,6 @@ pid_t writer_process(pid_t thread)
     char status[PROC_TEXT_BYTES];
     const char *group = proc_read(thread, "status", status) ? strstr(status, "\nTgid:") : NULL;
     return group == NULL ? 0 : (pid_t)strtol(group + strlen("\nTgid:"), NULL, 10);
-}
-
-/* `if_missing`: the answer when /proc has no such thread. */
-static enum close_kind descriptors_look(pid_t thread, uint64_t inode_number,
-                                        enum close_kind if_missing)
-{
-    const struct proc_question question = {PROC_DESCRIPTORS, thread, inode_number};
-    enum proc_verdict verdict = inspector_ask(&question);
-    if (verdict == PROC_MISSING)
-        return if_missing;
-    if (verdict == PROC_WRITES)
-        return CLOSE_OF_COPY;
-    return verdict == PROC_NO ? CLOSE_LAST : CLOSE_UNKNOWN;
-}
-
-/* The kernel adds each new child at the end. */
-static bool children_read(pid_t thread, char children[PROC_TEXT_BYTES])
-{
-    char name[32];
-    (void)snprintf(name, sizeof name, "task/%d/children", (int)thread);
-    return thread != 0 && proc_read(thread, name, children);
-}
-
-/* Each id is followed by a blank, unless the list was cut there. */
-pid_t writer_last_child(pid_t thread)
-{
-    char children[PROC_TEXT_BYTES];
-    pid_t child, last = 0;
-    if (!children_read(thread, children))
-        return 0;
-    for (char *at = children; (child = (pid_t)strtol(at, &at, 10)) > 0 && *at == ' ';)
-        last = child;
-    return last;
-}
-
-/* The whole list if that child has ended. */
-static char *children_after(char *children, pid_t elder)
-{
-    pid_t child;
-    for (char *at = children; (child = (pid_t)strtol(at, &at, 10)) > 0;) {
-        if (child == elder)
-            return at;
-    }
-    return children;
-}
-
-/* Whether a process that the thread has started after its child `elder`, or one of that process's
- * descendants, has the file open for writing. `left` counts the processes that may still be looked
- * at. */
-static bool descendant_writes(pid_t thread, pid_t elder, uint64_t inode_number, int *left)
-{
-    char children[PROC_TEXT_BYTES];
-    if (!children_read(thread, children))
-        return false;
-    pid_t child;
-    for (char *at = children_after(children, elder);
-         *left > 0 && (child = (pid_t)strtol(at, &at, 10)) > 0;) {
-        --*left;
-        if (descriptors_look(child, inode_number, CLOSE_LAST) == CLOSE_OF_COPY ||
-            descendant_writes(child, 0, inode_number, left))
-            return true;
-    }
-    return false;
-}
-
-static enum close_kind ancestors_look(pid_t closer, pid_t opener, uint64_t inode_number)
-{
-    /* The closer is waiting for the answer: if it is missing, /proc hides it (hidepid). */
-    enum close_kind kind = descriptors_look(closer, inode_number, CLOSE_UNKNOWN);
-    if (kind == CLOSE_OF_COPY || opener == closer)
-        return kind;
-    enum close_kind of_opener = descriptors_look(opener, inode_number, CLOSE_LAST);
-    if (of_opener != CLOSE_LAST)
-        return of_opener;
-    pid_t process = writer_process(closer);
-    if (process == 0) /* With hidepid only the inspector sees it, so its parent is not known. */
-        return CLOSE_UNKNOWN;
-    if (kind != CLOSE_LAST || process == writer_process(opener))
-        return kind;
-    /* The opener has left the file to a script, and the closer may be one of its commands. */
-    pid_t parent = writer_parent(closer);
-    return parent == 0 || parent == opener ? kind : descriptors_look(parent, inode_number, kind);
-}
-
-/* A script may leave the file to a job in the background. */
-enum close_kind writer_close_kind_since(pid_t closer, pid_t opener, pid_t last_child,
-                                        uint64_t inode_number)
-{
-    int left = DESCENDANTS_MAX;
-    enum close_kind kind = ancestors_look(closer, opener, inode_number);
-    if (kind != CLOSE_LAST)
-        return kind;
-    return (closer != opener && descendant_writes(closer, 0, inode_number, &left)) ||
-                   descendant_writes(opener, last_child, inode_number, &left)
-               ? CLOSE_OF_COPY
-               : CLOSE_LAST;
-}
-
-enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number)
-{
-    return writer_close_kind_since(closer, opener, 0, inode_number);
 }
 
 bool writer_abandons(pid_t closer, pid_t opener, pid_t writer)

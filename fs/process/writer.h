@@ -19,6 +19,8 @@ bool writer_is_killed(pid_t thread);
 /* `names` is like "(cp)(tar)". */
 bool writer_is_named(pid_t thread, const char *names);
 
+bool writer_is_shell(pid_t thread);
+
 /* Whether the program is known to call rmdir(2) on any directory that it meets, or to begin the
  * removal of a tree with that call. */
 bool writer_removes_trees(pid_t thread);
@@ -33,20 +35,6 @@ bool process_has_thread(pid_t process, pid_t thread);
 
 /* The process that started the thread's; 0: it is gone, or may not be looked at. */
 pid_t writer_parent(pid_t thread);
-
-enum close_kind {
-    CLOSE_LAST,
-    /* The file is still open for writing in the closer, its parent, the opener, or a descendant of
-     * the closer or the opener. */
-    CLOSE_OF_COPY,
-    /* Their descriptors cannot be read: another user without the inspector, or thread 0, which is
-     * any thread outside this pid namespace. */
-    CLOSE_UNKNOWN,
-};
-
-/* The kind of close(2) in which `closer` waits, for the file with this inode number. Outside
- * the monitor. */
-enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number);
 
 /* Whether the close in which `closer` waits leaves the text of the process `writer` unfinished for
  * good: that process is being killed, or it has ended and the opener is being killed. A command

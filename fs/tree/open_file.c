@@ -231,9 +231,40 @@ bool open_file_is_used_by(const struct open_file *file, pid_t thread)
            !writer_is_other_process(thread, file->opener) || process_has_thread(writer, thread);
 }
 
-bool open_file_close_seems_last(const struct open_file *file, pid_t closer)
+/* Threads whose opens overlap may share an inode after all (own_inode.h). Each of their files has a
+ * descriptor in the closer's process until its own close comes. */
+static uint32_t other_descriptors(struct tree *tree, const struct open_file *file, pid_t closer)
 {
-    enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
+    uint32_t count = 0;
+    if (file->inode->open_files < 2)
+        return 0;
+    pid_t process = process_of(closer);
+    monitor_enter(tree->monitor);
+    list_each(const struct open_file, other, &tree->open_files, link)
+        count += other->inode == file->inode && other->is_writable && !other->is_closed_by_opener &&
+                 other->opener != file->opener && process_has_thread(process, other->opener);
+    monitor_leave(tree->monitor);
+    return process == 0 ? 0 : count;
+}
+
+enum close_kind open_file_close_kind(struct tree *tree, struct open_file *file, pid_t closer,
+                                     pid_t last_child)
+{
+    const struct closing closing = {.closer = closer,
+                                    .opener = file->opener,
+                                    .writer = atomic_load(&file->writer),
+                                    .last_child = last_child,
+                                    .inode_number = file->inode->number,
+                                    .node_id = file->inode->kernel_number,
+                                    .other_descriptors = other_descriptors(tree, file, closer)};
+    if (file->inode->open_files > 1 && !writer_is_other_process(closer, file->opener))
+        file->is_closed_by_opener = true;
+    return close_kind_of(&closing);
+}
+
+bool open_file_close_seems_last(struct tree *tree, struct open_file *file, pid_t closer)
+{
+    enum close_kind kind = open_file_close_kind(tree, file, closer, 0);
     return kind == CLOSE_LAST ||
            (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
 }

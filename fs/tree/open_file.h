@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "fs/formats/listing.h"
+#include "fs/process/last_close.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/late.h"
 
@@ -52,6 +53,7 @@ struct open_file {
     _Atomic pid_t writer, writer_thread;
     /* The last write looks like a full buffer, and its process has not closed the file since. */
     atomic_bool expects_more;
+    atomic_bool is_closed_by_opener; /* Known only while its inode has another open file. */
 
     /* One for the kernel, and one for each interrupted read that still runs. Any thread. */
     atomic_uint holds;
@@ -120,7 +122,11 @@ bool open_file_is_used_by(const struct open_file *file, pid_t thread);
 
 /* Whether the close(2) in which the thread waits is the last, as far as the node can tell. That is
  * enough to report an unfinished line, but not to store it. */
-bool open_file_close_seems_last(const struct open_file *file, pid_t closer);
+bool open_file_close_seems_last(struct tree *tree, struct open_file *file, pid_t closer);
+
+/* close_kind_of for this file, whose flush is at hand. Outside the monitor. */
+enum close_kind open_file_close_kind(struct tree *tree, struct open_file *file, pid_t closer,
+                                     pid_t last_child);
 
 /* Any thread, while the kernel has the file. */
 void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended);

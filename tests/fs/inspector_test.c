@@ -71,8 +71,9 @@ TEST(a_question_gets_its_verdict)
     int file = mkstemp(path);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(fstat(file, &stat), 0);
-    struct proc_question question = {PROC_DESCRIPTORS, getpid(), stat.st_ino};
-    assert_int_equal(inspector_ask(&question), PROC_WRITES);
+    struct proc_question question = {
+        .topic = PROC_DESCRIPTORS, .thread = getpid(), .inode_number = stat.st_ino};
+    assert_int_equal(inspector_ask(&question), PROC_HOLDS);
     assert_int_equal(close(file), 0);
     assert_int_equal(inspector_ask(&question), PROC_NO);
     question.thread = INT32_MAX;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Telling a writer that was killed from one that ended. */
+#include "fs/process/last_close.h"
 #include "fs/process/writer.h"
-#include "fs/process/writer_children.h"
 
 #include "fs/process/proc.h"
 #include "tests/test.h"
@@ -23,6 +23,36 @@ TEST(the_flags_are_found_behind_any_name)
     assert_false(writer_stat_killed(""));
 }
 
+static enum close_kind kind_since(pid_t closer, pid_t opener, pid_t last_child, uint64_t number)
+{
+    return close_kind_of(&(struct closing){
+        .closer = closer, .opener = opener, .last_child = last_child, .inode_number = number});
+}
+
+static enum close_kind kind_of(pid_t closer, pid_t opener, uint64_t number)
+{
+    return kind_since(closer, opener, 0, number);
+}
+
+TEST(descriptors_of_other_open_files_are_no_copies)
+{
+    char path[] = "/tmp/writer_test.XXXXXX";
+    int file = mkstemp(path);
+    struct stat stat;
+    assert_int_equal(fstat(file, &stat), 0);
+    struct closing closing = {.closer = getpid(), .opener = getpid(), .inode_number = stat.st_ino};
+    closing.node_id = 7; /* It is the number of a file on another filesystem. */
+    assert_int_not_equal(close_kind_of(&closing), CLOSE_OF_COPY);
+    closing.node_id = 0;
+    closing.other_descriptors = 1;
+    assert_int_equal(close_kind_of(&closing), CLOSE_LAST);
+    int copy = dup(file);
+    assert_int_equal(close_kind_of(&closing), CLOSE_OF_COPY);
+    (void)close(copy);
+    (void)close(file);
+    (void)unlink(path);
+}
+
 TEST(a_file_open_for_writing_is_found)
 {
     assert_true(proc_fdinfo_writes("pos:\t0\nflags:\t0100001\nmnt_id:\t3\nino:\t77\n", 77));
@@ -32,13 +62,13 @@ TEST(a_file_open_for_writing_is_found)
     int file = mkstemp(path);
     struct stat stat;
     assert_int_equal(fstat(file, &stat), 0);
-    assert_int_equal(writer_close_kind(getpid(), getpid(), stat.st_ino), CLOSE_OF_COPY);
+    assert_int_equal(kind_of(getpid(), getpid(), stat.st_ino), CLOSE_OF_COPY);
     (void)close(file);
-    assert_int_equal(writer_close_kind(getpid(), getpid(), stat.st_ino), CLOSE_LAST);
-    assert_int_equal(writer_close_kind(0, 0, stat.st_ino), CLOSE_UNKNOWN);
+    assert_int_equal(kind_of(getpid(), getpid(), stat.st_ino), CLOSE_LAST);
+    assert_int_equal(kind_of(0, 0, stat.st_ino), CLOSE_UNKNOWN);
     /* No thread has this id. An opener may have ended, but a closer can only be hidden. */
-    assert_int_equal(writer_close_kind(getpid(), INT32_MAX, stat.st_ino), CLOSE_LAST);
-    assert_int_equal(writer_close_kind(INT32_MAX, getpid(), stat.st_ino), CLOSE_UNKNOWN);
+    assert_int_equal(kind_of(getpid(), INT32_MAX, stat.st_ino), CLOSE_LAST);
+    assert_int_equal(kind_of(INT32_MAX, getpid(), stat.st_ino), CLOSE_UNKNOWN);
     (void)unlink(path);
 }
 
@@ -64,10 +94,10 @@ TEST(a_close_looks_only_at_children_that_are_younger_than_the_file)
     pid_t first = child_start(life), second = child_start(life);
     (void)close(file);
     assert_int_equal(writer_last_child(self), second);
-    assert_int_equal(writer_close_kind_since(self, self, second, stat.st_ino), CLOSE_LAST);
-    assert_int_equal(writer_close_kind_since(self, self, first, stat.st_ino), CLOSE_OF_COPY);
+    assert_int_equal(kind_since(self, self, second, stat.st_ino), CLOSE_LAST);
+    assert_int_equal(kind_since(self, self, first, stat.st_ino), CLOSE_OF_COPY);
     /* That child has ended, so the order tells nothing. */
-    assert_int_equal(writer_close_kind_since(self, self, INT32_MAX, stat.st_ino), CLOSE_OF_COPY);
+    assert_int_equal(kind_since(self, self, INT32_MAX, stat.st_ino), CLOSE_OF_COPY);
     (void)close(life[0]);
     (void)close(life[1]);
     assert_int_equal(waitpid(first, NULL, 0), first);

@@ -109,7 +109,7 @@ static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_
     pid_t closer = request_thread(tree, request);
     enum close_kind kind = CLOSE_OF_COPY;
     if (appender_has_tail(appender) && !appender_drops_cut_tail(tree, file))
-        kind = writer_close_kind(closer, file->opener, file->inode->number);
+        kind = open_file_close_kind(tree, file, closer, 0);
     else if (op_asked_again() && appender->blob.begin > 0)
         kind = CLOSE_LAST; /* The previous program may have begun to store the record. */
     if (kind == CLOSE_LAST)

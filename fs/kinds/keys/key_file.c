@@ -8,7 +8,6 @@
 #include "fs/kinds/keys/key_draft.h"
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/values/small_file.h"
-#include "fs/process/writer_children.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/write_room.h"
 
@@ -462,8 +461,7 @@ static void key_flush(struct tree *tree, struct fuse_req *request, struct open_f
     enum close_kind kind = CLOSE_LAST;
     if (has_value(tree, file)) {
         pid_t closer = request_thread(tree, request);
-        kind = writer_close_kind_since(closer, file->opener, key_file_of(file)->last_child,
-                                       file->inode->number);
+        kind = open_file_close_kind(tree, file, closer, key_file_of(file)->last_child);
         if (close_decides(tree, file, closer, kind))
             kind = CLOSE_LAST;
         if (is_empty_after_kill(tree, file, closer) && kind == CLOSE_LAST)

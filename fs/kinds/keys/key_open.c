@@ -2,7 +2,6 @@
 /* Opening a key: finds its value, and gives the open file a copy. Inside the monitor. */
 #include "fs/kinds/keys/key_file.h"
 #include "fs/kinds/records/appender.h"
-#include "fs/process/writer_children.h"
 
 enum { LOOKUP_AGE_MS = 100 };
 

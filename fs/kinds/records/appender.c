@@ -167,7 +167,7 @@ void appender_flush(struct tree *tree, struct fuse_req *request, struct open_fil
 {
     pid_t closer = request_thread(tree, request);
     bool has_tail = appender_has_tail(appender_of(file));
-    if (has_tail && !has_lines(file->inode) && open_file_close_seems_last(file, closer)) {
+    if (has_tail && !has_lines(file->inode) && open_file_close_seems_last(tree, file, closer)) {
         (void)reply_error(tree, request, ERROR_MALFORMED);
         return;
     }
@@ -176,7 +176,7 @@ void appender_flush(struct tree *tree, struct fuse_req *request, struct open_fil
         .checks_tail = has_tail && has_lines(file->inode) && open_file_is_used_by(file, closer)};
     check.may_be_mended = check.checks_tail && line_is_undecided(file) &&
                           !closer_has_copied_lines(file, closer) &&
-                          !open_file_close_seems_last(file, closer);
+                          !open_file_close_seems_last(tree, file, closer);
     if (check.awaits_records || check.checks_tail)
         append_check(tree, request, file, check);
     else

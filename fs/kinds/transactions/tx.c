@@ -116,7 +116,7 @@ static void tx_flush(struct tree *tree, struct fuse_req *request, struct open_fi
     bool is_unfinished = line.size > 0 && !steps_line_ends(line);
     (void)pthread_mutex_unlock(&tx->cutting);
     enum error error = ERROR_NONE;
-    if (is_unfinished && open_file_close_seems_last(file, closer))
+    if (is_unfinished && open_file_close_seems_last(tree, file, closer))
         error = ERROR_MALFORMED; /* The release writes the reason to .errors. */
     if (!is_commit || !open_file_is_used_by(file, closer)) {
         (void)reply_error(tree, request, error);

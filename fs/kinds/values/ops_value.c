@@ -414,7 +414,7 @@ static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct 
                             pid_t closer)
 {
     if (!state_of(file)->awaits_schema ||
-        writer_close_kind(closer, file->opener, file->inode->number) != CLOSE_LAST)
+        open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
         return false;
     state_of(file)->awaits_schema = false;
     reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_RECORD, EMPTY_REASON);
@@ -427,7 +427,7 @@ static bool take_if_emptied(struct tree *tree, struct fuse_req *request, struct 
                             pid_t closer)
 {
     if (!state_of(file)->is_emptied ||
-        writer_close_kind(closer, file->opener, file->inode->number) != CLOSE_LAST)
+        open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
         return false;
     enum error error = ERROR_NONE;
     (void)pthread_mutex_lock(&state_of(file)->writing);
@@ -462,7 +462,7 @@ static void value_flush(struct tree *tree, struct fuse_req *request, struct open
         return;
     }
     enum close_kind kind =
-        may_go_on ? writer_close_kind(closer, file->opener, file->inode->number) : CLOSE_LAST;
+        may_go_on ? open_file_close_kind(tree, file, closer, 0) : CLOSE_LAST;
     if (kind == CLOSE_LAST)
         take_value(tree, request, file, "close");
     else if (kind == CLOSE_UNKNOWN)

@@ -255,7 +255,7 @@ static void ack_fsync(struct tree *tree, struct fuse_req *request, struct open_f
 
 static void ack_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    if (open_file_close_seems_last(file, request_thread(tree, request)))
+    if (open_file_close_seems_last(tree, file, request_thread(tree, request)))
         ack_run(tree, request, file, ACK_CHECK, SLICE_EMPTY);
     else
         (void)reply_error(tree, request, ERROR_NONE);
