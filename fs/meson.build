@@ -206,6 +206,7 @@ fs_sources = files(
     'kinds/values/ops_value.c',
     'kinds/values/small_file.c',
     'kinds/values/store_value.c',
+    'kinds/values/value_write.c',
     'kinds/view.c',
     'kinds/work/ack_file.c',
     'kinds/work/ack_relay.c',

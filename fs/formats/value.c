@@ -4,25 +4,40 @@
 
 #include "base/typed_text.h"
 
-void value_reset(struct value *value)
+off_t value_begin_if_lost(const struct value *value)
 {
-    value->text.size = 0;
-    value->text.failed = false;
-    value->refused = ERROR_NONE;
-    value->is_lost = false;
-    value->begin = VALUE_ANYWHERE;
+    enum { BEFORE_EVERY_WRITE = -2 };
+    return value->failed_size > 0 || value->unplaced > 0 ? BEFORE_EVERY_WRITE : value->begin;
 }
 
 void value_refuse(struct value *value, enum error error)
 {
+    value->begin = value_begin_if_lost(value);
     value->text.size = 0;
     value->text.failed = false;
     value->refused = error;
+    value->failed_size = value->unplaced = 0;
+    value->is_sealed = false;
+}
+
+void value_reset(struct value *value)
+{
+    value_refuse(value, ERROR_NONE);
+    value->is_lost = false;
+    value->begin = VALUE_ANYWHERE;
+}
+
+void value_fail(struct value *value, enum error error, off_t position, size_t size)
+{
+    value->refused = error;
+    value->failed_at = position;
+    value->failed_size = size;
 }
 
 void value_interrupt(struct value *value, size_t size)
 {
     value->text.size -= size;
+    value->failed_size = 0;
     value->refused = ERROR_INTERRUPTED;
 }
 
@@ -37,27 +52,62 @@ static bool starts_over(const struct value *value, off_t position, bool appends)
     return !appends && (value->begin == VALUE_ANYWHERE || position <= value->begin);
 }
 
+static bool follows_failure(const struct value *value, off_t position, bool appends)
+{
+    return value->failed_size > 0 && (appends || position == value->failed_at);
+}
+
+bool value_continues_failure(const struct value *value, off_t position, bool appends,
+                             struct slice piece)
+{
+    if (!follows_failure(value, position, appends))
+        return false;
+    const char *failed = value->text.bytes + value->text.size - value->failed_size;
+    return !slice_equals(piece, slice_from(failed, value->failed_size));
+}
+
 bool value_stays_refused(const struct value *value, off_t position, bool appends)
 {
     return value->refused != ERROR_NONE && value->refused != ERROR_INTERRUPTED &&
+           !follows_failure(value, position, appends) &&
            (value->has_lines || !starts_over(value, position, appends));
+}
+
+/* The place in the text at which the piece goes; SIZE_MAX: it has none. */
+static size_t place_of(struct value *value, off_t position, bool appends, struct slice piece)
+{
+    size_t size = value->text.size;
+    if (value_continues_failure(value, position, appends, piece)) {
+        value->unplaced += value->failed_size;
+        return size;
+    }
+    if (follows_failure(value, position, appends)) {
+        value->is_sealed = true;
+        return size - value->failed_size;
+    }
+    /* An interrupted piece that continued the first, failed one comes again at the beginning. */
+    bool is_resumed = size > 0 && size == value->unplaced && position == value->begin;
+    if (!is_resumed && starts_over(value, position, appends)) {
+        value_reset(value);
+        value->begin = position;
+        return 0;
+    }
+    if (appends)
+        return size;
+    uint64_t at = (uint64_t)(position - value->begin) + value->unplaced;
+    return at > size || (at < size && value->unplaced > 0) ? SIZE_MAX : (size_t)at;
 }
 
 enum error value_add(struct value *value, off_t position, bool appends, struct slice piece)
 {
-    if (value_stays_refused(value, position, appends))
+    if (value_stays_refused(value, position, appends) ||
+        (value->is_sealed && value_continues_failure(value, position, appends, piece)))
         return value->refused;
-    if (starts_over(value, position, appends)) {
-        value_reset(value);
-        value->begin = position;
-    }
+    size_t at = place_of(value, position, appends, piece);
+    if (at == SIZE_MAX)
+        return refuse(value, ERROR_INVALID_REQUEST);
     value->refused = ERROR_NONE;
-    size_t at = value->text.size;
-    if (!appends) {
-        if ((uint64_t)(position - value->begin) > at)
-            return refuse(value, ERROR_INVALID_REQUEST);
-        at = (size_t)(position - value->begin);
-    }
+    value->failed_size = 0;
     size_t bytes_max = value->bytes_max == 0 ? VALUE_TEXT_BYTES_MAX : value->bytes_max;
     if (piece.size > bytes_max - at)
         return refuse(value, ERROR_MESSAGE_TOO_LARGE);
@@ -84,16 +134,25 @@ bool value_schema_is_due(struct value *value)
     return true;
 }
 
-size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size)
+bool value_piece_is_full(size_t size)
 {
-    enum { BUFFER_UNIT_BYTES = 4096 };
+    /* The kernel cuts a large write at a page of the caller's memory, after 32 pages or more. */
+    enum { BUFFER_UNIT_BYTES = 512 /* That of dd. */, CUT_BYTES_MIN = 31 * 4096 };
+    return size % BUFFER_UNIT_BYTES == 0 || size >= CUT_BYTES_MIN;
+}
+
+size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size,
+                      bool seems_whole)
+{
     struct slice text = slice_from(value->text.bytes, value->text.size), found;
     size_t new_size = piece_size < text.size ? piece_size : text.size;
-    if (value_is_line(value) ||
+    if (seems_whole || value_is_line(value) ||
         (new_size > 0 && typed_has_nul(slice_from(text.data + text.size - new_size, new_size))))
         return kind != VALUE_SCHEMA || value_schema_is_due(value) ? text.size : 0;
-    if (kind == VALUE_SCHEMA || text.size == 0)
+    if (text.size == 0)
         return 0;
+    if (kind == VALUE_SCHEMA) /* The end of its JSON shows even in a full buffer. */
+        return value_schema_is_due(value) && value->outline.has_ended ? text.size : 0;
     const uint8_t *newline = memrchr(text.data, '\n', text.size);
     size_t ended = newline == NULL ? 0 : (size_t)(newline + 1 - text.data);
     struct slice rest = slice_from(text.data + ended, text.size - ended);
@@ -103,7 +162,7 @@ size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_si
                                : !may_be_mark && value_find(text, kind, &found) != NULL)
         return text.size;
     /* More follows a full buffer, and a check for each would cost the square of the size. */
-    bool has_new_line = piece_size > rest.size && piece_size % BUFFER_UNIT_BYTES != 0;
+    bool has_new_line = piece_size > rest.size && !value_piece_is_full(piece_size);
     return kind == VALUE_DOCUMENT && has_new_line ? ended : 0;
 }
 

@@ -17,7 +17,7 @@ enum { VALUE_TEXT_BYTES_MAX = 64 << 10 };
 
 enum value_kind {
     VALUE_SETTING,  /* One line. Blanks around it and comments are dropped. */
-    VALUE_ORDER,    /* The same, but the write that ends the line stores it. */
+    VALUE_ORDER,    /* The same, but a write carries it out, and not the close. */
     VALUE_PASSWORD, /* One line. Blanks and '#' are data. */
     VALUE_DOCUMENT, /* The whole text, without a byte order mark. */
     VALUE_SCHEMA,   /* A document that must not be empty: see value_schema_is_due. */
@@ -31,6 +31,12 @@ struct value {
     enum error refused;
     bool has_lines; /* Of a document: no piece starts over after a refusal, as it may be line 2. */
     bool is_lost;   /* It was refused by a restart of the node, and .errors does not say so yet. */
+    /* The last `failed_size` bytes are those of a write that has failed at `failed_at`: see
+     * value_fail. `is_sealed`: only a repetition of that write may follow. */
+    size_t failed_size;
+    off_t failed_at;
+    bool is_sealed;
+    size_t unplaced;        /* The bytes of earlier such writes: the file's position lacks them. */
     struct outline outline; /* A schema: that of the first `outlined` bytes. */
     size_t outlined, checked_size;
 };
@@ -48,6 +54,20 @@ bool value_stays_refused(const struct value *value, off_t position, bool appends
 /* Takes the last piece, of `size` bytes, back: its write(2) was interrupted. Closing now changes
  * nothing; writing the piece again goes on. */
 void value_interrupt(struct value *value, size_t size);
+
+/* The write of the last piece, of `size` bytes at `position`, has failed because the text is no
+ * value so far. Closing now changes nothing. But a shell goes on after a failure, and the kernel
+ * has not moved the position. So the next piece at that position continues the text, unless it has
+ * the same bytes and is a repetition. */
+void value_fail(struct value *value, enum error error, off_t position, size_t size);
+
+/* Whether the piece would continue one whose write has failed. */
+bool value_continues_failure(const struct value *value, off_t position, bool appends,
+                             struct slice piece);
+
+/* The `begin` for a value whose text is dropped. After a failed write its rest may come at the
+ * position of its beginning, and must not start over. */
+off_t value_begin_if_lost(const struct value *value);
 
 /* Forgets what was written and refuses what follows, until somebody starts over or closes. */
 void value_refuse(struct value *value, enum error error);
@@ -70,9 +90,14 @@ static inline bool value_is_line(const struct value *value)
  * check for each line would cost the square of its size. */
 bool value_schema_is_due(struct value *value);
 
+/* Whether a write of that size looks like a full buffer, or like a part of a larger write. */
+bool value_piece_is_full(size_t size);
+
 /* How many bytes to check now that a piece of that size was added. Shells ignore the result of
- * close(2), so the write must refuse all that is known to be wrong. */
-size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size);
+ * close(2), so the write must refuse all that is known to be wrong. `seems_whole`: the program may
+ * write nothing more, so a last line counts without its newline. */
+size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size,
+                      bool seems_whole);
 
 /* Finds the value in written text; it is null when the text has only comments. Returns NULL, or why
  * the text is no value. */

@@ -202,7 +202,10 @@ static bool pass_await(struct node_op *op, struct typed_text reader, bool is_fir
  *
  * Writing only adds rules, so a line that was deleted in an editor keeps its right. The writer must
  * hear of that. A text counts as a listing if it repeats a stored rule with the listing's tab, or
- * has no rule at all. */
+ * has no rule at all.
+ *
+ * bash writes each line by itself, and ignores the close. No write shows that further lines follow,
+ * so each that may be the last must leave the listing complete. */
 
 struct omission {
     const struct broker *broker;
@@ -229,8 +232,15 @@ static void omission_note(void *context, const struct acl_pattern *pattern,
         acl_line_format(pattern, rule, ACL_LINE_QUOTED, &omission->first);
 }
 
-/* Sets the reason if the input is a listing that lacks stored rules. False: the op is complete. */
-static bool omission_find(struct node_op *op, char ret_reason[sizeof op->reason])
+/* A comment may precede new rules, unless it is a line of the listing. */
+static bool awaits_rules(const struct node_op *op)
+{
+    return op->may_go_on && memchr(op->input.data, '#', op->input.size) != NULL &&
+           memchr(op->input.data, '\t', op->input.size) == NULL;
+}
+
+/* Fails the op if the input is a listing that lacks stored rules. False: the op is complete. */
+static bool omission_check(struct node_op *op)
 {
     struct omission omission = {.broker = op->op.tree->broker};
     struct typed_text reader = typed_text_start(op->input, TYPED_SETTINGS), counter = reader;
@@ -247,40 +257,36 @@ static bool omission_find(struct node_op *op, char ret_reason[sizeof op->reason]
         omission.named[omission.named_count++] = (uintptr_t)value;
         is_listing |= value != NULL && !line.removes && memchr(text.data, '\t', text.size) != NULL;
     }
-    if (!is_listing && omission.named_count > 0)
+    if (!is_listing && (omission.named_count > 0 || awaits_rules(op)))
         return true;
     qsort(omission.named, omission.named_count, sizeof *omission.named, address_compare);
     acls_each(omission.broker, omission_note, &omission);
     if (omission.count > 0)
-        (void)snprintf(ret_reason, sizeof op->reason,
-                       "%s a rule stays when its line is left out (%u "
-                       "here): append with >> to keep such rules, or remove each, as in echo "
-                       "'remove %s' > .acls",
-                       is_listing ? "the lines are stored, but" : "nothing was changed, because",
-                       omission.count, omission.first.failed ? "RULE" : omission.first.bytes);
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "nothing was changed, because a rule stays when its line is left out (%u "
+                     "here): append with >> to keep such rules, or remove each, as in echo "
+                     "'remove %s' > .acls",
+                     omission.count, omission.first.failed ? "RULE" : omission.first.bytes);
     text_done(&omission.first);
-    return true;
+    return omission.count == 0;
 }
 
 static void acls_store_await(struct node_op *op)
 {
-    char omitted[sizeof op->reason] = "";
     struct acl_line line;
     struct typed_text whole = typed_text_start(op->input, TYPED_SETTINGS), rest = whole;
     if (input_refused(op))
         return;
     /* A repeated store finds its own new rules stored. */
-    if (op->overwrites && !op->may_go_on && !op->op.is_again && !omission_find(op, omitted))
+    if (op->overwrites && (!op->may_go_on || op->seems_whole) && !op->op.is_again &&
+        !omission_check(op))
         return;
     /* DENY rules at the top need no first pass. */
     for (bool is_at_top = true; is_at_top;)
         is_at_top = line_next(&rest, &line) && comes_first(&line);
     if (!op->only_checks && (!pass_await(op, rest, true) || !pass_await(op, whole, false)))
         return;
-    if (omitted[0] != '\0')
-        node_op_fail(op, ERROR_INVALID_REQUEST, "%s", omitted);
-    else
-        node_op_done(op, ERROR_NONE);
+    node_op_done(op, ERROR_NONE);
 }
 
 const struct inode_class acls_class = {

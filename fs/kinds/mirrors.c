@@ -205,13 +205,14 @@ static void control_store_await(struct node_op *op)
                      "[PATTERNS], rewind PATTERNS or remove; a last word may be accept=KINDS");
         return;
     }
-    if (order_await(op, "settings", mirror_name(op)) == NULL)
+    if (order_await(op, "settings", mirror_name(op)) == NULL ||
+        !value_order_begin(op, row->takes_topics))
         return;
     struct mirror_request *body = order_begin(op, row->verb, mirror_name(op));
     body->topics = topics;
     body->accept = accept;
     body->is_without_source = row->is_without_source;
-    if (op->only_checks || order_send_await(op) != NULL)
+    if (order_send_await(op) != NULL)
         node_op_done(op, ERROR_NONE);
 }
 

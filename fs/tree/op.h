@@ -130,6 +130,7 @@ struct node_op {
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
     bool overwrites;        /* store: opened without O_APPEND. make_file: with O_TRUNC. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
+    bool seems_whole;       /* That write is no full buffer, so it may be its program's last. */
     bool is_resolved;       /* store: the input is what the program before gave value_resolve. */
     enum creation creation; /* Of a lookup: see restore_creation. */
     void (*truncated)(struct node_op *op);                  /* See file_ops.truncate. */

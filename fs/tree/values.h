@@ -348,6 +348,11 @@ struct kept_value {
     uint8_t is_taken;     /* `request` is a close or an fsync. */
     uint8_t is_resolved;  /* See value_resolve. `is_refused` is set too. */
     uint8_t is_left;      /* A close has left the value for the release. */
+    /* See struct value. With a `failed_size`, `is_refused` is set too. */
+    uint64_t unplaced, failed_size;
+    int64_t failed_at;
+    pid_t last_thread;
+    uint8_t is_sealed;
 };
 
 struct kept_key_file {

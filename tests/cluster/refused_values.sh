@@ -12,6 +12,7 @@ node_options=(-o timeo=1) # Tests timeo: without a controller a change fails aft
 cluster_start authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 one=$(mount_of 1)
 say() { echo "$2" > "$one/$1"; }
+say_unended() { printf %s "$2" > "$one/$1"; }
 has_topic() { mkdir -p "$one/orders" 2> /dev/null; }
 has_rule() { say .acls 'TOPIC LITERAL orders ALLOW READ * User:ann' 2> /dev/null && grep -q ann "$one/.acls"; }
 check 'a topic is made' wait_for 30 has_topic
@@ -24,6 +25,7 @@ member_kill 3
 check 'node 1 has no controller' wait_for 30 grep -qx -- -1 "$one/.cluster/controller"
 while read -r file value; do
     check_error "echo into $file fails" 'timed out' say "$file" "$value"
+    check_error 'and so does printf' 'timed out' say_unended "$file" "$value"
 done << 'VALUES'
 .acls TOPIC LITERAL orders DENY READ * User:ann
 .users/ann/password secret
@@ -33,5 +35,6 @@ orders/.config/retention.ms 7d
 orders/.config/partitions 2
 orders/.config/replication.factor 1
 VALUES
-check_equal 'each with the reason' 7 $(($(reasons) - before))
+check_error 'even a full buffer fails' 'timed out' say_unended .users/ann/password "$(printf %1024s secret)"
+check_equal 'each with the reason' 15 $(($(reasons) - before))
 finish

@@ -107,6 +107,52 @@ TEST(an_interrupted_piece_may_be_written_again)
     value_done(&value);
 }
 
+static enum error add_failing(struct value *value, off_t position, const char *piece)
+{
+    enum error error = add(value, position, piece);
+    if (error == ERROR_NONE)
+        value_fail(value, ERROR_INVALID_CONFIG, position, strlen(piece));
+    return error;
+}
+
+TEST(a_failed_piece_is_continued_at_its_own_position)
+{
+    struct value value = {0};
+    assert_int_equal(add_failing(&value, 0, "co"), ERROR_NONE);
+    assert_int_equal(value.refused, ERROR_INVALID_CONFIG); /* Closed now, it changes nothing. */
+    assert_int_equal(add_failing(&value, 0, "m"), ERROR_NONE);
+    assert_int_equal(add(&value, 0, "pact"), ERROR_NONE);
+    value_interrupt(&value, 4);
+    assert_int_equal(add(&value, 0, "pact"), ERROR_NONE);
+    assert_int_equal(add(&value, 4, ",delete"), ERROR_NONE);
+    assert_int_equal(value.refused, ERROR_NONE);
+    assert_holds(&value, "compact,delete");
+    assert_int_equal(add(&value, 0, "delete"), ERROR_NONE);
+    assert_holds(&value, "delete");
+    value_done(&value);
+}
+
+TEST(a_repeated_piece_is_not_doubled)
+{
+    struct value value = {0};
+    assert_int_equal(add_failing(&value, 0, "60"), ERROR_NONE);
+    assert_int_equal(add_failing(&value, 0, "60"), ERROR_NONE);
+    /* The text could be 60d or 6060d. */
+    assert_int_equal(add(&value, 0, "d"), ERROR_INVALID_CONFIG);
+    assert_int_equal(add(&value, 0, "60"), ERROR_NONE);
+    assert_holds(&value, "60");
+    value_done(&value);
+}
+
+TEST(the_rest_of_a_dropped_value_does_not_start_over)
+{
+    struct value value = {0};
+    assert_int_equal(add_failing(&value, 0, "6"), ERROR_NONE);
+    value_refuse(&value, ERROR_INVALID_REQUEST);
+    assert_int_equal(add(&value, 0, "0d"), ERROR_INVALID_REQUEST);
+    value_done(&value);
+}
+
 TEST(refused_memory_refuses_the_value)
 {
     struct value value = {0};

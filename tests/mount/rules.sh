@@ -90,7 +90,7 @@ check_error 'also after ftruncate, as in vim' 'Invalid argument' truncate -s 0 "
 check_error 'and a text without a rule' 'Invalid argument' cp <(echo '# none') "$acls"
 write_late() { { /bin/true && head -n 1 "$TEST_DIR/many"; } > "$acls"; }
 check 'a shell may open the file long before it writes' write_late
-check 'and is not blamed for an empty file' test "$(grep -c 'nothing was changed, because' "$MOUNT/.errors")" -eq 3
+check 'and is not blamed for an empty file' test "$(grep -c 'nothing was changed, because' "$MOUNT/.errors")" -eq 4
 check 'the edited listing can be appended' dd status=none if="$TEST_DIR/edited" of="$acls" oflag=append conv=notrunc
 check 'rules that were typed may be written again' cp "$TEST_DIR/many" "$acls"
 check_same 'none of this changes a rule' "$saved" "$acls"

@@ -57,9 +57,9 @@ values_stay_whole() {
     check_equal "$1: blobs keep their order" "$(seq 100)" "$(tail -n +3 "$topic-blobs/0")"
 
     check_error "$1: echo of a wrong value fails" 'Invalid argument' as_writer "echo soon > $setting"
-    check_error "$1: without a newline close fails" 'Invalid argument' as_writer "printf soon | tee $setting"
+    check_error "$1: so does one without a newline" 'Invalid argument' as_writer "printf soon | tee $setting"
     check_error "$1: also for half a schema" 'Invalid argument' as_writer "printf '{' | tee .schemas/$topic/new"
-    in_pieces "$topic/.config/segment.ms" 10 moons 2> /dev/null
+    in_pieces "$topic/.config/segment.ms" "$(printf %1024s moons)" 2> /dev/null
     check "$1: a late failure is in .errors" grep -q "close.$topic/.config/segment.ms.EINVAL" .errors
     check_equal "$1: wrong values change nothing" 800000000 "$(cat "$setting")"
     check_equal "$1: no record was deleted" 100 "$(wc -l < "$topic/0")"

@@ -32,8 +32,8 @@ check 'pieces through a descriptor that stays open' \
     bash -c "exec 5> $setting; printf 6048 >&5; [ \$(cat $setting) = -1 ]; printf '00000\n' >&5; exec 5>&-"
 check_equal 'are one value' 604800000 "$(cat $setting)"
 echo default > $setting
-check 'dd, three bytes at a time' dd bs=3 status=none of=$setting <<< 604800000
-check_equal 'is one value' 604800000 "$(cat $setting)"
+check 'dd, a byte at a time' dd bs=1 status=none of=$offset <<< 44
+check_equal 'is one value' 44 "$(cat $offset)"
 check 'a value without a newline' python3 -c "open('$setting', 'w').write('700000000')"
 check_equal 'is there once it is closed' 700000000 "$(cat $setting)"
 check 'every line of a descriptor that stays open is a value' \
@@ -54,11 +54,11 @@ def fails(call, *arguments):
 
 # Nothing counts before close or fsync.
 file = os.open(setting, os.O_WRONLY | os.O_TRUNC)
-os.write(file, b"5000")
-os.write(file, b"00000\n")
+os.write(file, b"100000000")
+os.write(file, b"0\n")
 reads(setting, "700000000\n")
 os.fsync(file)
-reads(setting, "500000000\n")
+reads(setting, "1000000000\n")
 os.write(file, b"600000000")
 os.fsync(file)
 reads(setting, "600000000\n")
@@ -69,10 +69,10 @@ os.write(file, b"800000000")
 os.close(file)
 reads(setting, "800000000\n")
 
-# What is wrong changes nothing, and close says so.
+# What is wrong changes nothing, and write and close say so.
 file = os.open(setting, os.O_WRONLY)
-os.write(file, b"80")
-os.write(file, b"0 moons")
+os.write(file, b"90000000")
+fails(os.write, file, b"0 moons")
 fails(os.close, file)
 reads(setting, "800000000\n")
 file = os.open(setting, os.O_WRONLY)
@@ -83,20 +83,20 @@ fails(os.close, file)
 reads(setting, "800000000\n")
 file = os.open(offset, os.O_WRONLY)
 os.write(file, b"10")
-os.write(file, b"1")
+fails(os.write, file, b"1")
 fails(os.close, file)
 reads(offset, "6\n")
 
 # A writer that is killed between two pieces has written no value.
 child = os.fork()
 if child == 0:
-    os.write(os.open(setting, os.O_WRONLY), b"8")
+    os.write(os.open(setting, os.O_WRONLY), b"8d")
     os.kill(os.getpid(), signal.SIGKILL)
 os.waitpid(child, 0)
 reads(setting, "800000000\n")
 PYTHON
 check_equal 'values by system calls' 0 $?
-check '.errors names the reasons' grep -q 'close.*counted/0.ERANGE' .errors
+check '.errors names the reasons' grep -q 'write.*counted/0.ERANGE' .errors
 check 'also of two lines' grep -q 'write.*retention.ms.EINVAL.*one line' .errors
 check 'and of the killed writer' grep -q 'close.*retention.ms.EINTR.*killed within a value' .errors
 check_equal 'no record was lost on the way' kept "$(cat orders/0)"

@@ -105,6 +105,10 @@ TEST(a_wrong_file_is_refused_with_its_place)
                          ERROR_MALFORMED);
         assert_int_equal(problem.is_cut_off, i < 3);
     }
+    struct slice lacks_type = slice_of(P3 "message A { B b = 1; }");
+    assert_int_equal(schema_parse(SCHEMA_PROTOBUF, lacks_type, NULL, 0, &schema, &problem),
+                     ERROR_MALFORMED);
+    assert_true(problem.is_cut_off);
 }
 
 TEST(a_file_past_a_limit_is_refused)

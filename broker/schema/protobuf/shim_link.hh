@@ -5,12 +5,15 @@
 
 struct build_errors : pb::DescriptorPool::ErrorCollector {
     string first;
+    bool lacks_name = false; /* A later definition or import could mend the text. */
 
     void AddError(const string & /*file*/, const string &element, const pb::Message * /*proto*/,
                   ErrorLocation /*location*/, const string &message) override
     {
         if (first.empty())
             first = element.substr(0, 120) + ": " + message;
+        lacks_name |= message.find("not defined") != string::npos ||
+                      message.find("not imported") != string::npos;
     }
 };
 
@@ -232,7 +235,7 @@ class linker
                 return file;
             for (bool has_dropped = false; !has_dropped; dropped++) {
                 if (dropped == OF_RECORDS)
-                    throw refusal{PROTOBUF_MALFORMED, errors.first};
+                    throw refusal{PROTOBUF_MALFORMED, errors.first, errors.lacks_name};
                 if (dropped == STANDARD)
                     flaw = errors.first;
                 for (const parts_of::option_place &place : parts.options)

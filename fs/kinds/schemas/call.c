@@ -82,12 +82,22 @@ struct registration {
     struct registry_request request;
     struct arena arena; /* The texts of the request. */
     struct schema_problem problem;
+    bool only_parses; /* A Protobuf file has no end but its close(2). */
 };
 
 static enum error registration_parse(void *context)
 {
     struct registration *own = context;
-    return written_read(own->request.text, &own->arena, &own->request, &own->problem);
+    if (!own->only_parses)
+        return written_read(own->request.text, &own->arena, &own->request, &own->problem);
+    struct schema *schema = NULL;
+    enum error error =
+        schema_parse(SCHEMA_PROTOBUF, own->request.text, NULL, 0, &schema, &own->problem);
+    if (error == ERROR_NONE)
+        schema_release(schema);
+    if (error == ERROR_OUT_OF_MEMORY)
+        return schema_refuse(&own->problem, error, "there is no memory to parse the schema");
+    return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
 }
 
 /* Fails the op if its user may not read a schema that the request refers to. */
@@ -119,11 +129,16 @@ static bool references_check_await(struct node_op *op, const struct registry_req
 void schemas_register_await(struct node_op *op, struct slice subject)
 {
     struct registration own = {
-        .request = {.action = REGISTRY_REGISTER, .subject = subject, .text = op->input}};
+        .request = {.action = REGISTRY_REGISTER, .subject = subject, .text = op->input},
+        .only_parses = op->may_go_on && written_is_protobuf(op->input)};
+    if (own.only_parses && !op->seems_whole) { /* A full buffer may end within a word. */
+        const uint8_t *newline = memrchr(op->input.data, '\n', op->input.size);
+        own.request.text.size = newline == NULL ? 0 : (size_t)(newline + 1 - op->input.data);
+    }
     arena_init(&own.arena, ARENA_BYTES_MAX);
     enum error error = work_result_await(&op->procedure, WORK_REQUEST, registration_parse, &own);
     if (!op->op.complete) {
-        if (error != ERROR_NONE && own.problem.is_cut_off && op->may_go_on)
+        if (error == ERROR_NONE ? own.only_parses : own.problem.is_cut_off && op->may_go_on)
             node_op_done(op, ERROR_NONE);
         else if (error != ERROR_NONE)
             node_op_fail(op, error, "%s", own.problem.reason);

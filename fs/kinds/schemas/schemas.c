@@ -168,13 +168,10 @@ static const struct inode_class contracts_class = {.name = "schema-contracts",
 /* ---- new ---- */
 
 /* Registered as soon as it has an end: a shell hears what write(2) says, not close(2), which then
- * finds it there. A Protobuf file has no end but its close(2). */
+ * finds it there. */
 static void new_store_await(struct node_op *op)
 {
-    if (op->may_go_on && written_is_protobuf(op->input))
-        node_op_done(op, ERROR_NONE);
-    else
-        schemas_register_await(op, inode_name(op->op.inode->parent));
+    schemas_register_await(op, inode_name(op->op.inode->parent));
 }
 
 static const struct inode_class new_class = {.name = "schema-new",

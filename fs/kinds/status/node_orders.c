@@ -16,17 +16,11 @@ enum { STALE_MS = 3600000 };
 static const char loss_verb[] = "accept-loss", copy_verb[] = "copy-anew";
 static const char allow_verb[] = "allow-stale", refuse_verb[] = "refuse-stale";
 
-static bool is_only(struct slice input, const char *verb)
-{
-    size_t size = strlen(verb);
-    return slice_starts_with(input, verb) &&
-           (input.size == size || (input.size == size + 1 && input.data[size] == '\n'));
-}
-
 bool node_order_is_meant(struct slice input)
 {
     return slice_starts_with(input, loss_verb) || slice_starts_with(input, copy_verb) ||
-           is_only(input, "scrub") || is_only(input, allow_verb) || is_only(input, refuse_verb);
+           slice_equals_text(input, "scrub") || slice_equals_text(input, allow_verb) ||
+           slice_equals_text(input, refuse_verb);
 }
 
 /* Splits "VERB TOPIC/REST" in `text`, and returns the rest. NULL: the order has another form. */
@@ -88,10 +82,8 @@ static int32_t order_send_await(struct node_op *op, int32_t node_id)
                      "write accept-loss TOPIC/PARTITION@FROM:TO, as .health shows it");
         return -1;
     }
-    if (op->only_checks) {
-        node_op_done(op, ERROR_NONE);
+    if (!value_order_begin(op, !body->scrubs))
         return -1;
-    }
     op->request.target = client_to_node(node_id);
     op->request.should_retry = client_never_retry;
     if (!node_op_send_await(op, ANSWER_MS))
@@ -129,8 +121,8 @@ static void stale_order(struct node_op *op, bool allows)
 
 void node_order_await(struct node_op *op)
 {
-    if (is_only(op->input, allow_verb) || is_only(op->input, refuse_verb)) {
-        stale_order(op, is_only(op->input, allow_verb));
+    if (slice_equals_text(op->input, allow_verb) || slice_equals_text(op->input, refuse_verb)) {
+        stale_order(op, slice_equals_text(op->input, allow_verb));
         return;
     }
     int32_t leader = order_send_await(op, op->op.inode->index);

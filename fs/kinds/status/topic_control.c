@@ -2,12 +2,15 @@
 /* TOPIC/.ctl takes the order "delete-before 0:100 1:50", and sends DeleteRecords to the leaders.
  * The order names offsets, so repeating it deletes no newer record. */
 #include "fs/formats/selector.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/status/status.h"
 #include "wire/api_delete_records.h"
 
 #include <string.h>
 
 enum { DELETE_RECORDS_VERSION = 2 };
+
+#define BEYOND_END "the offset lies beyond its end"
 
 static const char verb[] = "delete-before ";
 
@@ -53,7 +56,7 @@ static void deletion_fail(struct node_op *op, int32_t index, bool is_first)
 {
     enum error error = op->request.timed_out ? ERROR_REQUEST_TIMED_OUT : op->request.error;
     const char *mistake =
-        error == ERROR_OFFSET_OUT_OF_RANGE ? "the offset lies beyond its end"
+        error == ERROR_OFFSET_OUT_OF_RANGE ? BEYOND_END
         : error == ERROR_POLICY_VIOLATION  ? "the topic's cleanup.policy lacks delete"
         : error == ERROR_INVALID_TOPIC     ? "the records of an internal topic cannot be deleted"
                                            : NULL;
@@ -87,6 +90,25 @@ static bool deletion_await(struct node_op *op, int32_t index, int64_t offset, bo
     return false;
 }
 
+/* The deletion before offset 0 removes nothing, but is refused for all else that the order would be
+ * refused for. False: the op is complete. */
+static bool deletion_check_await(struct node_op *op, int32_t index, int64_t offset)
+{
+    struct client_stats *stats = leader_stats_make(op, 1);
+    if (stats == NULL)
+        return false;
+    stats->each[0] = (struct client_stat){.topic_id = op->op.inode->topic_id, .index = index};
+    stats->must_be_exact = true;
+    if (!leader_stats_await(op, op->op.tree->options.write_timeout_ms))
+        return false;
+    if (stats->each[0].error != ERROR_NONE)
+        node_op_fail(op, stats->each[0].error, "partition %d: %s", index,
+                     error_text(stats->each[0].error));
+    else if (offset > stats->each[0].answer->high_watermark)
+        node_op_fail(op, ERROR_INVALID_REQUEST, "partition %d: " BEYOND_END, index);
+    return !op->op.complete && deletion_await(op, index, 0, true);
+}
+
 static void control_store_await(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
@@ -98,8 +120,9 @@ static void control_store_await(struct node_op *op)
     if (pairs == NULL)
         return;
     bool is_first = true;
-    for (int64_t index, offset; !op->only_checks && selector_parse_pair(&pairs, &index, &offset);) {
-        if (!deletion_await(op, (int32_t)index, offset, is_first))
+    for (int64_t index, offset; selector_parse_pair(&pairs, &index, &offset);) {
+        if (op->only_checks ? !deletion_check_await(op, (int32_t)index, offset)
+                            : !deletion_await(op, (int32_t)index, offset, is_first))
             return;
         is_first = false;
     }

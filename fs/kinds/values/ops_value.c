@@ -1,51 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writing small files: settings, group offsets, commands. A write(2) that ends a line has the value
- * checked, so that `echo wrong > FILE` fails in a shell, which does not look at what close(2) says.
- * The value is taken at close(2) or fsync(2), whole; at the release where the node cannot tell
- * which close is the last (fs/tree/late.h).
- *
- *   write "6048" -> kept      write "00000\n" -> kept, checked      close -> stored: 604800000 */
-#include "fs/kinds/values/small_file.h"
+/* The open small file that takes writes: settings, group offsets, commands. Its value is taken at
+ * close(2) or fsync(2), whole; at the release where the node cannot tell which close is the last
+ * (fs/tree/late.h). value_write.c collects and checks it. */
 #include "fs/kinds/values/store_value.h"
+#include "fs/kinds/values/value_file.h"
 #include "fs/process/writer.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/write_room.h"
 
-#include <pthread.h>
-#include <stdio.h>
-
 enum { KEPT_ANEW_BYTES_MAX = 1024 };
 
 #define EMPTY_REASON "the file is empty, so nothing was registered"
-#define LOST_REASON "the node restarted within this value, so nothing was changed: write it again"
-
-struct value_file {
-    /* Around `value`; may be taken inside the monitor, never the other way round. */
-    pthread_mutex_t writing;
-    struct value value;
-    bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
-    struct kept_value kept;    /* The fields from `request` on are up to date. */
-    bool is_restored;          /* The topic is being restored: see fs/tree/restore.h. */
-    bool overwrites;           /* It is known to be opened without O_APPEND. */
-    atomic_bool awaits_schema; /* It was opened to take one, and nothing is written yet. */
-    atomic_bool is_emptied;    /* It was truncated, and nothing is written yet: stores_emptying. */
-    size_t kept_size;          /* The bytes of text in KEPT_VALUE. */
-    size_t counted_bytes;      /* See fs/tree/write_room.h. */
-};
-
-static struct value_file *state_of(const struct open_file *file)
-{
-    return file->state;
-}
 
 static bool is_schema(const struct open_file *file)
 {
     return file->inode->class->value_kind == VALUE_SCHEMA;
 }
 
-/* A password is not written down: after a restart its writer is told to begin anew. The first
- * `unchanged` bytes are as at the last call. Under the `writing` lock. */
-static void kept_value_from(struct tree *tree, const struct open_file *file, size_t unchanged)
+/* A password is not written down: after a restart its writer is told to begin anew. */
+void value_keep_from(struct tree *tree, const struct open_file *file, size_t unchanged)
 {
     const struct value *written = &state_of(file)->value;
     struct slice text = slice_from(written->text.bytes, written->text.size);
@@ -54,7 +27,13 @@ static void kept_value_from(struct tree *tree, const struct open_file *file, siz
         file->inode->class->value_kind == VALUE_PASSWORD && text.size > 0 && !value.is_resolved;
     value.size = sizeof value;
     value.is_refused = written->refused != ERROR_NONE || is_secret || value.is_resolved;
-    value.begin = written->begin;
+    bool is_lost = is_secret || (written->refused != ERROR_NONE && written->failed_size == 0);
+    value.begin = is_lost ? value_begin_if_lost(written) : written->begin;
+    value.unplaced = written->unplaced;
+    value.failed_size = is_secret ? 0 : written->failed_size;
+    value.failed_at = written->failed_at;
+    value.last_thread = state_of(file)->last_thread;
+    value.is_sealed = written->is_sealed;
     write_room_set_lasting(&state_of(file)->counted_bytes, written->text.capacity, text.size);
     if (tree->kept == NULL)
         return;
@@ -74,9 +53,9 @@ static void kept_value_from(struct tree *tree, const struct open_file *file, siz
     state_of(file)->kept_size = text.size;
 }
 
-static void kept_value(struct tree *tree, const struct open_file *file)
+void value_keep(struct tree *tree, const struct open_file *file)
 {
-    kept_value_from(tree, file, 0);
+    value_keep_from(tree, file, 0);
 }
 
 void value_resolve(struct node_op *op, struct slice resolved)
@@ -91,33 +70,6 @@ void value_resolve(struct node_op *op, struct slice resolved)
     (void)pthread_mutex_unlock(&state_of(op->file)->writing);
 }
 
-/* Whether the program before has had the request at hand. Under the `writing` lock. */
-static bool is_repeated(const struct open_file *file)
-{
-    return op_asked() != 0 && op_asked() == state_of(file)->kept.request;
-}
-
-static const char *reason_of(const struct open_file *file, enum error error, char out[REASON_BYTES])
-{
-    if (error == ERROR_INVALID_REQUEST)
-        return "a value is written from its beginning: this write starts in the middle; use echo "
-               "VALUE > FILE";
-    size_t most = file->inode->class->value_bytes_max;
-    (void)snprintf(out, REASON_BYTES, "the value is too long: this file takes at most %zu bytes",
-                   most == 0 ? VALUE_TEXT_BYTES_MAX : most);
-    return error == ERROR_MESSAGE_TOO_LARGE ? out : NULL;
-}
-
-static struct slice written(const struct open_file *file)
-{
-    return slice_from(state_of(file)->value.text.bytes, state_of(file)->value.text.size);
-}
-
-static bool ends_within_line(struct slice text)
-{
-    return text.size > 0 && text.data[text.size - 1] != '\n';
-}
-
 /* A copy of what was written so far. Under the `writing` lock. */
 static struct text copy_value(const struct open_file *file)
 {
@@ -126,7 +78,7 @@ static struct text copy_value(const struct open_file *file)
     return copy;
 }
 
-static void give_input(struct node_op *op, const struct open_file *file, struct text input)
+void value_give_input(struct node_op *op, const struct open_file *file, struct text input)
 {
     op->op.caller = file->caller;
     op->input_text = input;
@@ -135,152 +87,14 @@ static void give_input(struct node_op *op, const struct open_file *file, struct 
     op->overwrites = state_of(file)->overwrites;
 }
 
-/* Notes that the op has taken the value, in case the kernel repeats its request. */
-static void result_keep(struct op *op)
+void value_keep_result(struct op *op)
 {
     struct open_file *file = node_op_of(op)->file;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     state_of(file)->kept = (struct kept_value){
         .request = op->request, .result = error_to_errno(op->error), .is_taken = true};
-    kept_value(op->tree, file);
+    value_keep(op->tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
-}
-
-/* ---- write(2) ---- */
-
-static bool reply_checked(struct op *op)
-{
-    struct node_op *node = node_op_of(op);
-    struct open_file *file = node->file;
-    if (op->error == ERROR_NONE)
-        return reply_written(op->tree, op->fuse, node->number);
-    (void)pthread_mutex_lock(&state_of(file)->writing);
-    if (op->error == ERROR_INTERRUPTED) {
-        value_interrupt(&state_of(file)->value, node->number);
-        state_of(file)->is_within_line = ends_within_line(written(file));
-    } else {
-        value_refuse(&state_of(file)->value, op->error);
-    }
-    if (op->error == ERROR_INTERRUPTED)
-        kept_value(op->tree, file);
-    (void)pthread_mutex_unlock(&state_of(file)->writing);
-    return op_reply_status(op);
-}
-
-static bool reply_ordered(struct op *op)
-{
-    struct node_op *node = node_op_of(op);
-    result_keep(op);
-    return op->error == ERROR_NONE ? reply_written(op->tree, op->fuse, node->number)
-                                   : op_reply_status(op);
-}
-
-/* Repeats the answer that the previous program had for this write. False: it had none. */
-static bool order_answer_again(struct tree *tree, struct fuse_req *request,
-                               const struct open_file *file, size_t size)
-{
-    (void)pthread_mutex_lock(&state_of(file)->writing);
-    bool has_answer = state_of(file)->kept.is_taken && is_repeated(file);
-    int result = state_of(file)->kept.result;
-    (void)pthread_mutex_unlock(&state_of(file)->writing);
-    if (has_answer && result == 0)
-        (void)reply_written(tree, request, size);
-    else if (has_answer)
-        (void)reply_errno(tree, request, result);
-    return has_answer;
-}
-
-/* Takes back the piece of a write that the kernel repeats: with O_APPEND it would be added twice.
- * Under the `writing` lock. */
-static void write_begin(const struct open_file *file)
-{
-    struct value_file *state = state_of(file);
-    if (state->kept.is_resolved)
-        value_reset(&state->value);
-    if (is_repeated(file) && state->kept.size_before < state->value.text.size)
-        state->value.text.size = state->kept.size_before;
-    state->kept = (struct kept_value){.request = op_asked(), .size_before = state->value.text.size};
-}
-
-/* False: the value is refused as a whole, and its memory is free. */
-static bool room_find(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                      size_t size)
-{
-    char limit[ACCOUNT_TEXT_BYTES];
-    struct value_file *state = state_of(file);
-    (void)pthread_mutex_lock(&state->writing);
-    size_t lasting = state->value.text.size + size;
-    (void)pthread_mutex_unlock(&state->writing);
-    /* The other values are short, and a write at any position may begin them anew. */
-    if (file->inode->class->value_kind < VALUE_DOCUMENT ||
-        write_room_find(tree, request, size, lasting, limit))
-        return true;
-    (void)pthread_mutex_lock(&state->writing);
-    value_done(&state->value);
-    value_refuse(&state->value, ERROR_MEMORY_LIMIT);
-    kept_value(tree, file);
-    (void)pthread_mutex_unlock(&state->writing);
-    reply_refusal(tree, request, file->inode, "write", NULL, ERROR_MEMORY_LIMIT, limit);
-    return false;
-}
-
-static void value_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                        const struct file_io *io)
-{
-    struct slice piece = io->bytes;
-    off_t position = (off_t)io->position;
-    const struct inode_class *class = file->inode->class;
-    bool is_order =
-        class->value_kind == VALUE_ORDER || (class->is_order != NULL && class->is_order(piece));
-    if ((is_order && order_answer_again(tree, request, file, piece.size)) ||
-        !room_find(tree, request, file, piece.size))
-        return;
-    (void)pthread_mutex_lock(&state_of(file)->writing);
-    write_begin(file);
-    state_of(file)->value.bytes_max = file->inode->class->value_bytes_max;
-    state_of(file)->value.has_lines = file->inode->class->value_kind >= VALUE_DOCUMENT;
-    bool was_refused = value_stays_refused(&state_of(file)->value, position, io->appends);
-    bool is_lost = was_refused && state_of(file)->value.is_lost;
-    state_of(file)->value.is_lost = false;
-    state_of(file)->is_within_line = ends_within_line(piece);
-    enum error error = value_add(&state_of(file)->value, position, io->appends, piece);
-    size_t due_size =
-        error == ERROR_NONE
-            ? value_due_size(&state_of(file)->value, file->inode->class->value_kind, piece.size)
-            : 0;
-    bool is_line = due_size > 0;
-    state_of(file)->awaits_schema = false;
-    state_of(file)->is_emptied = false;
-    struct text input = {0};
-    if (is_line)
-        text_add_bytes(&input, written(file).data, due_size);
-    if (is_order && is_line) /* No close may carry it out again, in the next program either. */
-        value_reset(&state_of(file)->value);
-    else
-        kept_value_from(tree, file, error == ERROR_NONE ? written(file).size - piece.size : 0);
-    (void)pthread_mutex_unlock(&state_of(file)->writing);
-    if (was_refused && !is_lost) { /* The first reason stays the last line of .errors. */
-        (void)reply_error(tree, request, error);
-        return;
-    }
-    if (error != ERROR_NONE) {
-        char reason[REASON_BYTES];
-        reply_refusal(tree, request, file->inode, "write", NULL, error,
-                      is_lost ? LOST_REASON : reason_of(file, error, reason));
-        return;
-    }
-    if (!is_line) {
-        (void)reply_written(tree, request, piece.size);
-        return;
-    }
-    struct node_op *op =
-        node_op_new(tree, request, file->inode, "write", is_order ? reply_ordered : reply_checked);
-    give_input(op, file, input);
-    op->file = file;
-    op->number = piece.size;
-    op->may_go_on = !is_order;
-    op->only_checks = !is_order;
-    node_op_run(op, NEED_WRITE, store_value);
 }
 
 static void value_truncate(struct node_op *op)
@@ -291,7 +105,7 @@ static void value_truncate(struct node_op *op)
         value_reset(&state_of(file)->value);
         state_of(file)->kept = (struct kept_value){0};
         state_of(file)->is_emptied = file->inode->class->stores_emptying;
-        kept_value(op->op.tree, file);
+        value_keep(op->op.tree, file);
         (void)pthread_mutex_unlock(&state_of(file)->writing);
     }
     op->truncated(op);
@@ -303,7 +117,7 @@ static bool reply_stored(struct op *op)
 {
     if (op->fuse == NULL)
         return true;
-    result_keep(op);
+    value_keep_result(op);
     return op_reply_status(op);
 }
 
@@ -323,14 +137,14 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
     state_of(file)->kept =
         (struct kept_value){.request = op_asked(), .result = result, .is_taken = is_empty};
     if (is_empty || request == NULL) /* A release that the kernel repeats finds no value. */
-        kept_value(tree, file);
+        value_keep(tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (is_empty) {
         (void)reply_errno(tree, request, result);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, verb, reply_stored);
-    give_input(op, file, input);
+    value_give_input(op, file, input);
     op->file = request == NULL ? NULL : file; /* Without an answer to wait for it may be closed. */
     op->is_resolved = was.is_resolved;
     op->op.is_late = request == NULL;
@@ -361,7 +175,7 @@ static void value_abandon(struct tree *tree, struct open_file *file)
     bool drops = is_unfinished(file) && !value_is_empty(&state_of(file)->value);
     if (drops) {
         value_refuse(&state_of(file)->value, ERROR_INVALID_REQUEST);
-        kept_value(tree, file);
+        value_keep(tree, file);
     }
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (drops)
@@ -395,14 +209,14 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
     enum error refused = state_of(file)->value.refused;
     struct text input = refused == ERROR_NONE ? copy_value(file) : (struct text){0};
     state_of(file)->kept.is_left = refused == ERROR_NONE;
-    kept_value(tree, file);
+    value_keep(tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (refused != ERROR_NONE) {
         (void)reply_error(tree, request, refused);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, "close", reply_left);
-    give_input(op, file, input);
+    value_give_input(op, file, input);
     op->file = file;
     op->only_checks = true;
     node_op_run(op, NEED_WRITE,
@@ -413,8 +227,7 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
 static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct open_file *file,
                             pid_t closer)
 {
-    if (!state_of(file)->awaits_schema ||
-        open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
+    if (!state_of(file)->awaits_schema || open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
         return false;
     state_of(file)->awaits_schema = false;
     reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_RECORD, EMPTY_REASON);
@@ -426,8 +239,7 @@ static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct 
 static bool take_if_emptied(struct tree *tree, struct fuse_req *request, struct open_file *file,
                             pid_t closer)
 {
-    if (!state_of(file)->is_emptied ||
-        open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
+    if (!state_of(file)->is_emptied || open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
         return false;
     enum error error = ERROR_NONE;
     (void)pthread_mutex_lock(&state_of(file)->writing);
@@ -461,8 +273,7 @@ static void value_flush(struct tree *tree, struct fuse_req *request, struct open
         (void)reply_error(tree, request, refused);
         return;
     }
-    enum close_kind kind =
-        may_go_on ? open_file_close_kind(tree, file, closer, 0) : CLOSE_LAST;
+    enum close_kind kind = may_go_on ? open_file_close_kind(tree, file, closer, 0) : CLOSE_LAST;
     if (kind == CLOSE_LAST)
         take_value(tree, request, file, "close");
     else if (kind == CLOSE_UNKNOWN)
@@ -534,14 +345,20 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
         (void)kept_read(newer, &was, sizeof was);
     text_add_bytes(&value->text, text.data, text.size);
     value->begin = was.begin;
+    value->unplaced = was.unplaced;
     state_of(file)->kept = was;
-    value->is_lost = (was.is_refused && !was.is_resolved) || value->text.failed;
+    value->is_sealed = was.is_sealed;
+    state_of(file)->last_thread = was.last_thread;
+    bool has_failed = was.failed_size > 0 && was.failed_size <= value->text.size;
+    if (has_failed)
+        value_fail(value, ERROR_INVALID_REQUEST, was.failed_at, was.failed_size);
+    value->is_lost = (was.is_refused && !was.is_resolved && !has_failed) || value->text.failed;
     state_of(file)->is_within_line = value->is_lost || ends_within_line(text);
     if (value->is_lost)
         value_refuse(value, ERROR_INVALID_REQUEST);
     else if (was.is_left)
         late_begin(tree, &file->late, file->inode, REPEATED_RELEASE_MS);
-    kept_value(tree, file);
+    value_keep(tree, file);
     return ERROR_NONE;
 }
 

@@ -18,6 +18,11 @@ extern const struct file_ops growing_file_ops;
  * the same effect however often it is stored: 42, and not +1. */
 void value_resolve(struct node_op *op, struct slice resolved);
 
+/* For the store of a well-formed order whose result no check can foresee. True: carry it out now.
+ * That holds for the check of a write without a newline too, unless the order `takes_words`, which
+ * a later write could add to. False: the op is complete. */
+bool value_order_begin(struct node_op *op, bool takes_words);
+
 /* For value_file_ops: renders op->file if it is opened to be read, and completes the op. */
 void small_file_render(struct node_op *op);
 void small_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,

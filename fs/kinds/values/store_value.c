@@ -28,8 +28,39 @@ static bool controller_await(struct node_op *op)
 static void store_run(struct node_op *op)
 {
     const struct inode_class *class = op->op.inode->class;
-    if (!op->only_checks || !class->needs_controller || controller_await(op))
+    bool is_order = class->is_order != NULL && class->is_order(op->input);
+    if (!op->only_checks || !class->needs_controller || is_order || controller_await(op))
         class->store_await(op);
+}
+
+static void foresee_run(struct node_op *op)
+{
+    if (controller_await(op))
+        node_op_done(op, ERROR_NONE);
+}
+
+void store_foresee(struct node_op *op)
+{
+    if (op->op.inode->class->needs_controller && broker_controller_id(op->op.tree->broker) < 0)
+        node_op_spawn(op, foresee_run);
+    else
+        node_op_done(op, ERROR_NONE);
+}
+
+bool value_order_begin(struct node_op *op, bool takes_words)
+{
+    if (!op->only_checks)
+        return true;
+    if (!op->seems_whole) {
+        node_op_done(op, ERROR_NONE);
+    } else if (takes_words) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "end this order with a newline, as echo does: more text could change its "
+                     "meaning, so nothing was done");
+    } else {
+        op->only_checks = false;
+    }
+    return !op->op.complete;
 }
 
 /* Narrows op->input_text down to the value, with a NUL behind it. */

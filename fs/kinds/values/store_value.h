@@ -8,4 +8,7 @@ struct node_op;
 /* Runs the class's store on the value in the written text, which is op->input. */
 void store_value(struct node_op *op);
 
+/* For a write whose text cannot be judged yet: it still waits or fails in an outage. */
+void store_foresee(struct node_op *op);
+
 #endif
