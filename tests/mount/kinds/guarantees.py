@@ -34,6 +34,7 @@ class Case:
     shown: str = "$P/0"
     prepare: Steps = ()
     item: bytes = rb"<(\d)>"
+    opening: str = "append"
 
     def items(self, data: bytes) -> str:
         return b" ".join(re.findall(self.item, data)).decode()
@@ -51,6 +52,7 @@ TX = b'{"topic":"$P","payload":"<1>"}\ncommit\n{"topic":"$P","payload":"<2>"}\n'
 GROUP = ("mkdir .groups/$P", "put $P/0 a\nb\n", f"put {OFFSET} 0\n")
 SETTING = "$P/.config/retention.ms"
 ACK = Case(".groups/$P/$P/ack", b"0:0\n0:1", "2", "1", OFFSET, GROUP, rb"\d+")
+KEY_APPEND = Case("$P/.keys/k", b"<1>\n<2>", "1 2", "", "$P/.keys/k", KEY)
 
 # By the first two cells of the table.
 ROWS = {
@@ -64,7 +66,8 @@ ROWS = {
         Case("$P/.bin/0", b"\0\0\0\3<1>\0\0\0\4<2>", "1"),
         Case("$P/.raw/0", batch_of(b"<1>", 0) + batch_of(b"<2>", 1)[:-1], "1")],
     "a blob, a key | nothing": [
-        Case("$P/.blob/0", b"<1>\n<2>", killed=""), Case("$P/.keys/k", b"<1>\n<2>", "1 2", "", "$P/.keys/k", KEY)],
+        Case("$P/.blob/0", b"<1>\n<2>", killed=""), KEY_APPEND,
+        Case("$P/.keys/k", b"<1>\n<2>", "1 2", "", "$P/.keys/k", KEY, opening="replace")],
     "**.tx** | the transactions whose **commit** it wrote": [
         Case(".tx", TX, "1"), Case(".tx", TX + b"commit", killed="1 2")],
     "**ack** | its whole lines": [ACK],
@@ -100,7 +103,8 @@ ENDINGS: list[Ending] = [KILL, EXIT, ("crashes", True, os.abort), ("exits as Jav
 
 
 def cases_of(node: Node) -> list[Case]:
-    return [case for cases in ROWS.values() for case in cases if node.way != "far" or ".raw" not in case.path]
+    return [case for cases in ROWS.values() for case in cases
+            if (node.way != "far" or ".raw" not in case.path) and not (node.is_kafka and case is KEY_APPEND)]
 
 
 def places_for(node: Node, cases: list[Case]) -> list[str]:
@@ -112,7 +116,7 @@ def start_caller(node: Node, case: Case, place: str, steps: Steps, end: Callable
     script = Script(node, Sample(case.path, ()), place)
 
     def write() -> None:
-        script.run(("open append",))
+        script.run((f"open {case.opening}",))
         text = case.text_for(place)
         while text:  # A write to .tx ends behind a commit.
             text = text[os.write(script.file, text):]
@@ -189,8 +193,9 @@ def test_open_transaction(node: Node) -> None:
     record = '{"topic":"%s","key":"k","payload":"%%s"}\n' % place
     with open(f"{node.mount}/.tx", "ab", 0) as other:
         other.write((record % "open").encode())
+        appends = [] if node.is_kafka else [("$P/.keys/k", "5", "45")]
         for path, text, value in [(".tx", record % 1 + "commit\n", "1"), (".tx", record % 2 + "abort\n", "1"),
-                                  (".tx", record % 3 + "commit", "3"), ("$P/.kv/0", "k\t4\n", "4"), ("$P/.keys/k", "5", "45")]:
+                                  (".tx", record % 3 + "commit", "3"), ("$P/.kv/0", "k\t4\n", "4"), *appends]:
             Script(node, Sample("", ()), place).run((f"put {path} {text}",))
             found = [key.read_text() for key in (topic / ".keys").iterdir()], (topic / "0").read_text()
             problems += [f"after {text!r}: {found}"] * (found != ([value], ""))
