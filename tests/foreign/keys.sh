@@ -4,6 +4,7 @@
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
 . "$(dirname "$0")/keys.bash"
+. "$source_root/tests/mount/key_conditions.bash"
 needs kcat jq
 
 far=$TEST_DIR/far
@@ -33,6 +34,16 @@ exec 5>&-
 check_equal 'an append uses acks=all by itself, and follows the winner' 1+near+far "$(cat "$far/write/.keys/few")"
 check 'cp needs neither' cp "$far/write/.keys/few" "$far/write/.keys/copy"
 unmount_remote far
+
+if unshare --pid --fork true 2> /dev/null; then # This mount sees no caller, so it stores after the close.
+    printf '#!/bin/sh\nexec unshare --pid --kill-child %q "$@"\n' "$TOPICFS" > "$TEST_DIR/apart"
+    chmod +x "$TEST_DIR/apart"
+    TOPICFS=$TEST_DIR/apart mount_remote far "$BOOTSTRAP" -o "write,cache_dir=$TEST_DIR/cache"
+    check_appends log 20 "$far/write/.keys" "$far/write/.keys" "$MOUNT/write/.keys" "$MOUNT/write/.keys"
+    unmount_remote far
+else
+    skip 'a pid namespace'
+fi
 
 mkdir "$MOUNT/many" "$MOUNT/huge"
 seq 20000 | sed 's/.*/&\t&/' >> "$MOUNT/many/.kv/0"

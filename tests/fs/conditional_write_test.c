@@ -106,7 +106,7 @@ TEST(nor_does_a_line_with_a_version)
     end_last(&kernel);
 }
 
-/* The program is killed at each step of a close that loses, reads the winner and stores again. */
+/* The program is killed at each step of an fsync that loses, reads the winner and stores again. */
 TEST(an_append_to_a_key_is_stored_once_behind_the_winner)
 {
     struct kernel kernel;
@@ -120,16 +120,17 @@ TEST(an_append_to_a_key_is_stored_once_behind_the_winner)
         assert_int_equal(kernel_append(&kernel, "orders/.kv/0", "k\twinner\n"), 0);
         struct fuse_req *request = request_new(&kernel);
         op_ask(100 + steps, false);
-        kernel.ops.flush(request, writer.node, &writer.info);
+        kernel.ops.fsync(request, writer.node, 0, &writer.info);
         for (uint64_t i = 0; i < steps && request->answers == 0; i++)
             assert_true(simulated_executor_step(kernel.broker->executor));
         is_answered = request->answers > 0;
+        assert_true(!is_answered || steps > 3); /* The call stores, and not the release. */
 
         op_ask(0, false);
         end_and_begin(&kernel, *state);
         request_free(request);
         op_ask(100 + steps, true);
-        assert_int_equal(kernel_flush(&kernel, writer.node, &writer.info), 0);
+        assert_int_equal(kernel_fsync(&kernel, writer.node, &writer.info), 0);
         op_ask(0, false);
 
         kernel_release(&kernel, writer.node, &writer.info);

@@ -436,9 +436,10 @@ static void release_expect(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* Nobody hears of a condition that fails at the release, and a restart does not repeat its race. So
- * a close that may be the last for its program decides. A shell has closed a copy before the first
- * write. A line of `.versioned` is not decided early, because its rest may still come. */
+/* Nobody hears of a condition that fails at the release. So a close that may be the last for its
+ * program decides. A shell has closed a copy before the first write. An append waits for the
+ * release, which no signal interrupts while it repeats a race. So does a line of `.versioned`,
+ * whose rest may still come. */
 static bool close_decides(struct tree *tree, struct open_file *file, pid_t closer,
                           enum close_kind kind)
 {
@@ -446,12 +447,11 @@ static bool close_decides(struct tree *tree, struct open_file *file, pid_t close
     monitor_enter(tree->monitor);
     bool is_exclusive = state->kept.condition == KEY_CONDITION_WISHED;
     bool has_text = file->text.size > 0, is_first = !state->saw_close;
-    bool depends =
-        state->kept.basis == KEY_BASIS_EDIT || (state->kept.basis == KEY_BASIS_APPEND && has_text);
+    bool is_edit = state->kept.basis == KEY_BASIS_EDIT;
     state->saw_close = true;
     monitor_leave(tree->monitor);
     if (kind == CLOSE_UNKNOWN)
-        return is_exclusive || depends;
+        return is_exclusive || is_edit;
     return kind == CLOSE_OF_COPY && is_exclusive && has_text && is_first &&
            !writer_is_other_process(closer, file->opener);
 }
