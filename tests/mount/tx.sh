@@ -29,6 +29,15 @@ sed 's/.*/&|&/' <<< "$keys" | kcat -P -b "$BOOTSTRAP" -t totals -K'|' -X partiti
 for partition in 0 1 2 3; do sort totals/$partition | grep key- | uniq -c; done > "$TEST_DIR/keys"
 check_equal 'a key has one partition, whoever writes it' 40 "$(grep -c '^ *2 ' "$TEST_DIR/keys")"
 
+# The partition of a line that was read says where it stood.
+mkdir moved && touch moved/{1,2}
+echo keyless >> totals/3
+{ jq -c 'select(.key or .payload == "keyless") | .topic = "moved"' totals/.json/all && echo commit; } >&5
+sed 's/.*/&\t&/' <<< "$keys" >> moved/.kv/all
+for partition in 0 1 2; do sort moved/$partition | grep key- | uniq -c; done > "$TEST_DIR/keys"
+check_equal 'a key that moves to another topic goes where it belongs there' 40 "$(grep -c '^ *3 ' "$TEST_DIR/keys")"
+check 'a record without a key follows its partition' grep -qx keyless moved/0
+
 # What fails is not seen, and not half of it.
 before=$(cat orders/0)
 check_error 'a wrong line is refused' 'Bad message' bash -c 'echo "{\"topic\":\"orders\",\"payload\":\"half\"}

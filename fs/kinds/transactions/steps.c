@@ -113,10 +113,22 @@ static enum error batch_begin(struct cutter *cutter, const struct step_topic *to
     return ERROR_NONE;
 }
 
+/* A line with an offset was read somewhere, perhaps from another topic. Its partition says where it
+ * stood, and not where its key belongs. But if_end means the partition that the line names. */
+static bool line_was_read(const struct cutter *cutter, const struct json_place *place)
+{
+    return place->offset >= 0 && place->partition >= 0 && !cutter->input->condition.has_end;
+}
+
 static enum error partition_choose(struct cutter *cutter, const struct json_place *place,
                                    const struct step_topic *topic, int32_t *ret_partition)
 {
     struct slice key = cutter->input->record.key;
+    if (line_was_read(cutter, place)) { /* Records without a key keep their order. */
+        *ret_partition = slice_is_null(key) ? (int32_t)(place->partition % topic->partition_count)
+                                            : partition_of_key(key, topic->partition_count);
+        return ERROR_NONE;
+    }
     if (place->partition >= topic->partition_count)
         return refuse(
             cutter, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
