@@ -310,6 +310,8 @@ bool append_settings_equal(const struct append_settings *a, const struct append_
            a->batch_bytes_wanted == b->batch_bytes_wanted && a->codec == b->codec &&
            a->level == b->level && a->append_time == b->append_time &&
            a->compacted == b->compacted && a->retention_ms == b->retention_ms &&
+           a->key_needs_schema == b->key_needs_schema &&
+           a->value_needs_schema == b->value_needs_schema &&
            a->timestamp_before_max_ms == b->timestamp_before_max_ms &&
            a->timestamp_after_max_ms == b->timestamp_after_max_ms;
 }
