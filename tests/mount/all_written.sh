@@ -24,6 +24,12 @@ writes=$(bash -c 'cat "$1" >> bulk/.kv/all && grep syscw "/proc/$$/io"' - "$TEST
 check_equal "cat writes 2.5 MiB in few calls" few "$([ "${writes#* }" -le 8 ] && echo few || echo "$writes")"
 check_equal 'and every line is a record' "$(cksum < "$TEST_DIR/bulk")" "$(sort -n bulk/.kv/[01] | cksum)"
 
+mkdir spread && echo 3 > spread/.config/partitions
+seq -f %01023g 3072 > "$TEST_DIR/blocks"
+cat "$TEST_DIR/blocks" >> spread/.all
+dd if="$TEST_DIR/blocks" of=spread/.buffered/all bs=1M oflag=append conv=notrunc status=none
+check_equal 'writes of 1 MiB take the partitions in turn' '2048 2048 2048' "$(grep -hc . spread/[0-2] | xargs)"
+
 seq -f 'together %g' 1000 >> orders/.all
 check_equal 'lines without a key stay together' 1000 "$(grep -c together orders/[0-4] | cut -d : -f 2 | sort -n | tail -n 1)"
 check_equal 'in order' "$(seq -f 'together %g' 1000)" "$(grep -h together orders/[0-4])"

@@ -33,6 +33,30 @@ static int32_t choose_at_random(struct tree *tree, const struct catalog_topic *t
     }
 }
 
+/* The next partition that has a leader, so that one writer fills them evenly. */
+static int32_t choose_next(struct tree *tree, const struct catalog_topic *topic, uint32_t last)
+{
+    for (uint32_t step = 1; step < topic->partition_count; step++) {
+        uint32_t index = (last + step) % topic->partition_count;
+        if (has_leader(tree, topic, index))
+            return (int32_t)index;
+    }
+    return (int32_t)(last % topic->partition_count);
+}
+
+/* Whether the request goes on with the write(2) of the last one. The kernel cuts a write after
+ * 1 MiB of pages, and marks no piece. If the buffer begins within a page, the first piece is a bit
+ * shorter and the further ones are whole. A first request of exactly 1 MiB may be all of its write,
+ * as those of cat are, so it counts as a write of its own. */
+static bool piece_take(struct appender *appender, size_t size, pid_t thread)
+{
+    if (size == 0)
+        return false;
+    bool is_piece = appender->awaits_piece && thread != 0 && appender->cut_writer == thread;
+    appender->awaits_piece = append_may_be_cut(size) && (size == READ_BYTES_WANTED) == is_piece;
+    return is_piece;
+}
+
 void append_route(struct append_op *op, size_t size, pid_t thread)
 {
     struct tree *tree = op->op.tree;
@@ -45,11 +69,13 @@ void append_route(struct append_op *op, size_t size, pid_t thread)
     topic_check_now(tree, topic);
     (void)pthread_mutex_lock(&appender->writing);
     bool is_blob = inode_is_blob(inode);
-    bool is_same_write = !is_blob && thread != 0 && appender->cut_writer == thread;
+    bool is_same_write = !is_blob && piece_take(appender, size, thread);
     bool is_used_up = is_blob || (size > 0 && appender->sticky_bytes >= STICKY_BYTES);
-    if (appender->sticky < 0 ||
-        (!is_same_write && (is_used_up || !has_leader(tree, topic, (uint32_t)appender->sticky)))) {
+    if (appender->sticky < 0) {
         appender->sticky = choose_at_random(tree, topic);
+    } else if (!is_same_write &&
+               (is_used_up || !has_leader(tree, topic, (uint32_t)appender->sticky))) {
+        appender->sticky = choose_next(tree, topic, (uint32_t)appender->sticky);
         appender->sticky_bytes = 0;
     }
     appender->sticky_bytes += size;

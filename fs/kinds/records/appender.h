@@ -69,7 +69,8 @@ struct appender {
     /* Files of a whole topic. */
     int32_t sticky; /* The partition for records without a key; -1: not chosen yet. */
     size_t sticky_bytes;
-    uint8_t *written; /* One bit for each partition that was written to. */
+    bool awaits_piece; /* The last request seems not to be the end of its write(2). */
+    uint8_t *written;  /* One bit for each partition that was written to. */
     size_t written_size;
     bool has_written_any; /* Those bits were lost at a hand-over. */
 
@@ -154,7 +155,7 @@ bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct o
 enum error error_with_errno(int errno_value);
 
 /* For file_ops.flush. A buffered file waits for its records. The close fails if the tail would be
- * refused, so that `cp` of half a backup fails. It never stores the tail. */
+ * refused, so that `cp` of half a backup fails. It stores the tail only in `N@OFFSET`. */
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file);
 
 /* Before each write. */
