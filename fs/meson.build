@@ -118,6 +118,7 @@ fs_sources = files(
     'kinds/records/append_build.c',
     'kinds/records/append_check.c',
     'kinds/records/append_conditions.c',
+    'kinds/records/append_conditions_look.c',
     'kinds/records/append_parts.c',
     'kinds/records/append_route.c',
     'kinds/records/append_send.c',

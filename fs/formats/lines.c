@@ -140,6 +140,28 @@ static struct next_line next_measured(const struct lines_cut *cut, size_t kept)
     return (struct next_line){.size = size, .here = (size_t)size - kept, .ends = true};
 }
 
+/* The line has `here` bytes in this request, and `ending` more for its '\n'. */
+static enum error line_give(struct lines_cut *cut, size_t here, size_t ending,
+                            struct slice *ret_line)
+{
+    struct lines *lines = cut->lines;
+    struct slice line = {cut->rest.data, here};
+    if (cut->joins) {
+        enum error error = lines_put_behind(lines, line);
+        if (error != ERROR_NONE)
+            return error;
+        line = slice_from(lines->kept, lines->kept_size + here);
+        cut->joins = false;
+        cut->joined = true;
+    }
+    size_t size = here + ending;
+    cut->rest.data += size;
+    cut->rest.size -= size;
+    cut->taken += size;
+    *ret_line = line;
+    return ERROR_NONE;
+}
+
 enum error lines_cut_next(struct lines_cut *cut, struct slice *ret_line)
 {
     struct lines *lines = cut->lines;
@@ -151,22 +173,13 @@ enum error lines_cut_next(struct lines_cut *cut, struct slice *ret_line)
         return ERROR_MESSAGE_TOO_LARGE;
     if (!next.ends)
         return rest_check(cut);
+    return line_give(cut, next.here, cut->measure == NULL ? 1 : 0, ret_line);
+}
 
-    struct slice line = {cut->rest.data, next.here};
-    if (cut->joins) {
-        enum error error = lines_put_behind(lines, line);
-        if (error != ERROR_NONE)
-            return error;
-        line = slice_from(lines->kept, lines->kept_size + next.here);
-        cut->joins = false;
-        cut->joined = true;
-    }
-    size_t size = next.here + (cut->measure == NULL ? 1 : 0); /* With the '\n'. */
-    cut->rest.data += size;
-    cut->rest.size -= size;
-    cut->taken += size;
-    *ret_line = line;
-    return ERROR_NONE;
+enum error lines_cut_rest(struct lines_cut *cut, struct slice *ret_line)
+{
+    ASSERT(cut->rest.size > 0);
+    return line_give(cut, cut->rest.size, 0, ret_line);
 }
 
 void lines_cut_back(struct lines_cut *cut, size_t taken_before)

@@ -68,6 +68,9 @@ void lines_cut_check(struct lines_cut *cut, const struct record_format *format,
  * was refused for); OUT_OF_MEMORY. On error nothing changed. */
 enum error lines_cut_next(struct lines_cut *cut, struct slice *ret_line);
 
+/* After NOT_FOUND: gives the unended rest out as a line. It must not be empty. */
+enum error lines_cut_rest(struct lines_cut *cut, struct slice *ret_line);
+
 /* The line given out last counts as not given out: it is refused. `taken_before` is what `taken`
  * was before it. */
 void lines_cut_back(struct lines_cut *cut, size_t taken_before);

@@ -13,6 +13,7 @@ far=$TEST_DIR/far
 cd "$MOUNT" || exit 1
 
 end_of() { getfattr --absolute-names --only-values -n user.kafka.hwm "$1"; }
+has_end() { [ "$(end_of "$1")" = "$2" ]; }
 at_once() { dd of="$1" bs=4M iflag=fullblock oflag=append conv=notrunc status=none; }
 lines_at_once() { printf '%s\n' "${@:2}" | at_once "$1"; }
 unended() { printf %s "$2" >> "$1"; }
@@ -68,6 +69,46 @@ with open(sys.argv[1], "a") as file:
     check 'Python wins' python3 -c "$put" "$topic/0@50012"
     check_error 'and loses' FileExistsError python3 -c "$put" "$topic/0@50012"
 
+    # A multiple of 1 KiB looks like a full buffer, whose newline may still come.
+    topic=$here/full-${here##*/}
+    mkdir "$topic"
+    for size in 1024 4096 12288; do
+        end=$(end_of "$topic/0") text=$(printf "%0${size}d" 1)
+        check "printf of $size bytes wins" unended "$topic/0@$end" "$text"
+        refused 'or loses at its write' 'File exists' 'new offset.*nothing is stored' unended "$topic/0@$end" "$text"
+        check_error 'also beyond the end' 'out of range' unended "$topic/0@$((end + 2))" "$text"
+        check 'echo of them wins' append_line "$topic/0@$((end + 1))" "$text"
+        check_equal 'and each winner is one record' "$text $text" "$(xargs < "$topic/0@$end")"
+    done
+    printf '%s\n' "{\"topic\":\"${topic##*/}\",\"payload\":\"aborted\"}" abort > "$here/.tx"
+    check 'an aborted record is no change' wait_for 10 has_end "$topic/0" 8
+    check 'for such a line either' unended "$topic/.kv/0@6" $'k\t'"${text:2}"
+    check 'a close tells that it has lost meanwhile, and an fsync ends the line' python3 -c '
+import os, sys
+first, second = (os.open(sys.argv[1], os.O_WRONLY) for _ in range(2))
+assert os.write(first, b"a" * 1024) == os.write(second, b"b" * 1024) == 1024
+os.fsync(first)
+os.write(first, b"c\n")
+os.close(first)
+try:
+    os.close(second)
+except FileExistsError:
+    sys.exit(0)
+sys.exit("both have won")' "$topic/0@9"
+    check_equal 'only the winners are stored' '0 a c' "$(cut -c 1 "$topic/0@6" | xargs)"
+    for view in json parsed decoded; do
+        [ -d "$topic/.$view" ] || continue # topicfs mount has no registry here.
+        for size in 100 1024 5000 8192; do
+            text=$(printf "{\"key\":\"%-12s\",\"if_version\":\"none\",\"payload\":\"%0$((size - 55))d\"}" "$view$size" 0)
+            check "an object of ${#text} bytes in .$view needs no newline" unended "$topic/.$view/0" "$text"
+            check_error 'and loses at its write' 'File exists' unended "$topic/.$view/0" "$text"
+        done
+    done
+    end=$(end_of "$topic/0")
+    check 'a newline behind a full buffer' append_line "$topic/.json/0@$end" "$(printf '{"payload":"%04082d"}' 0)"
+    check 'makes no further record' has_end "$topic/0" $((end + 1))
+    check_empty 'and no loser is stored' uniq -d <(grep -o '"key":"[a-z0-9 ]\{12\}"' "$topic/.json/0")
+
     name=keys-${here##*/}
     topic=$here/$name
     mkdir "$topic"
@@ -82,7 +123,6 @@ with open(sys.argv[1], "a") as file:
         < <(line plain "$long" && seq -f '{"payload":"%0100g"}' 6000 && line k 6 '"if_version":"0:0"')
     refused 'so does a mistyped condition' 'Bad message' 'line 2: if_version' \
         lines_at_once "$topic/.json/0" "$(line plain 7)" "$(line k 7 '"if_version":3')"
-    refused 'a line needs its newline' 'Invalid argument' newline unended "$topic/.json/0" "$(line k 8 '"if_end":4')"
     refused '.buffered cannot check' 'Invalid argument' 'not buffered' \
         append_line "$topic/.buffered/.json/0" "$(line k 9 '"if_end":4')"
     touch "$topic/1"

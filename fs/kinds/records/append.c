@@ -276,6 +276,8 @@ static void write_submit(struct append_op *op)
         write_buffer(op);
     else if (op->is_conditional && op->batches != NULL)
         append_conditions_send(op);
+    else if (op->needs_look)
+        append_conditions_look(op);
     else
         append_send(op);
 }
@@ -417,7 +419,7 @@ static void write_run(struct append_op *op, pid_t thread)
         (void)pthread_mutex_lock(&appender->writing);
         appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
         error = write_build(op);
-        bool has_no_record = error == ERROR_NONE && op->batches == NULL;
+        bool has_no_record = error == ERROR_NONE && op->batches == NULL && !op->needs_look;
         if (has_no_record)
             write_accept(op);
         (void)pthread_mutex_unlock(&appender->writing);

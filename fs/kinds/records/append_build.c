@@ -241,7 +241,7 @@ static enum error build_line(struct append_build *build, struct slice line, size
     item.partition = partition_choose(&op->route, item.record.key, wanted);
     item.size = line.size;
     bool has_condition = build->appender->input.condition.is_named;
-    if (op->bytes.size == 0 && (has_condition || build->appender->is_conditional))
+    if (op->bytes.size == 0 && has_condition)
         return append_conditions_refuse_tail(op);
     if (has_condition)
         error = append_conditions_take(op, item.partition,
@@ -318,22 +318,23 @@ static enum error schemas_want(struct append_op *op, struct lines_cut *cut)
     return error;
 }
 
-/* Whether a line of several writes may be whole now, and lacks a schema. If that were fetched after
- * close(2), a restart meanwhile would lose the line. */
-static bool joined_rest_lacks_schema(const struct lines_cut *cut)
+/* Reads the unended line into cut->input. NOT_FOUND: it is no whole object of JSON. */
+static enum error rest_read(const struct lines_cut *cut)
 {
-    struct slice end = typed_trim(cut->rest), kept = lines_kept(cut->lines);
-    if (!cut->joins || !format_is_decoded(cut->format) || end.size == 0 ||
+    struct slice end = typed_trim(cut->rest),
+                 kept = cut->joins ? lines_kept(cut->lines) : SLICE_EMPTY;
+    if (cut->format == NULL || cut->format->is_decided != json_is_decided || end.size == 0 ||
         end.data[end.size - 1] != '}')
-        return false;
-    struct text line = {0};
-    text_add_bytes(&line, kept.data, kept.size);
-    text_add_bytes(&line, cut->rest.data, cut->rest.size);
-    bool lacks =
-        !line.failed && decoded_format.read(typed_without_mark(slice_from(line.bytes, line.size)),
-                                            cut->input) == ERROR_PENDING;
-    text_done(&line);
-    return lacks;
+        return ERROR_NOT_FOUND;
+    struct text text = {0};
+    text_add_bytes(&text, kept.data, kept.size);
+    text_add_bytes(&text, cut->rest.data, cut->rest.size);
+    struct slice line = typed_without_mark(slice_from(text.bytes, text.size));
+    enum error error = text.failed             ? ERROR_OUT_OF_MEMORY
+                       : json_is_decided(line) ? cut->format->read(line, cut->input)
+                                               : ERROR_NOT_FOUND;
+    text_done(&text);
+    return error;
 }
 
 /* Whether a writer that goes on after this write, whose first line is wrong, would leave a hole.
@@ -349,19 +350,30 @@ static bool loses_lines(const struct append_op *op)
            (end[-1] != '\n' || format_is_decoded(format));
 }
 
-/* As lines_cut_next, but the end of a whole write also ends a line. */
+/* An object with a condition ends at its last brace, so that its write tells whether it has won. A
+ * newline that follows makes an empty line, which is no record. Any other object stays unended, but
+ * its schema is fetched now. After close(2) a restart meanwhile would lose the line. */
+static enum error rest_judge(struct append_op *op, struct lines_cut *cut, struct slice *ret_line)
+{
+    enum error error = rest_read(cut);
+    if (error == ERROR_NOT_FOUND || error == ERROR_OUT_OF_MEMORY || error == ERROR_PENDING)
+        return error;
+    return op->is_conditional || cut->input->condition.is_named ? lines_cut_rest(cut, ret_line)
+                                                                : ERROR_NOT_FOUND;
+}
+
+/* As lines_cut_next, but the end of a write may also end a line. */
 static enum error line_next(struct append_op *op, struct lines_cut *cut, struct slice *ret_line)
 {
     enum error error = lines_cut_next(cut, ret_line);
-    if (error != ERROR_NOT_FOUND || !op->is_whole || cut->rest.size == 0)
+    if (error != ERROR_NOT_FOUND || cut->rest.size == 0)
         return error;
+    if (!op->is_whole)
+        return rest_judge(op, cut, ret_line);
     if (!has_lines(op->op.inode))
         return record_input_refuse(&appender_of(op->file)->input, "it is cut short after %zu bytes",
                                    cut->rest.size);
-    *ret_line = cut->rest;
-    cut->taken += cut->rest.size;
-    cut->rest = slice_from(cut->rest.data + cut->rest.size, 0);
-    return ERROR_NONE;
+    return lines_cut_rest(cut, ret_line);
 }
 
 static enum error too_many_lines_refuse(struct append_op *op)
@@ -414,8 +426,7 @@ static enum error lines_build(struct append_op *op)
         lines_cut_refuse(&cut, ended);
         build.appender->is_stopped = ended == ERROR_MALFORMED && loses_lines(op);
         error = ended;
-    } else if (error == ERROR_PENDING || ended == ERROR_PENDING ||
-               (ended == ERROR_NOT_FOUND && joined_rest_lacks_schema(&cut))) {
+    } else if (error == ERROR_PENDING || ended == ERROR_PENDING) {
         error = schemas_want(op, &cut);
     } else if (error == ERROR_NONE && ended == ERROR_OUT_OF_MEMORY) {
         error = ended;
@@ -423,7 +434,7 @@ static enum error lines_build(struct append_op *op)
     op->accepted = ended == ERROR_NOT_FOUND ? op->bytes.size : cut.taken;
     error = build_end(&build, error);
     if (error == ERROR_NONE)
-        error = append_conditions_end(op, cut.rest.size > 0);
+        error = append_conditions_end(op, &cut);
     if (error == ERROR_NONE)
         error = lines_cut_finish(&cut, ended == ERROR_NOT_FOUND, &op->previous);
     if (error != ERROR_NONE) {
@@ -480,6 +491,7 @@ enum error append_build_tail(struct append_op *op)
     if (error == ERROR_PENDING)
         error = bytes_keep(op, tail);
     error = build_end(&build, error);
+    append_conditions_of_tail(op);
     blob_end(&build.appender->blob, lines);
     if (!has_waited)
         lines_drop_kept(lines);

@@ -19,6 +19,7 @@ enum error append_conditions_start(struct append_op *op)
 {
     struct appender *appender = appender_of(op->file);
     appender->input.condition.is_named = false;
+    op->needs_look = false;
     if (!op->is_conditional && !appender->is_conditional)
         return ERROR_NONE;
     op->is_conditional = true;
@@ -46,7 +47,7 @@ enum error append_conditions_refuse_tail(struct append_op *op)
                         "its result: use echo, and not printf without \\n");
 }
 
-enum error append_conditions_end(struct append_op *op, bool is_unended)
+enum error append_conditions_end(struct append_op *op, const struct lines_cut *cut)
 {
     op->is_conditional |= appender_of(op->file)->input.condition.is_named;
     if (!op->is_conditional)
@@ -62,10 +63,21 @@ enum error append_conditions_end(struct append_op *op, bool is_unended)
         return write_refuse(op, ERROR_MESSAGE_TOO_LARGE,
                             "a conditional write must be one batch, within max.message.bytes and "
                             "below 1 MiB: write less at a time, or use .tx");
+    if (cut->rest.size == 0 || !has_lines(op->op.inode))
+        return ERROR_NONE;
     /* Only a program's full buffer is likely to be continued. */
-    if (is_unended && has_lines(op->op.inode) && op->bytes.size % WRITER_BUFFER_BYTES_MIN != 0)
+    if (op->bytes.size % WRITER_BUFFER_BYTES_MIN != 0)
         return append_conditions_refuse_tail(op);
+    op->needs_look = appender_of(op->file)->is_conditional && op->batches == NULL && !cut->joins;
     return ERROR_NONE;
+}
+
+void append_conditions_of_tail(struct append_op *op)
+{
+    const struct appender *appender = appender_of(op->file);
+    if (appender->is_conditional && op->batches != NULL)
+        write_conditions_add(&op->batches->conditions,
+                             &(struct write_condition){appender->required_end, SLICE_NULL});
 }
 
 void append_conditions_stored(const struct append_op *op)

@@ -80,6 +80,7 @@ struct append_op {
     bool is_conditional;       /* These three: see append_conditions.c. */
     struct line_conditions conditions;
     struct line_proof proof;
+    bool needs_look; /* It only begins a line of `N@OFFSET`: see append_conditions_look.c. */
     struct append_batch first; /* Most writes are one batch. */
 };
 
@@ -110,7 +111,10 @@ enum error append_build_trial(struct append_op *op);
 enum error append_conditions_start(struct append_op *op);
 enum error append_conditions_take(struct append_op *op, int32_t partition, bool is_placed);
 enum error append_conditions_refuse_tail(struct append_op *op);
-enum error append_conditions_end(struct append_op *op, bool is_unended);
+enum error append_conditions_end(struct append_op *op, const struct lines_cut *cut);
+
+/* Gives the batch of a tail the condition of its file, if there are both. */
+void append_conditions_of_tail(struct append_op *op);
 
 /* The file's next write goes on behind these records. Under the `writing` lock. */
 void append_conditions_stored(const struct append_op *op);
@@ -118,6 +122,11 @@ void append_conditions_stored(const struct append_op *op);
 /* append_send for a conditional write with a batch, and its cancel while op->proof is under way. */
 void append_conditions_send(struct append_op *op);
 void append_conditions_cancel(struct append_op *op);
+
+/* ---- append_conditions_look.c ---- */
+
+/* For a write with `needs_look`. It ends in op->finish. Inside the monitor, after op_enter. */
+void append_conditions_look(struct append_op *op);
 
 /* ---- append_tail.c ---- */
 

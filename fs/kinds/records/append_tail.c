@@ -10,22 +10,25 @@
 #include "base/report.h"
 #include "fs/tree/principals.h"
 
-/* Ends the tail in the hand-over store. A failure is saved with the file in the same step. */
+/* Ends the tail in the hand-over store. Its outcome is saved with the file in the same step. */
 static void tail_forget(struct append_op *op, struct open_file *file, enum error error)
 {
     struct tree *tree = op->op.tree;
-    bool saves_error = file != NULL && error != ERROR_NONE;
-    if (saves_error)
+    bool saves = file != NULL && (error != ERROR_NONE || appender_of(file)->is_conditional);
+    if (saves)
         (void)pthread_mutex_lock(&appender_of(file)->writing);
     kept_begin(tree->kept);
     kept_drop(tree->kept, KEPT_TAIL, op->id);
     kept_batches_drop(tree->kept, op->id);
-    if (saves_error) {
-        appender_of(file)->tail_error = error;
+    if (saves) {
+        if (error == ERROR_NONE)
+            append_conditions_stored(op);
+        else
+            appender_of(file)->tail_error = error;
         appender_save(tree, file, 0, 0);
     }
     kept_end(tree->kept);
-    if (saves_error)
+    if (saves)
         (void)pthread_mutex_unlock(&appender_of(file)->writing);
 }
 

@@ -163,12 +163,26 @@ static bool closer_has_copied_lines(struct open_file *file, pid_t closer)
            writer_is_other_process(closer, file->opener);
 }
 
+static bool is_conditional_and_sound(struct appender *appender)
+{
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_sound = !appender->is_stopped;
+    (void)pthread_mutex_unlock(&appender->writing);
+    return appender->is_conditional && is_sound;
+}
+
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
     bool has_tail = appender_has_tail(appender_of(file));
     if (has_tail && !has_lines(file->inode) && open_file_close_seems_last(tree, file, closer)) {
         (void)reply_error(tree, request, ERROR_MALFORMED);
+        return;
+    }
+    /* Only the leader can tell whether the last line of `N@OFFSET` wins. */
+    if (has_tail && has_lines(file->inode) && is_conditional_and_sound(appender_of(file)) &&
+        open_file_is_used_by(file, closer) && open_file_close_seems_last(tree, file, closer)) {
+        append_close(tree, request, file);
         return;
     }
     struct close_check check = {
