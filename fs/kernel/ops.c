@@ -347,6 +347,8 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
 /* Whether the attributes can be told without asking a leader elsewhere or rendering the file. */
 static bool is_known_at_once(struct tree *tree, struct inode *inode)
 {
+    if (writer_stat_applies(inode))
+        return false;
     if (inode_ops_of(inode)->must_wait != NULL)
         return !inode_ops_of(inode)->must_wait(tree, inode);
     return S_ISDIR(inode->class->mode) || inode->class->size != NULL;

@@ -48,6 +48,19 @@ static bool size_misleads(struct tree *tree, const struct inode *inode, const st
     return !tree_can(tree)->has_exact_sizes && S_ISREG(stat->st_mode) && stat->st_size == 0;
 }
 
+static void writers_tell(fuse_req_t request, const struct inode *inode, const char *program,
+                         struct stat *stat, bool inside)
+{
+    struct tree *tree = tree_of(request);
+    if (!writer_stat_applies(inode))
+        return;
+    if (!inside)
+        monitor_enter(tree->monitor);
+    writer_stat_tell(tree, inode, fuse_req_ctx(request)->pid, program, stat);
+    if (!inside)
+        monitor_leave(tree->monitor);
+}
+
 /* lseek(2) to the end names the file, stat(2) does not. */
 static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct inode *inode,
                              struct open_file *file, struct stat *stat, bool inside)
@@ -74,6 +87,7 @@ static bool reply_stat(struct op *op)
         return true;
     if (node->text.size > 0) /* It was rendered. */
         node->found_stat.st_size = (off_t)node->text.size;
+    writers_tell(op->fuse, op->inode, node->program, &node->found_stat, op->inside);
     return reply_attributes(op->tree, op->fuse, op->inode, node->file, &node->found_stat,
                             op->inside);
 }
@@ -121,12 +135,16 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
         _Static_assert(sizeof op->program >= WRITER_TEXT_BYTES, "it holds the description");
         if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
             size_caller_describe(op->thread, op->uid, op->program);
-        else if (may_doubt) /* So does an old size. */
+        else if (may_doubt || writer_stat_applies(inode)) /* So does an old size. */
             (void)writer_describe(op->thread, op->uid, op->program);
         node_op_run(op, NEED_SEE, call_stat);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
     } else {
+        char program[WRITER_TEXT_BYTES] = "";
+        if (writer_stat_applies(inode))
+            (void)writer_describe(fuse_req_ctx(request)->pid, fuse_req_ctx(request)->uid, program);
+        writers_tell(request, inode, program, &stat, false);
         (void)reply_attributes(tree, request, inode, info == NULL ? NULL : file_of(tree, info),
                                &stat, false);
     }

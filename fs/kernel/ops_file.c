@@ -89,13 +89,14 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
 }
 
 /* tac seeks the end of a small file, and then reads from position 0 as cat does. The kernel tells
- * of that seek only if it has no cached size. See read_needs_all. */
-static void small_size_forget(struct tree *tree, const struct open_file *file)
+ * of that seek only if it has no cached size: see read_needs_all. For writers see writer_stat.h. */
+static void cached_size_forget(struct tree *tree, const struct open_file *file)
 {
     enum { TAC_BLOCK_BYTES = 8192 };
     uint64_t size = file->end_told;
     /* The call fails only if the kernel has forgotten the inode. */
-    if (!file->is_writable && !file->is_rendered && size > 0 && size < TAC_BLOCK_BYTES)
+    if (file->is_writable ? writer_stat_applies(file->inode)
+                          : !file->is_rendered && size > 0 && size < TAC_BLOCK_BYTES)
         (void)fuse_lowlevel_notify_inval_inode(tree->session, file->inode->kernel_number, -1, 0);
 }
 
@@ -108,7 +109,7 @@ static bool reply_open(struct op *op)
     if (!ops_reply_failed(op)) {
         struct fuse_file_info info;
         open_info(node, &info);
-        small_size_forget(op->tree, file);
+        cached_size_forget(op->tree, file);
         file->has_lowered_size = (node->flags & O_TRUNC) != 0;
         if ((node->flags & O_ACCMODE) != O_WRONLY)
             splice_note_open(op->tree, file);

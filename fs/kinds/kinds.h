@@ -12,6 +12,7 @@
 #include "fs/kinds/derived/cache.h"
 #include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/notifier.h"
+#include "fs/kinds/records/writer_stat.h"
 #include "fs/kinds/status/refusal.h"
 #include "fs/kinds/work/queue_access.h"
 #include "fs/tree/tree.h"

@@ -61,6 +61,11 @@ bool size_is_ignored_by(const char *caller)
     return is_among(caller, listers) || is_among(caller, readers);
 }
 
+bool blocks_are_copied_by(const char *caller)
+{
+    return is_among(caller, "(cat)(cp)");
+}
+
 bool size_may_be_followed_by(const char *caller)
 {
     return strchr(caller, '(') == NULL || is_among(caller, "(tail)");

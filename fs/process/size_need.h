@@ -28,6 +28,10 @@ bool size_is_trusted_by(const char *caller);
  * old size then shortens no result. */
 bool size_is_ignored_by(const char *caller);
 
+/* Whether the program passes each block on as soon as it has read it, however large st_blksize is.
+ */
+bool blocks_are_copied_by(const char *caller);
+
 /* Whether the program is tail, or the mount cannot see it. */
 bool size_may_be_followed_by(const char *caller);
 

@@ -42,7 +42,8 @@ enum kept_kind {
     KEPT_OTHER_PLACE,
     KEPT_BORDERS, /* These two are for `all`: see fs/kinds/all/all_kept.c. */
     KEPT_EXCERPTS,
-    KEPT_JOB, /* For a queue file: struct kept_offset, the line of that record behind it. */
+    KEPT_JOB,       /* For a queue file: struct kept_offset, the line of that record behind it. */
+    KEPT_TOLD_ENDS, /* struct told_range (fs/kinds/records/told_ends.h), several. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */

@@ -34,6 +34,7 @@ foreach name : [
     'text_cache_test',
     'text_trail_test',
     'text_reader_test',
+    'told_ends_test',
     'value_test',
     'version_test',
     'writer_test',

@@ -68,7 +68,7 @@ static void all_found(struct node_op *op)
         decoded_inode_check(op, found_end);
 }
 
-/* cat(1) writes blocks of this size. Each write makes a batch in every partition, and waits. */
+/* cat(1) takes blocks of this size. Most writers get another: see writer_stat.h. */
 static void all_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     (void)tree, (void)inode;

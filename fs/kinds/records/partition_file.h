@@ -9,6 +9,7 @@
 #include "fs/kinds/records/read_memory.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
+#include "fs/kinds/records/told_ends.h"
 
 extern const struct file_ops partition_file_ops; /* partition_ops.c */
 extern const struct inode_class partition_class; /* TOPIC/N */
@@ -20,6 +21,7 @@ struct partition_file {
     /* An ftruncate(2) was refused. The next write is the whole file again, from an editor
      * that does not look (vim). */
     atomic_bool rewrites;
+    struct told_ends told; /* See rewrite.h. Under the appender's `writing` lock. */
     bool pins;             /* See pinned_file.h. */
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     struct source_cursor cursor;

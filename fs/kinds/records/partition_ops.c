@@ -58,6 +58,12 @@ static void truncate_emptiness_known(struct node_op *op)
         op->truncated(op);
 }
 
+/* Its bytes may not be in the log yet, and cannot be taken back. */
+static bool has_written(const struct open_file *file)
+{
+    return atomic_load(&appender_of(file)->line_count) > 0 || appender_has_tail(appender_of(file));
+}
+
 /* rsync --append and cp end with the size that they have written, which takes nothing away. */
 static void truncate_looked(struct node_op *op)
 {
@@ -81,18 +87,30 @@ static void truncate_looked(struct node_op *op)
         return;
     }
     if (file != NULL) {
-        partition_file_of(file)->rewrites = extent > 0;
+        partition_file_of(file)->rewrites = extent > 0 || (op->number == 0 && has_written(file));
         kept_open(op->op.tree, file);
     }
-    if (op->number == 0 && !inode->class->is_selection)
+    if (op->number == 0 && !inode->class->is_selection && (file == NULL || !has_written(file)))
         emptiness_ask(op, inode, truncate_emptiness_known);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
+}
+
+/* As O_TRUNC: see conditional_open. */
+static void conditional_truncate(struct node_op *op)
+{
+    if (op->number == (has_written(op->file) ? atomic_load(&appender_of(op->file)->written_to) : 0))
+        op->truncated(op);
     else
         node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
 }
 
 static void file_truncate(struct node_op *op)
 {
-    node_op_await_log(op, op->op.inode, truncate_looked);
+    if (op->file != NULL && appender_of(op->file)->is_conditional)
+        conditional_truncate(op);
+    else
+        node_op_await_log(op, op->op.inode, truncate_looked);
 }
 
 /* ---- opening ---- */
@@ -225,12 +243,12 @@ static void file_write(struct tree *tree, struct fuse_req *request, struct open_
         reply_refusal(tree, request, file->inode, "write", NULL, ERROR_NOT_PERMITTED,
                       "append only: the partition cannot be truncated, so this write would repeat "
                       "its records; write with >>");
-    else if (!io->appends && appender->is_conditional &&
-             io->position < atomic_load(&appender->written_to))
+    else if (io->appends || rewrite_is_at_told_end(tree, file, io->position))
+        append_write(tree, request, file, io);
+    else if (appender->is_conditional && io->position < atomic_load(&appender->written_to))
         reply_refusal(tree, request, file->inode, "write", NULL, ERROR_NOT_PERMITTED,
                       REWRITE_REASON);
-    else if (!io->appends && !appender->is_conditional &&
-             rewrite_falls_below(tree, file, io->position, &end))
+    else if (!appender->is_conditional && rewrite_falls_below(tree, file, io->position, &end))
         rewrite_write(tree, request, file, io->bytes, io->position, end);
     else
         append_write(tree, request, file, io);
@@ -282,6 +300,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
         selection_resume(file->inode, saved);
     pinned_file_pin(tree, file);
     appender_resume(tree, file);
+    rewrite_resume(tree, file);
     return kept_place_resume(tree, file);
 }
 

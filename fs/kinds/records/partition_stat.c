@@ -8,6 +8,7 @@
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/size_doubt.h"
+#include "fs/kinds/records/writer_stat.h"
 #include "fs/sources/lost_log.h"
 #include "fs/tree/held_inode.h"
 
@@ -74,6 +75,8 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
     const struct inode_class *class = inode->class;
+    if (writer_stat_applies(inode))
+        return;
     if (class->follows ||
         (class->format == NULL && !class->is_selection && inode->holder == 0 &&
          entry->stat.st_size != VIEW_SIZE_UNKNOWN && !records_of(inode)->is_size_in_doubt))

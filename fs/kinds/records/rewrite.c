@@ -1,17 +1,76 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Comparing what is written below the end with the records there. */
+/* Tells an append from a write below the end, and compares the latter with the records there. */
 #include "fs/kinds/records/rewrite.h"
 
 #include "base/memory.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/read_op.h"
 
+/* ---- the ends that a writer was told ---- */
+
+/* Under the `writing` lock. */
+static void told_save(struct tree *tree, const struct open_file *file)
+{
+    const struct told_ends *told = &partition_file_of(file)->told;
+    kept_put(tree->kept, KEPT_TOLD_ENDS, file->kernel_number, told->ranges,
+             told->count * sizeof *told->ranges);
+}
+
+/* A size of 0 may stand for one that is not known. A restore from the start would then be taken for
+ * an append. An empty partition needs no note, because open(2) has found the same end. */
+static bool size_is_end(const struct open_file *file, uint64_t size)
+{
+    if (size > 0 || appender_of(file)->is_conditional)
+        return true;
+    struct marks_end end =
+        marks_end_of(records_of(file->inode)->marks, inode_text_base(file->inode));
+    return end.state == MARKS_END_REACHED && end.size == 0;
+}
+
+void rewrite_note_size(struct tree *tree, struct open_file *file, uint64_t size)
+{
+    struct appender *appender = appender_of(file);
+    if ((!file->keeps_positions && !appender->is_conditional) || !size_is_end(file, size))
+        return;
+    (void)pthread_mutex_lock(&appender->writing);
+    if (told_ends_add(&partition_file_of(file)->told, size))
+        told_save(tree, file);
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
+void rewrite_resume(struct tree *tree, struct open_file *file)
+{
+    struct told_ends *told = &partition_file_of(file)->told;
+    struct slice saved = kept_left(tree->kept, KEPT_TOLD_ENDS, file->kernel_number);
+    if (saved.size == 0 || saved.size > TOLD_RANGES_MAX * sizeof *told->ranges)
+        return;
+    memcpy(told->ranges, saved.data, saved.size);
+    told->count = (uint32_t)(saved.size / sizeof *told->ranges);
+    told_save(tree, file);
+}
+
+bool rewrite_is_at_told_end(struct tree *tree, struct open_file *file, uint64_t position)
+{
+    struct appender *appender = appender_of(file);
+    struct told_ends *told = &partition_file_of(file)->told;
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_at_end = position == atomic_load(&appender->written_to) ||
+                     told_ends_have(told, position) ||
+                     (!appender->is_conditional && position == atomic_load(&file->end_told));
+    if (is_at_end && position > atomic_load(&file->end_told))
+        atomic_store(&file->end_told, position);
+    /* The position itself stays, for a write that fails and is repeated. `N@OFFSET` takes none. */
+    if (is_at_end && told_ends_forget_below(told, position + appender->is_conditional))
+        told_save(tree, file);
+    (void)pthread_mutex_unlock(&appender->writing);
+    return is_at_end;
+}
+
+/* ---- other positions ---- */
+
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
                          uint64_t *ret_end)
 {
-    if (position == atomic_load(&appender_of(file)->written_to) ||
-        position == atomic_load(&file->end_told))
-        return false;
     *ret_end = 0;
     monitor_enter(tree->monitor);
     tree_block_for_log(tree, &file->inode->topic_id, file->inode->index);
@@ -22,6 +81,8 @@ bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t pos
     uint64_t written_to = atomic_load(&appender_of(file)->written_to);
     if (file->is_buffered && written_to != UINT64_MAX && *ret_end < written_to)
         *ret_end = written_to; /* Its records that wait must not be appended again. */
+    if (written_to != UINT64_MAX && position < written_to)
+        is_counted = false; /* That count is older than the file's own records. */
     if (!inode_is_counted(tree, file->inode))
         return known && position < *ret_end;
     bool has_records = *ret_end > 0; /* The extent is that of values, or of offsets. */

@@ -3,10 +3,13 @@
  * that open for reading and writing do them.
  *
  *   O_APPEND                                              appended
- *   at the end, also as open(2) or lseek(2) told it       appended, whatever others added since
+ *   at the end, or at one that was told since the open    appended, whatever others added since
  *   on from the file's own last write                     appended, the same
  *   anywhere else: the bytes that stand there             nothing changes, and the write succeeds
  *                  others                                 NOT_PERMITTED: records do not change
+ *
+ * open(2), lseek(2) and fstat(2) tell an end. An append makes the file forget the ends below it, so
+ * a program that then goes back to change its own bytes is refused.
  *
  * Nothing is compared in files with a format (fs/formats/format.h), or for a user who may not read:
  * all such writes are refused. */
@@ -33,7 +36,15 @@ static inline size_t rewrite_read_size(const struct rewrite *rewrite)
     return rewrite->size + (rewrite->end == REWRITE_END_UNKNOWN);
 }
 
-/* Whether a write without O_APPEND at `position` falls on records; *ret_end is the file's end then.
+/* The writer may get this size from fstat(2). Inside the monitor, before the answer. */
+void rewrite_note_size(struct tree *tree, struct open_file *file, uint64_t size);
+void rewrite_resume(struct tree *tree, struct open_file *file);
+
+/* Whether a write without O_APPEND goes on from the file's last one, or is at an end that was told.
+ * Outside the monitor. */
+bool rewrite_is_at_told_end(struct tree *tree, struct open_file *file, uint64_t position);
+
+/* Whether such a write at any other `position` falls on records; *ret_end is the file's end then.
  * Outside the monitor. */
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
                          uint64_t *ret_end);

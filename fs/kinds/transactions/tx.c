@@ -204,6 +204,18 @@ static void tx_open(struct node_op *op, struct inode *inode)
     node_op_done(op, *tx_at(file) == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
 }
 
+/* As O_TRUNC, unless it would seem to take the lines of the open transaction back. */
+static void tx_truncate(struct node_op *op)
+{
+    const struct tx *tx = op->file == NULL ? NULL : *tx_at(op->file);
+    if (tx != NULL && op->number == 0 && !tx->producer.is_open && list_empty(&tx->writes) &&
+        tx->last.line.size == 0 && !tx->last.is_line_lost)
+        op->truncated(op);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "truncating takes no line back: write abort to drop the transaction");
+}
+
 static enum error tx_resume(struct tree *tree, struct open_file *file,
                             const struct kept_file *saved)
 {
@@ -237,6 +249,7 @@ const struct file_ops tx_file_ops = {
     .init = tx_init,
     .open = tx_open,
     .poll = tx_poll,
+    .truncate = tx_truncate,
     .held_bytes = tx_held_bytes,
     .read = tx_read,
     .write = tx_write,

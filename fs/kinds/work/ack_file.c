@@ -286,6 +286,15 @@ static void ack_open(struct node_op *op, struct inode *inode)
         node_op_done(op, ERROR_NONE);
 }
 
+/* As O_TRUNC, unless it would seem to take an unended line back. */
+static void ack_truncate(struct node_op *op)
+{
+    if (op->file != NULL && op->number == 0 && state_of(op->file)->line.size == 0)
+        op->truncated(op);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED, "truncating takes no acknowledgement back");
+}
+
 static void ack_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
     (void)saved;
@@ -323,6 +332,7 @@ const struct file_ops ack_file_ops = {
     .has_own_inodes = true,
     .init = ack_init,
     .open = ack_open,
+    .truncate = ack_truncate,
     .write = ack_write,
     .fsync = ack_fsync,
     .flush = ack_flush,

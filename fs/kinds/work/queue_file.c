@@ -104,6 +104,15 @@ static void queue_write(struct tree *tree, struct fuse_req *request, struct open
     worker_write(tree, request, *worker_at(file), io->bytes);
 }
 
+/* As O_TRUNC, with which a shell writes ack. */
+static void queue_truncate(struct node_op *op)
+{
+    if (op->file != NULL && op->number == 0)
+        op->truncated(op);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
+}
+
 static void queue_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
     (void)tree, (void)saved;
@@ -149,6 +158,7 @@ const struct file_ops queue_file_ops = {
     .has_own_inodes = true,
     .open = queue_open,
     .poll = queue_poll,
+    .truncate = queue_truncate,
     .held_bytes = queue_held_bytes,
     .read = queue_read,
     .write = queue_write,
