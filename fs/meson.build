@@ -261,6 +261,7 @@ fs_sources = files(
     'sources/tx_failures.c',
     'tree/activity.c',
     'tree/calls.c',
+    'tree/close_wait.c',
     'tree/errors.c',
     'tree/flock.c',
     'tree/former.c',

@@ -35,7 +35,8 @@ static int filter_fill(scmp_filter_ctx filter, int socket)
     static const int allowed[] = {
         SCMP_SYS(read),       SCMP_SYS(getdents64),      SCMP_SYS(close),
         SCMP_SYS(exit_group), SCMP_SYS(sigaltstack),     SCMP_SYS(mmap),
-        SCMP_SYS(munmap),     SCMP_SYS(restart_syscall), SCMP_SYS(name_to_handle_at)};
+        SCMP_SYS(munmap),     SCMP_SYS(restart_syscall), SCMP_SYS(name_to_handle_at),
+        SCMP_SYS(readlinkat)};
     const scmp_datum_t changing = O_ACCMODE | O_CREAT | O_TRUNC;
     int status = seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1);
     for (size_t i = 0; status == 0 && i < sizeof allowed / sizeof allowed[0]; i++)

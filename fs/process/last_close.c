@@ -2,20 +2,16 @@
 /* Looks for copies of a descriptor in the closer, the opener and their relatives. */
 #include "fs/process/last_close.h"
 
-#include "base/clock.h"
 #include "fs/process/inspector.h"
 #include "fs/process/writer.h"
 
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum {
     DESCENDANTS_MAX = 32, /* A close looks at so many processes below its own, */
     THREADS_MAX = 1024,   /* and at the children of so many threads of each. */
-    START_WAIT_MS = 2000, /* From fork(2) to the child's close, on a busy machine. */
-    START_PAUSE_NS = 250000,
     NAME_BYTES = 32,
 };
 
@@ -148,24 +144,16 @@ static void process_search(struct search *search, pid_t process)
         thread_search(search, threads[i], count > 1);
 }
 
-/* A script may leave the file to a job in the background. But every child that any thread starts
- * has a copy for a moment, and the close must not leave its result to that one. */
+/* A script may leave the file to a job in the background. */
 static enum close_kind descendants_look(const struct closing *closing, bool is_by_opener)
 {
-    int64_t until_ms = clock_now_ms() + START_WAIT_MS;
-    for (long tries = 1;; tries++) {
-        struct search search = {.closing = closing, .left = DESCENDANTS_MAX};
-        process_search(&search, closing->closer);
-        if (!is_by_opener && !search.is_job_found)
-            process_search(&search, closing->opener);
-        if (search.is_job_found)
-            return CLOSE_OF_COPY;
-        if (!search.is_start_found)
-            return CLOSE_LAST;
-        if (clock_now_ms() >= until_ms)
-            return CLOSE_UNKNOWN;
-        (void)nanosleep(&(struct timespec){.tv_nsec = tries * START_PAUSE_NS}, NULL);
-    }
+    struct search search = {.closing = closing, .left = DESCENDANTS_MAX};
+    process_search(&search, closing->closer);
+    if (!is_by_opener && !search.is_job_found)
+        process_search(&search, closing->opener);
+    if (search.is_job_found)
+        return CLOSE_OF_COPY;
+    return search.is_start_found ? CLOSE_BEFORE_EXEC : CLOSE_LAST;
 }
 
 enum close_kind close_kind_of(const struct closing *closing)

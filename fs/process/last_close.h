@@ -16,8 +16,10 @@ enum close_kind {
      * or the opener. Or the result belongs to the opener, and the closer is another process. */
     CLOSE_OF_COPY,
     /* Their descriptors cannot be read: another user without the inspector, or thread 0, which is
-     * any thread outside this pid namespace. Or a child keeps a copy that it may never use. */
+     * any thread outside this pid namespace. */
     CLOSE_UNKNOWN,
+    /* Only a child has a copy, as every new one has until it has started its program. */
+    CLOSE_BEFORE_EXEC,
 };
 
 struct closing {
@@ -30,7 +32,7 @@ struct closing {
     uint32_t other_descriptors;     /* Those of the closer. */
 };
 
-/* Outside the monitor. It waits up to two seconds for a child that is being started. */
+/* Outside the monitor. */
 enum close_kind close_kind_of(const struct closing *closing);
 
 /* The youngest child of a thread that waits in open(2), or 0. It waits for no process. */

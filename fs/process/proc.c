@@ -61,7 +61,8 @@ bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number)
            strtoull(number + strlen("ino:"), NULL, 10) == inode_number;
 }
 
-/* execve(2) closes descriptors after it has dropped the old program, and before it maps the new. */
+/* Some kernels close descriptors in execve(2) under a lock that the links in /proc/PID/fd need too.
+ * That is after the thread has dropped its old program, and before it maps the new one. */
 static bool is_in_exec(pid_t thread)
 {
     char status[PROC_TEXT_BYTES];
@@ -70,36 +71,36 @@ static bool is_in_exec(pid_t thread)
 }
 
 /* The handle of a FUSE file begins with its node id, and the kernel makes it without a request to
- * the mount. Some kernels follow the link only after the thread's execve(2), which may be waiting
- * for this very answer. */
-static enum proc_verdict node_verdict(const struct proc_question *question, const char *name)
+ * the mount. */
+static enum proc_verdict node_verdict(const char *link, uint64_t node_id)
 {
     enum { FUSE_HANDLE_TYPE = 0x81 }; /* The kernel's FILEID_INO64_GEN. */
-    char path[PATH_BYTES];
-    uint32_t words[3]; /* The node id's upper and lower half, and the generation. */
+    uint32_t words[3];                /* The node id's upper and lower half, and the generation. */
     _Alignas(struct file_handle) uint8_t room[sizeof(struct file_handle) + sizeof words];
     struct file_handle *handle = (void *)room;
     int mount_id;
-    if (question->node_id == 0 || is_in_exec(question->thread))
-        return PROC_WRITES;
-    (void)snprintf(path, sizeof path, "/proc/%d/fd/%.10s", (int)question->thread, name);
     handle->handle_bytes = sizeof words;
-    if (name_to_handle_at(AT_FDCWD, path, handle, &mount_id, AT_SYMLINK_FOLLOW) != 0)
+    if (name_to_handle_at(AT_FDCWD, link, handle, &mount_id, AT_SYMLINK_FOLLOW) != 0)
         return errno == EOPNOTSUPP || errno == EOVERFLOW || verdict_of_errno() == PROC_MISSING
                    ? PROC_NO
                    : PROC_UNKNOWN;
     memcpy(words, room + sizeof *handle, sizeof words);
     return handle->handle_type == FUSE_HANDLE_TYPE &&
-                   ((uint64_t)words[0] << 32 | words[1]) == question->node_id
+                   ((uint64_t)words[0] << 32 | words[1]) == node_id
                ? PROC_WRITES
                : PROC_NO;
 }
 
+/* Reading the fdinfo of an epoll instance waits for a thread that adds a file of the mount to it,
+ * as Go does at each open. So only files with a path are read. */
 static enum proc_verdict descriptor_verdict(int directory, const char *name,
-                                            const struct proc_question *question)
+                                            const struct proc_question *question, bool reads_links)
 {
-    char text[PROC_TEXT_BYTES];
+    char text[PROC_TEXT_BYTES], link[PATH_BYTES], first;
     if (name[0] == '.')
+        return PROC_NO;
+    (void)snprintf(link, sizeof link, "/proc/%d/fd/%.10s", (int)question->thread, name);
+    if (reads_links && readlinkat(AT_FDCWD, link, &first, 1) == 1 && first != '/')
         return PROC_NO;
     if (!read_text(directory, name, text))
         return verdict_of_errno() == PROC_MISSING ? PROC_NO : PROC_UNKNOWN;
@@ -107,7 +108,8 @@ static enum proc_verdict descriptor_verdict(int directory, const char *name,
         return PROC_UNKNOWN;
     if (!proc_fdinfo_writes(text, question->inode_number))
         return PROC_NO;
-    enum proc_verdict verdict = node_verdict(question, name);
+    enum proc_verdict verdict =
+        reads_links && question->node_id != 0 ? node_verdict(link, question->node_id) : PROC_WRITES;
     if (verdict != PROC_WRITES || strtol(name, NULL, 10) <= STDERR_FILENO)
         return verdict;
     return fdinfo_flags(text) & O_CLOEXEC ? PROC_HOLDS_UNTIL_EXEC : PROC_HOLDS;
@@ -117,13 +119,15 @@ static enum proc_verdict descriptors_verdict(int directory, const struct proc_qu
 {
     _Alignas(struct dirent64) char entries[PROC_TEXT_BYTES];
     uint32_t found = 0;
+    bool reads_links = !is_in_exec(question->thread);
     for (uint32_t count = 0; count < DESCRIPTORS_MAX;) {
         ssize_t size = getdents64(directory, entries, sizeof entries);
         if (size <= 0)
             return size == 0 ? PROC_NO : verdict_of_errno();
         for (ssize_t at = 0; at < size; count++) {
             const struct dirent64 *entry = (const void *)(entries + at);
-            enum proc_verdict verdict = descriptor_verdict(directory, entry->d_name, question);
+            enum proc_verdict verdict =
+                descriptor_verdict(directory, entry->d_name, question, reads_links);
             if (verdict == PROC_UNKNOWN ||
                 (verdict != PROC_NO && ++found > question->other_descriptors))
                 return verdict;

@@ -265,7 +265,7 @@ enum close_kind open_file_close_kind(struct tree *tree, struct open_file *file, 
 bool open_file_close_seems_last(struct tree *tree, struct open_file *file, pid_t closer)
 {
     enum close_kind kind = open_file_close_kind(tree, file, closer, 0);
-    return kind == CLOSE_LAST ||
+    return kind == CLOSE_LAST || kind == CLOSE_BEFORE_EXEC ||
            (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
 }
 

@@ -78,6 +78,19 @@ def children():
             os.waitpid(child, 0)
 
 
+def many_closes_and_a_child():
+    """More closes wait for the child than the mount has threads, and the child's closes need one."""
+    files = [begin(".config/retention.ms", WRONG[".config/retention.ms"]) for _ in range(64)]
+    parents = [f"/proc/{os.getpid()}/fd/{file}" for file in files]
+    if (child := os.fork()) == 0:
+        while any(os.path.lexists(path) for path in parents):
+            os.sched_yield()
+        os.execvp("true", ["true"])
+    with ThreadPoolExecutor(len(files)) as pool:
+        assert all(list(pool.map(fails, files)))
+    os.waitpid(child, 0)
+
+
 def handed_on():
     """One thread gives the file to a child, and another closes it."""
     file = begin(".blob/0", b"begun,")

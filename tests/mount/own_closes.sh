@@ -8,7 +8,7 @@ needs python3
 
 start_node offsets.topic.num.partitions=1
 mount_remote remote "$BOOTSTRAP" -o write
-for name in overlapping threads children handed_on same_inode; do
+for name in overlapping threads children many_closes_and_a_child handed_on same_inode; do
     check "node: $name" python3 "$(dirname "$0")/own_closes.py" "$name" "$MOUNT" "$TEST_DIR/remote" "node-$name"
     check "remote: $name" python3 "$(dirname "$0")/own_closes.py" "$name" "$TEST_DIR/remote" "$MOUNT" "remote-$name"
 done

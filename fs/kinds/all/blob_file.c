@@ -5,6 +5,7 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
 #include "fs/sources/appending.h"
+#include "fs/tree/close_wait.h"
 #include "fs/tree/write_room.h"
 
 /* A key costs its length, and the growth of the lengths around it. */
@@ -109,9 +110,11 @@ static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_
     pid_t closer = request_thread(tree, request);
     enum close_kind kind = CLOSE_OF_COPY;
     if (appender_has_tail(appender) && !appender_drops_cut_tail(tree, file))
-        kind = open_file_close_kind(tree, file, closer, 0);
+        kind = close_kind_or_wait(tree, request, file, 0);
     else if (op_asked_again() && appender->blob.begin > 0)
         kind = CLOSE_LAST; /* The previous program may have begun to store the record. */
+    if (kind == CLOSE_BEFORE_EXEC)
+        return;
     if (kind == CLOSE_LAST)
         append_close(tree, request, file);
     else if (kind == CLOSE_UNKNOWN)

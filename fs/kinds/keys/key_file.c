@@ -9,6 +9,7 @@
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/tree/activity.h"
+#include "fs/tree/close_wait.h"
 #include "fs/tree/write_room.h"
 
 enum { STORING_LOOK_MS = 5 };
@@ -461,7 +462,9 @@ static void key_flush(struct tree *tree, struct fuse_req *request, struct open_f
     enum close_kind kind = CLOSE_LAST;
     if (has_value(tree, file)) {
         pid_t closer = request_thread(tree, request);
-        kind = open_file_close_kind(tree, file, closer, key_file_of(file)->last_child);
+        kind = close_kind_or_wait(tree, request, file, key_file_of(file)->last_child);
+        if (kind == CLOSE_BEFORE_EXEC)
+            return;
         if (close_decides(tree, file, closer, kind))
             kind = CLOSE_LAST;
         if (is_empty_after_kill(tree, file, closer) && kind == CLOSE_LAST)

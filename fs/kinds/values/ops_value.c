@@ -5,6 +5,7 @@
 #include "fs/kinds/values/store_value.h"
 #include "fs/kinds/values/value_file.h"
 #include "fs/process/writer.h"
+#include "fs/tree/close_wait.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/write_room.h"
 
@@ -223,11 +224,18 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
                 writer_is_other_process(closer, file->opener) ? check_nothing : store_value);
 }
 
+/* A child that is being started will write nothing. */
+static bool leaves_empty(struct tree *tree, struct open_file *file, pid_t closer)
+{
+    enum close_kind kind = open_file_close_kind(tree, file, closer, 0);
+    return kind == CLOSE_LAST || kind == CLOSE_BEFORE_EXEC;
+}
+
 /* A failed export leaves an empty file, and its copy must not look like a success. */
 static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct open_file *file,
                             pid_t closer)
 {
-    if (!state_of(file)->awaits_schema || open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
+    if (!state_of(file)->awaits_schema || !leaves_empty(tree, file, closer))
         return false;
     state_of(file)->awaits_schema = false;
     reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_RECORD, EMPTY_REASON);
@@ -239,7 +247,7 @@ static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct 
 static bool take_if_emptied(struct tree *tree, struct fuse_req *request, struct open_file *file,
                             pid_t closer)
 {
-    if (!state_of(file)->is_emptied || open_file_close_kind(tree, file, closer, 0) != CLOSE_LAST)
+    if (!state_of(file)->is_emptied || !leaves_empty(tree, file, closer))
         return false;
     enum error error = ERROR_NONE;
     (void)pthread_mutex_lock(&state_of(file)->writing);
@@ -273,12 +281,12 @@ static void value_flush(struct tree *tree, struct fuse_req *request, struct open
         (void)reply_error(tree, request, refused);
         return;
     }
-    enum close_kind kind = may_go_on ? open_file_close_kind(tree, file, closer, 0) : CLOSE_LAST;
+    enum close_kind kind = may_go_on ? close_kind_or_wait(tree, request, file, 0) : CLOSE_LAST;
     if (kind == CLOSE_LAST)
         take_value(tree, request, file, "close");
     else if (kind == CLOSE_UNKNOWN)
         leave_value(tree, request, file, closer);
-    else
+    else if (kind == CLOSE_OF_COPY)
         (void)reply_error(tree, request, ERROR_NONE);
 }
 
