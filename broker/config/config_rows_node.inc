@@ -142,13 +142,14 @@ NODE_NUMBER(LONG, "topicfs.producers.bytes.max", "2147483648", 0, INT64_MAX, FIX
 NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX, FIXED, OWN,
             "Bytes of memory for the requests and answers of all clients. A value below twice "
             "socket.request.max.bytes is raised to that. The node allows less while its memory is "
-            "short. When half is used, each connection may have only one request under way. When "
-            "all is used, the connections that use the most are closed."),
+            "short. When half is used, each connection may have only one request under way. From "
+            "three quarters on, producers wait for the writes under way. When all is used, "
+            "the connections that use the most are closed."),
 NODE_NUMBER(LONG, "topicfs.write.queue.bytes.max", "268435456", 1048576, INT64_MAX, FIXED, OWN,
             "The most bytes of batches that may wait to be written to the disk, in all partitions "
-            "of the node together. Beyond this limit producers get REQUEST_TIMED_OUT and retry, "
-            "and writers of files wait. A partition with at most 256 KiB waiting takes batches up "
-            "to twice this limit."),
+            "of the node together. Beyond this limit the node stops reading from a producer after "
+            "its next request, and writers of files wait. A partition with at most 256 KiB waiting "
+            "takes batches up to twice this limit."),
 NODE_NUMBER(INT, "topicfs.batch.decompressed.bytes.max", "134217728", 1048576, 134217728, FIXED,
             OWN,
             "The largest size of a produced batch after decompression, in bytes. A node with a "

@@ -90,6 +90,7 @@ handle_library = build_target('handle', files(
     'records/produce_answer.c',
     'records/produce_effort.c',
     'records/produce_enrolment.c',
+    'records/produce_retry.c',
     'records/produce_target.c',
     'records/producer_ids.c',
     'records/read_replica.c',

@@ -40,6 +40,7 @@ struct requester {
     bool asks_for_user;
     bool user_is_client;  /* That user came through a listener: wire/user.h. */
     bool retries_are_few; /* A client that gives up after a few errors: partition/refusals.h. */
+    bool is_patient;      /* A Kafka client, whose batches wait: partition/back_pressure.h. */
     struct slice groups;  /* See secure/user_groups.h; null: none. */
 };
 
@@ -62,6 +63,7 @@ struct request {
     bool no_response;      /* Produce with acks=0: nothing is sent. */
     bool close_connection; /* Produce with acks=0 failed, or the client broke the protocol. */
     bool close_after;      /* The connection is closed once the answer is sent. */
+    bool is_congested;     /* A Produce waits for room, so its connection is not read. */
     bool caught_up;        /* It has waited for this node to know a topic: topics/catch_up.h. */
     bool completed;
     uint32_t holds; /* Parts of the answer that are still to come: see request_hold. */

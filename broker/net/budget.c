@@ -177,10 +177,25 @@ bool budget_rations(const struct connection *connection)
     return connection->is_client && atomic_load(&net->held_bytes) > budget_of(connection->loop) / 2;
 }
 
+/* The requests of closed connections are not in `held_bytes`, but still wait for the disk. */
+bool budget_defers_produce(const struct connection *connection, size_t bytes)
+{
+    struct io_loop *loop = connection->loop;
+    size_t quarter = budget_of(loop) / 4;
+    if (!connection->is_client || loop->produce_bytes <= quarter / loop->net->loop_count)
+        return false;
+    return atomic_load(&loop->net->held_bytes) + bytes > 3 * quarter ||
+           loop->produce_bytes > 3 * quarter;
+}
+
+/* Closing frees no Produce that is under way, and budget_defers_produce bounds those. They count
+ * half, so that a share that falls a little does not close the producers that wait. */
 static bool holds_too_much(const struct io_loop *loop, size_t most)
 {
     const struct net *net = loop->net;
-    return atomic_load(&net->held_bytes) > most && loop->held_bytes > most / net->loop_count;
+    size_t spared = (size_t)smaller((int64_t)loop->produce_bytes, (int64_t)most) / 2;
+    return atomic_load(&net->held_bytes) > most &&
+           loop->held_bytes > most / net->loop_count + spared;
 }
 
 /* Closes connections that hold at least `least`, until all together hold `goal`. */

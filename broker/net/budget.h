@@ -7,6 +7,7 @@
  *
  *   below half of the budget   only the limits of each connection hold
  *   above half                 a connection has one request under way at a time
+ *   above three quarters       a Produce is not read, if those under way hold a quarter
  *   above all of it            the connections that hold the most are closed
  *
  * Waiting would not do for the last: begun requests give nothing back until they are read on.
@@ -45,6 +46,10 @@ void budget_count(struct connection *connection);
 
 /* It is a client's, and more than half of the budget is in use. */
 bool budget_rations(const struct connection *connection);
+
+/* Whether a Produce that takes `bytes` more has to wait. It waits only for other ones, which end
+ * without any further reading. */
+bool budget_defers_produce(const struct connection *connection, size_t bytes);
 
 /* Beyond the budget: closes this loop's largest connections, if the loop has more than its share.
  */

@@ -50,6 +50,7 @@ bool connection_may_read(const struct connection *connection)
            connection->open_bytes < limits->connection_bytes_max &&
            connection->unsent_bytes < limits->connection_bytes_max &&
            connection->exchange_count < connection->requests_max + NET_UNSENT_ANSWERS_MAX &&
+           connection->congested_count == 0 &&
            !(connection->is_rationed && connection->exchange_count > 0) &&
            !becomes_raft(connection) && !becomes_encrypted(connection) &&
            !connection->login_under_way && connection->muted_until_ms == 0;
@@ -239,6 +240,7 @@ void connection_drop(struct connection *connection, struct exchange *exchange)
     connection->exchange_count--;
     connection->answer_bytes -= exchange->answer_bytes;
     connection->work_bytes -= exchange->work_bytes;
+    connection->loop->produce_bytes -= exchange->produce_bytes;
     list_remove(&exchange->link);
     exchange_free(exchange);
 }
@@ -263,6 +265,9 @@ void connection_answered(struct connection *connection, struct exchange *exchang
     connection->open_bytes -= exchange->frame_bytes;
     connection->work_bytes -= exchange->work_bytes;
     exchange->work_bytes = 0;
+    connection->loop->produce_bytes -= exchange->produce_bytes;
+    exchange->produce_bytes = 0;
+    connection->congested_count -= exchange->is_congested;
     connection->answer_bytes += exchange->answer_bytes;
     if (connection->state == CONNECTION_CLOSED) {
         connection_drop(connection, exchange);

@@ -82,14 +82,15 @@ struct connection {
     int64_t read_work;
 
     /* Requests and answers. */
-    struct list exchanges;   /* struct exchange.link, oldest first. */
-    uint32_t open_requests;  /* Of them not ANSWERED. */
-    size_t open_bytes;       /* Their frames. */
-    uint64_t unsent_bytes;   /* Of the ANSWERED ones. */
-    uint32_t exchange_count; /* All of them: a small answer costs more memory than its bytes. */
-    size_t answer_bytes;     /* The memory of the ANSWERED ones. */
-    size_t file_bytes;       /* The memory of its open file, as of the last answer to Files. */
-    size_t work_bytes;       /* The sum of its exchanges' work_bytes. */
+    struct list exchanges;    /* struct exchange.link, oldest first. */
+    uint32_t open_requests;   /* Of them not ANSWERED. */
+    size_t open_bytes;        /* Their frames. */
+    uint32_t congested_count; /* Of those requests: exchange.is_congested. */
+    uint64_t unsent_bytes;    /* Of the ANSWERED ones. */
+    uint32_t exchange_count;  /* All of them: a small answer costs more memory than its bytes. */
+    size_t answer_bytes;      /* The memory of the ANSWERED ones. */
+    size_t file_bytes;        /* The memory of its open file, as of the last answer to Files. */
+    size_t work_bytes;        /* The sum of its exchanges' work_bytes. */
     size_t own_bytes, node_bytes; /* In the account: itself, and a node's requests. */
     size_t held_bytes;            /* As last counted: net/budget.h */
     bool is_rationed;             /* The budget was tight at its last read or flush. */

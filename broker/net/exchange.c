@@ -135,6 +135,7 @@ static void requester_fill(struct exchange *exchange, const struct frame_request
         .connection_id = connection->id,
         .nodes_only = connection->listener->nodes_only || connection->is_node,
         .peer_node_id = peer_node_id,
+        .is_patient = peer_node_id == PEER_CLIENT && !connection->is_of_mount,
         .retries_are_few = peer_node_id == PEER_CLIENT && !connection->retries_for_long,
     };
     if (peer_node_id >= 0 && !slice_is_null(head->user))
@@ -168,9 +169,9 @@ static enum error exchange_fill(struct exchange *exchange, struct buffer *buffer
     budget_limit_arena(exchange);
     request->frame = buffer_ref(buffer);
     request->done = exchange_request_done;
-    requester_fill(exchange, head, &request->requester);
     /* A mount sends its ApiVersions on only one of its connections to a broker. */
     exchange->connection->is_of_mount |= slice_equals_text(head->client_id, "topicfs-mount");
+    requester_fill(exchange, head, &request->requester);
     request->size_bytes = (uint32_t)frame.size;
     if (request->requester.peer_node_id == PEER_CLIENT)
         request->started_ns = executor_monotonic_ns(monitor_executor(net->monitor));
@@ -275,6 +276,8 @@ void exchange_dispatch(struct exchange *exchange)
     if (exchange->is_cancelled)
         request_cancel(&exchange->request);
     budget_count_request(exchange);
+    exchange->is_congested = exchange->request.is_congested;
+    exchange->connection->congested_count += exchange->is_congested;
     if (exchange->request.throttle_ms > 0) /* Before more is read that would have to wait. */
         connection_mute(exchange->connection, exchange->request.throttle_ms);
 }

@@ -29,6 +29,7 @@ struct exchange {
     bool is_encoded;  /* STARTED: `outgoing` and `encode_error` are set. */
     enum error encode_error;
     bool holds_later;    /* Later requests wait for its effects: net/order.h */
+    bool is_congested;   /* STARTED: it waits for room, and its connection is not read. */
     bool is_cancelled;   /* WAITING: it is cancelled as soon as it has started. */
     bool closes;         /* ANSWERED: the connection ends with it. */
     bool knocked;        /* ANSWERED: it was a PeerHello or a PeerProof. */
@@ -37,6 +38,7 @@ struct exchange {
     int32_t throttle_ms; /* ANSWERED: for so long no more is read. */
     int32_t correlation_id;
     size_t frame_bytes;       /* Counted against the connection's limit until answered. */
+    size_t produce_bytes;     /* Those again, if they count in the loop's produce_bytes. */
     size_t slack_bytes;       /* Of the frame's buffer, beside the frame. */
     size_t work_bytes;        /* Until answered: those and the arena, as last counted. */
     size_t answer_bytes;      /* ANSWERED: the part of the answer that is in memory. */

@@ -5,10 +5,12 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/numbers.h"
 #include "base/report.h"
 #include "handle/security/login.h"
 #include "net/budget.h"
 #include "net/connection.h"
+#include "net/mute.h"
 #include "net/order.h"
 #include "net/stream.h"
 
@@ -23,6 +25,8 @@ enum {
     SHARE_BYTES = 1 << 20,           /* Of one connection in one turn of the loop. */
     STRANGER_BYTES_MAX = 512 * 1024, /* The largest request of who has not said who he is. */
     START_BYTES = 128 * 1024,        /* Enough read to start it while it is in the cache. */
+    KEY_END_BYTES = SIZE_BYTES + 2,  /* They tell which request a frame is. */
+    ROOM_WAIT_MS = 10,               /* Between two looks for the memory of a Produce. */
 };
 
 /* ---- refusing ---- */
@@ -122,6 +126,9 @@ static enum frames_result frame_take(struct connection *connection, struct buffe
     connection->peer_hung_up = false; /* It is seen again, and then cancels this request too. */
     connection->open_requests++;
     connection->open_bytes += frame.size;
+    if (connection->is_client && exchange->request.api->key == API_PRODUCE)
+        exchange->produce_bytes = frame.size;
+    connection->loop->produce_bytes += exchange->produce_bytes;
     exchange->slack_bytes = buffer->capacity - frame.size;
     budget_count_request(exchange);
     order_add(exchange);
@@ -162,6 +169,14 @@ static size_t frame_capacity(const struct connection *connection, size_t total, 
     return capacity < total ? capacity : total;
 }
 
+/* Whether the next step of reading might take memory that a Produce has to wait for. */
+static bool is_short_of_room(const struct connection *connection)
+{
+    size_t begun = connection->partial == NULL ? 0 : connection->partial->capacity;
+    return budget_defers_produce(
+        connection, (size_t)larger((int64_t)connection->expected_bytes, (int64_t)begun));
+}
+
 /* Keeps bytes that could not be taken. */
 static enum frames_result frames_stash(struct connection *connection, const uint8_t *bytes,
                                        size_t size)
@@ -171,7 +186,7 @@ static enum frames_result frames_stash(struct connection *connection, const uint
         return FRAMES_MORE;
     size_t total = size < SIZE_BYTES ? SIZE_BYTES : SIZE_BYTES + (size_t)load_be32(bytes);
     size_t capacity = frame_capacity(connection, total, size);
-    if (capacity < size)
+    if (capacity < size || is_short_of_room(connection))
         capacity = size; /* Complete frames wait in it, too. */
     struct buffer *buffer = loop_buffer_take(connection->loop, capacity);
     if (buffer == NULL)
@@ -249,17 +264,16 @@ static enum frames_result receive(struct connection *connection, uint8_t *to, si
 }
 
 /* One read into the loop's scratch, behind the small part of a frame that is there already. */
-static enum frames_result read_small(struct connection *connection, size_t *ret_size,
+static enum frames_result read_small(struct connection *connection, size_t most, size_t *ret_size,
                                      bool *ret_drained)
 {
     uint8_t *scratch = connection->loop->scratch;
     struct buffer *partial = connection->partial;
     size_t have = partial == NULL ? 0 : partial->size;
     size_t got;
-    enum frames_result result =
-        receive(connection, scratch + have, LOOP_SCRATCH_BYTES - have, &got);
+    enum frames_result result = receive(connection, scratch + have, most - have, &got);
     *ret_size = got;
-    *ret_drained = got < LOOP_SCRATCH_BYTES - have;
+    *ret_drained = got < most - have;
     if (result != FRAMES_MORE || got == 0)
         return result;
     if (partial != NULL) {
@@ -340,15 +354,38 @@ static bool reads_small(const struct connection *connection)
     return load_be32(partial->data) < DIRECT_BYTES_MIN;
 }
 
+/* A small Produce costs no more than its connection, and one that has its buffer costs nothing. */
+static bool needs_room(const struct buffer *partial)
+{
+    size_t total = SIZE_BYTES + (size_t)load_be32(partial->data);
+    return load_be16(partial->data + SIZE_BYTES) == API_PRODUCE && total > SCRATCH_CARRY_BYTES &&
+           partial->size >= partial->capacity;
+}
+
+/* While writes hold the memory, the start of each frame is read alone, and a Produce waits. */
+static enum frames_result read_step(struct connection *connection, size_t *ret_size,
+                                    bool *ret_drained)
+{
+    const struct buffer *partial = connection->partial;
+    if (!is_short_of_room(connection))
+        return reads_small(connection)
+                   ? read_small(connection, LOOP_SCRATCH_BYTES, ret_size, ret_drained)
+                   : read_large(connection, ret_size, ret_drained);
+    if (partial == NULL || partial->size < KEY_END_BYTES)
+        return read_small(connection, SCRATCH_CARRY_BYTES, ret_size, ret_drained);
+    if (!needs_room(partial))
+        return read_large(connection, ret_size, ret_drained);
+    connection_mute(connection, ROOM_WAIT_MS);
+    return FRAMES_MORE;
+}
+
 enum frames_result frames_read(struct connection *connection)
 {
     size_t share = 0;
     bool drained = false;
     while (!drained && share < SHARE_BYTES && connection_may_read(connection)) {
         size_t got = 0;
-        enum frames_result result = reads_small(connection)
-                                        ? read_small(connection, &got, &drained)
-                                        : read_large(connection, &got, &drained);
+        enum frames_result result = read_step(connection, &got, &drained);
         if (result != FRAMES_MORE)
             return result;
         share += got;

@@ -139,6 +139,7 @@ struct io_loop {
     uint32_t connection_count; /* Also those whose requests have not all come back. */
     uint32_t connection_peak;  /* Since memory was last given back. */
     size_t held_bytes;         /* By its connections: net/budget.h */
+    size_t produce_bytes;      /* The frames of its clients' unanswered Produce requests. */
     size_t counted_bytes;      /* Of them, in the account. */
     size_t memory_bytes_max;   /* The account's bound for the requests of all loops. */
     int64_t reviewed_ms;       /* When this loop last asked for that bound. */

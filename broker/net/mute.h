@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Connections that are not read for a while: their client is beyond a quota, and was told so in an
- * answer (KIP-219). Answers are still sent. On the loop's thread. */
+ * answer (KIP-219), or their next frame waits for memory. Answers are still sent. On the loop's
+ * thread. */
 #ifndef BROKER_NET_MUTE_H
 #define BROKER_NET_MUTE_H
 

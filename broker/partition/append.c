@@ -6,12 +6,16 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "partition/back_pressure.h"
 #include "partition/conditions.h"
 #include "partition/deletion.h"
 #include "partition/producer_expiry.h"
 
 /* A producer's timeout is meant for replication and may be 0: opening the log gets this long. */
 enum { HELD_MS_MIN = 1000 };
+
+/* A patient append waits this long for the end of its revoked write. */
+enum { REVOKED_MS = 1000 };
 
 /* How often a new leader defers a batch behind a gap. A producer that is not known may only have
  * been idle for a day. */
@@ -96,13 +100,25 @@ static void append_timed_out(struct timer *timer)
 {
     struct partition_append *append = container_of(timer, struct partition_append, timer);
     struct partition *partition = append->partition;
-    if (append->is_held) { /* It is never stored, so nothing behind it may be. */
-        queue_refuse_held(partition, ERROR_REQUEST_TIMED_OUT);
+    if (append->is_held) {
+        appends_time_out_held(partition);
         return;
     }
     bool too_few = partition->role == PARTITION_LEADER && !partition_has_enough_replicas(partition);
     append_complete(append,
                     too_few ? ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND : ERROR_REQUEST_TIMED_OUT);
+}
+
+static void timer_start(struct partition_append *append, int32_t delay_ms)
+{
+    if (append->timeout_ms >= 0 && append->acks != 0)
+        executor_timer_start(append->partition->table->options.executor, &append->timer, delay_ms);
+}
+
+void append_revoked(struct partition_append *append)
+{
+    if (append->is_patient && !timer_running(&append->timer))
+        timer_start(append, REVOKED_MS);
 }
 
 static enum error check_state(struct partition *partition, const struct partition_append *append)
@@ -158,6 +174,8 @@ static void settle(struct partition *partition, struct partition_append *append)
            container_of(after, struct partition_append, link)->end_offset > append->end_offset)
         after = after->previous;
     list_push(after->next, &append->link);
+    if (append->is_patient)
+        timer_start(append, append->timeout_ms);
     if (partition->topic->config.durability == PARTITION_FSYNC)
         sync_count_append(partition);
 }
@@ -310,9 +328,8 @@ static enum error admit(struct partition *partition, struct partition_append *ap
 static void timeout_start(struct partition_append *append)
 {
     bool is_short = append->is_held && append->timeout_ms < HELD_MS_MIN;
-    if (append->timeout_ms >= 0 && append->acks != 0 && !list_empty(&append->link))
-        executor_timer_start(append->partition->table->options.executor, &append->timer,
-                             is_short ? HELD_MS_MIN : append->timeout_ms);
+    if (!append->is_patient && !list_empty(&append->link))
+        timer_start(append, is_short ? HELD_MS_MIN : append->timeout_ms);
 }
 
 void appends_admit(struct partition *partition, struct list *held)

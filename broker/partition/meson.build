@@ -1,5 +1,6 @@
 partition_sources = files(
     'append.c',
+    'back_pressure.c',
     'cleaner.c',
     'commit.c',
     'comparison.c',

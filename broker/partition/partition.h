@@ -96,6 +96,7 @@ struct partition_append {
     struct condition_check *check; /* The room's own. */
     bool is_of_client;    /* Not of a mount, which sends its batches in order whoever leads. */
     bool retries_are_few; /* Of its client: see refusals.h. */
+    bool is_patient;      /* It waits for room and for the disk: see back_pressure.h. */
     bool is_held;         /* The room's own: it waits for the log. */
     int8_t acks;          /* 0, 1, -1. */
     int32_t timeout_ms;   /* acks=-1: then REQUEST_TIMED_OUT; it may still be committed. */

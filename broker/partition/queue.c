@@ -75,7 +75,10 @@ static void batch_free(struct log_queue *queue, struct queued_batch *batch)
     ASSERT(list_empty(&batch->appends));
     list_remove(&batch->link);
     queue->bytes -= batch->facts.header.size;
-    total_change(partition_of(queue)->table, -(int64_t)batch->facts.header.size);
+    if (batch->is_surplus)
+        queue->surplus_bytes -= batch->facts.header.size;
+    else
+        total_change(partition_of(queue)->table, -(int64_t)batch->facts.header.size);
     buffer_unref(batch->buffer);
     memory_free(batch);
 }
@@ -183,21 +186,22 @@ static bool account_has_room(const struct partition *partition,
     if (partition->table->queued_bytes == 0 || account_admits(ACCOUNT_QUEUES, append->size) ||
         topic_name_internal(slice_of(partition->topic->name)))
         return true;
-    if (append->is_of_client)
+    if (append->is_of_client && !append->is_patient)
         (void)account_refuse(ACCOUNT_QUEUES, NULL);
     return false;
 }
 
-/* A held batch has had its room. Short queues have a budget of their own, so that a flooded
- * partition does not stop the others. */
+/* A held batch has had its room, unless it may be surplus. Short queues have a budget of their own,
+ * so that a flooded partition does not stop the others. */
 static bool has_room(const struct partition *partition, const struct partition_append *append)
 {
-    size_t own = partition->queue.bytes + partition->queue.held_bytes + append->size;
+    const struct log_queue *queue = &partition->queue;
+    size_t own = queue->bytes - queue->surplus_bytes + queue->held_bytes + append->size;
     size_t total = partition->table->queued_bytes + append->size;
     size_t most = partition->table->options.queued_bytes_max;
     if (most == 0)
         most = QUEUES_BYTES_MAX;
-    if (append->is_held || append->marker != NULL ||
+    if ((append->is_held && !append->is_patient) || append->marker != NULL ||
         (own <= SHORT_QUEUE_BYTES && total / 2 <= most))
         return true;
     return (own == append->size || (own <= QUEUE_BYTES_MAX && total <= most)) &&
@@ -206,11 +210,15 @@ static bool has_room(const struct partition *partition, const struct partition_a
 
 enum error queue_hold(struct partition *partition, struct partition_append *append)
 {
-    if (!has_room(partition, append))
+    if (has_room(partition, append)) {
+        partition->queue.held_bytes += append->size;
+        total_change(partition->table, (int64_t)append->size);
+    } else if (append->is_patient) {
+        partition->queue.holds_surplus = true;
+    } else {
         return ERROR_REQUEST_TIMED_OUT;
+    }
     list_push(&partition->queue.held, &append->link);
-    partition->queue.held_bytes += append->size;
-    total_change(partition->table, (int64_t)append->size);
     return ERROR_NONE;
 }
 
@@ -219,6 +227,7 @@ void queue_take_held(struct partition *partition, struct list *ret_held)
     list_move(&partition->queue.held, ret_held);
     total_change(partition->table, -(int64_t)partition->queue.held_bytes);
     partition->queue.held_bytes = 0;
+    partition->queue.holds_surplus = false;
 }
 
 void queue_refuse_held(struct partition *partition, enum error error)
@@ -233,10 +242,12 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
 {
     struct log_queue *queue = &partition->queue;
 
-    /* Every client sends it again. A mount takes STORAGE from a lone replica for a broken disk. */
-    if (!has_room(partition, append))
+    /* Its sender retries it. A mount takes STORAGE from a lone replica for a broken disk. */
+    bool is_surplus = !has_room(partition, append);
+    if (is_surplus && !append->is_patient)
         return ERROR_REQUEST_TIMED_OUT;
     struct queued_batch *batch = memory_new(sizeof *batch);
+    batch->is_surplus = is_surplus;
     batch->facts = append->facts;
     enum error error = bytes_hold(append, batch);
     int64_t base_offset =
@@ -255,7 +266,10 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
     list_push(&batch->appends, &append->link);
     list_push(&queue->waiting, &batch->link);
     queue->bytes += append->size;
-    total_change(partition->table, (int64_t)append->size);
+    if (is_surplus)
+        queue->surplus_bytes += append->size;
+    else
+        total_change(partition->table, (int64_t)append->size);
     conditions_note(partition, &batch->facts.header);
     return ERROR_NONE;
 }
@@ -531,9 +545,17 @@ void queue_revoke(struct partition *partition, enum error error)
     if (queue->write != NULL)
         queue->revoked = error;
     /* They are answered when the write ends. Their successors may come before that. */
-    list_each(struct queued_batch, batch, &queue->running, link)
+    list_each(struct queued_batch, batch, &queue->running, link) {
         refusals_note(&partition->table->refusals, partition_index(partition), &batch->facts.header,
                       error);
+        list_each(struct partition_append, append, &batch->appends, link)
+            append_revoked(append);
+        if (batch->is_surplus) { /* It may outlive its request now. */
+            batch->is_surplus = false;
+            queue->surplus_bytes -= batch->facts.header.size;
+            total_change(partition->table, (int64_t)batch->facts.header.size);
+        }
+    }
     producer_state_clear(&queue->producers);
 }
 

@@ -59,6 +59,7 @@ struct queued_batch {
     struct list appends;   /* struct partition_append: its own, and repetitions of it. */
     struct buffer *buffer; /* Counted. */
     struct batch_facts facts;
+    bool is_surplus; /* It had no room, and its sender counts it: see back_pressure.h. */
 };
 
 /* See queue.c. While a write is under way its thread owns `write` and reads the running batches. */
@@ -66,13 +67,15 @@ struct log_queue {
     struct list waiting; /* struct queued_batch, as numbered. */
     struct list running; /* Those of the write under way. */
     struct list held;    /* struct partition_append: not checked yet, the log is away. */
-    size_t held_bytes;
+    size_t held_bytes;   /* Without the surplus. */
+    bool holds_surplus;
     struct list checks;              /* struct condition_check: see conditions.h. */
     struct list checked;             /* struct partition_append that wait for their check. */
     struct list loans;               /* struct log_loan, by task.link: their turn comes first. */
     struct list behind;              /* struct task: to be posted when the queue is empty. */
     struct producer_state producers; /* As the queue leaves them: those who have a batch in it. */
     size_t bytes;
+    size_t surplus_bytes;                     /* Of those. */
     struct partition_replica_append *replica; /* A follower's, whose batches are being written. */
     struct log_write *write;                  /* Under way; NULL: none. */
     uint32_t count;                           /* Of its batches. */
@@ -311,7 +314,7 @@ struct partition_table {
     struct pacer pacer;
     struct copy_writer copy_writer;
     struct step_back step_back;
-    uint64_t queued_bytes; /* Of all queues. */
+    uint64_t queued_bytes; /* Of all queues, without the surplus. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */
     int64_t stalled_since_ms; /* Wall clock. */
     struct list openings;     /* struct opening that wait for their turn. */
@@ -347,6 +350,9 @@ void guards_abandon(struct partition *partition);
 
 /* Holds the partition until `done`. */
 void append_begin(struct partition *partition, struct partition_append *append);
+
+/* Its write is revoked, and is answered when it ends. A disk that hangs must not delay that. */
+void append_revoked(struct partition_append *append);
 
 /* Takes it out of its list and answers. */
 void append_complete(struct partition_append *append, enum error error);
@@ -385,8 +391,8 @@ enum error queue_check_marker(const struct partition *partition,
 /* The queued batch that begins there. */
 struct queued_batch *queue_find(struct partition *partition, int64_t base_offset);
 
-/* Numbers the append's batch and queues it; queue_start then writes. STORAGE when the disk does not
- * keep up and the queue is full, OUT_OF_MEMORY. */
+/* Numbers the append's batch and queues it; queue_start then writes. REQUEST_TIMED_OUT when the
+ * queue is full and the append is not patient, OUT_OF_MEMORY. */
 enum error queue_add(struct partition *partition, struct partition_append *append);
 void queue_start(struct partition *partition);
 
@@ -407,7 +413,7 @@ void queue_trim(struct partition *partition);
 /* Posts the task when no write is under way any more. */
 void queue_behind(struct partition *partition, struct task *task);
 
-/* Keeps an append until the log is there. STORAGE when too many bytes wait. */
+/* Keeps an append until the log is there. REQUEST_TIMED_OUT as from queue_add. */
 enum error queue_hold(struct partition *partition, struct partition_append *append);
 /* Moves all that are held to `ret_held`. */
 void queue_take_held(struct partition *partition, struct list *ret_held);

@@ -9,6 +9,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/back_pressure.h"
 #include "partition/restoring.h"
 
 /* librdkafka waits 60 s for a leader that hangs (socket.timeout.ms). */
@@ -169,7 +170,8 @@ static enum error assign(struct partition *partition, const struct partition_ass
 }
 
 /* The appends that a handover has held have no offsets yet, so the next epoch can take them. */
-enum error role_assign(struct partition *partition, const struct partition_assignment *assignment)
+static enum error assign_with_held(struct partition *partition,
+                                   const struct partition_assignment *assignment)
 {
     if (partition->handover.step == HANDOVER_NONE ||
         assignment->leader_epoch <= partition->handover.leader_epoch)
@@ -183,6 +185,23 @@ enum error role_assign(struct partition *partition, const struct partition_assig
     enum error error = assign(partition, assignment);
     appends_admit(partition, &held);
     queue_start(partition);
+    return error;
+}
+
+/* A leader that stays must not refuse a batch without a sequence: the next one would pass it. */
+enum error role_assign(struct partition *partition, const struct partition_assignment *assignment)
+{
+    if (partition->role != PARTITION_LEADER ||
+        assignment->leader != partition->table->options.node_id ||
+        assignment->leader_epoch <= partition->leader_epoch)
+        return assign_with_held(partition, assignment);
+    struct list kept;
+    appends_take_unsequenced(partition, &kept);
+    enum error error = assign_with_held(partition, assignment);
+    if (!list_empty(&kept)) {
+        appends_admit(partition, &kept);
+        queue_start(partition);
+    }
     return error;
 }
 

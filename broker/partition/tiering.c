@@ -160,7 +160,7 @@ void tiering_note_copy(struct partition *partition, size_t bytes)
 static void resume_one(void *context, struct partition *partition)
 {
     (void)context;
-    if (partition->log == NULL || partition->queue.held_bytes == 0)
+    if (partition->log == NULL || list_empty(&partition->queue.held))
         return;
     appends_resume(partition);
     queue_start(partition);

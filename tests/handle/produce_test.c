@@ -3,6 +3,7 @@
  * What a batch is refused for is in produce_checks_test.c. */
 #include "handle/produce_fixture.h"
 
+#include "base/account.h"
 #include "handle/records/produce_effort.h"
 #include "record/walk.h"
 #include "sim/settled.h"
@@ -326,6 +327,57 @@ TEST(a_topics_own_compression_rewrites_batches)
         struct sent sent = fixture_send(f, &send);
         assert_kafka_error(sent.error_code, ERROR_NONE);
         assert_int_equal(sent.base_offset, 100 * i);
+    }
+    assert_int_equal(stored_codec(f), CODEC_GZIP);
+    buffer_unref(batch);
+}
+
+static int64_t nothing_measured(void)
+{
+    return 0;
+}
+
+/* Sends the batch to the partitions 0 and 1. */
+static void patient_start(struct broker_fixture *f, struct exchange *exchange,
+                          const struct buffer *batch)
+{
+    struct produce_request *body = exchange_begin(f, exchange, API_PRODUCE, 9);
+    struct slice records = slice_from(batch->data, batch->size);
+    struct produce_request_partition_produce_data data[] = {{.records.data = records},
+                                                            {.index = 1, .records.data = records}};
+    struct produce_request_topic_produce_data topic = {
+        .name = slice_of("orders"), .partition_data = data, .partition_data_count = 2};
+    *body = (struct produce_request){
+        .acks = -1, .timeout_ms = 1000, .topic_data = &topic, .topic_data_count = 1};
+    exchange->request.requester.connection_id = 7;
+    exchange->request.requester.is_patient = true;
+    exchange_start_prepared(f, exchange);
+}
+
+TEST(no_batch_passes_one_that_waits_for_the_memory_to_compress_it)
+{
+    enum { LIMIT = 64 << 20 };
+    struct broker_fixture *f = *state;
+    struct exchange exchanges[2];
+    fixture_set(f, "compression.type", "gzip");
+    fixture_topic(f, "orders", 2);
+    struct buffer *batch = batch_make(100, SIMULATED_WALL_CLOCK_MS);
+    account_open(LIMIT, nothing_measured);
+    account_add(ACCOUNT_REQUESTS, LIMIT);
+    patient_start(f, &exchanges[0], batch);
+    assert_true(exchanges[0].request.is_congested);
+    simulated_executor_run_for(f->executor, 5000);
+    account_give(ACCOUNT_REQUESTS, LIMIT);
+    account_open(0, NULL);
+    patient_start(f, &exchanges[1], batch);
+
+    simulated_executor_run_for(f->executor, 5000);
+
+    for (int i = 0; i < 2; i++) {
+        const struct produce_response *response = exchange_answer(&exchanges[i]);
+        for (int index = 0; index < 2; index++)
+            assert_int_equal(response->responses->partition_responses[index].base_offset, 100 * i);
+        exchange_done(&exchanges[i]);
     }
     assert_int_equal(stored_codec(f), CODEC_GZIP);
     buffer_unref(batch);

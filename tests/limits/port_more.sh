@@ -80,8 +80,7 @@ recompressed() {
     start_limited
     drive recompressed
     check_equal 'no batch has a final error' 0 "$(count_of wrong)"
-    check 'some are stored' test "$(count_of stored)" -gt 0
-    check 'and the others are to be retried' test "$(count_of retried)" -gt 0
+    check_equal 'each waits for memory, and is stored' $((2 * MIB)) "$(count_of stored)"
     check 'the memory comes back' wait_for 10 holds_nothing requests
 }
 

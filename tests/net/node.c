@@ -108,6 +108,8 @@ static void produce_start(struct node *node, struct request *request)
     node->produced_last = body->timeout_ms;
     request->no_response = body->acks == 0;
     request->close_connection = body->acks == 0 && body->timeout_ms < 0;
+    request->is_congested =
+        request->requester.is_patient && body->timeout_ms == NODE_CONGESTED_NUMBER;
     if (node->parks_produce) {
         park(node, request);
         return;

@@ -24,6 +24,7 @@
 #include <stdatomic.h>
 
 enum { NODE_CANCELLED_CODE = 27 };
+enum { NODE_CONGESTED_NUMBER = 1000000 }; /* The Produce with this timeout finds a full queue. */
 
 struct node {
     struct monitor *monitor;

@@ -16,6 +16,7 @@ foreach name : ['flush_test', 'journal_test', 'journal_care_test', 'journal_ring
 endforeach
 foreach name : [
     'append_test',
+    'back_pressure_test',
     'cleaner_test',
     'commit_test',
     'conditions_test',

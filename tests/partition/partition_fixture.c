@@ -258,7 +258,7 @@ static void done(struct partition_append *append)
 
 static void start_with(struct partition *partition, struct fixture_append *append,
                        const struct batch_options *options, int32_t count, struct slice value,
-                       int8_t acks, int32_t timeout_ms)
+                       int8_t acks, int32_t timeout_ms, bool is_patient)
 {
     struct batch_builder builder;
     batch_builder_init(&builder, options);
@@ -272,6 +272,7 @@ static void start_with(struct partition *partition, struct fixture_append *appen
                                                .batch = append->batch->data,
                                                .size = append->batch->size,
                                                .is_of_client = true,
+                                               .is_patient = is_patient,
                                                .acks = acks,
                                                .timeout_ms = timeout_ms,
                                                .done = done};
@@ -285,17 +286,30 @@ static void start(struct partition *partition, struct fixture_append *append,
                   const struct batch_options *options, int32_t count, int8_t acks,
                   int32_t timeout_ms)
 {
-    start_with(partition, append, options, count, slice_of("a record"), acks, timeout_ms);
+    start_with(partition, append, options, count, slice_of("a record"), acks, timeout_ms, false);
 }
 
-void fixture_append_large(struct partition *partition, struct fixture_append *append, size_t size)
+static void start_large(struct partition *partition, struct fixture_append *append, size_t size,
+                        int8_t acks, int32_t timeout_ms, bool is_patient)
 {
     struct batch_options options = batch_options_default();
     options.size_bytes_max = size + 1000;
     uint8_t *value = memory_allocate(size);
     assert_non_null(value);
-    start_with(partition, append, &options, 1, slice_from(value, size), 0, -1);
+    start_with(partition, append, &options, 1, slice_from(value, size), acks, timeout_ms,
+               is_patient);
     memory_free(value);
+}
+
+void fixture_append_large(struct partition *partition, struct fixture_append *append, size_t size)
+{
+    start_large(partition, append, size, 0, -1, false);
+}
+
+void fixture_append_patient(struct partition *partition, struct fixture_append *append, size_t size,
+                            int8_t acks, int32_t timeout_ms)
+{
+    start_large(partition, append, size, acks, timeout_ms, true);
 }
 
 void fixture_append_queue(struct partition *partition, struct fixture_append *append, int32_t count,

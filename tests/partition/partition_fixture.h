@@ -95,6 +95,9 @@ void fixture_transaction_start(struct partition *partition, struct fixture_appen
                                int64_t producer_id, int16_t producer_epoch, int32_t sequence);
 /* One record of so many bytes, acks=0, into the queue. */
 void fixture_append_large(struct partition *partition, struct fixture_append *append, size_t size);
+/* The same from a Kafka client without idempotence. */
+void fixture_append_patient(struct partition *partition, struct fixture_append *append, size_t size,
+                            int8_t acks, int32_t timeout_ms);
 void fixture_append_done(struct fixture_append *append);
 
 /* Appends with acks=-1 and runs events until the answer, which must be NONE; the base offset. */

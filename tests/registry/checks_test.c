@@ -297,18 +297,65 @@ TEST(a_batch_names_a_limited_number_of_schemas)
 }
 
 /* The replica no longer leads, and no other node takes over. */
-static void registry_cut_off(struct broker_fixture *f)
+static void registry_assign(struct broker_fixture *f, int32_t leader, int32_t epoch)
 {
     const struct catalog_topic *topic = catalog_topic_find(f->broker.catalog, slice_of("_schemas"));
     const struct partition_config config = broker_partition_config(&f->broker, topic->config);
-    struct partition_assignment assignment = partition_assigned_alone(1, 9);
+    struct partition_assignment assignment = partition_assigned_alone(1, epoch);
     struct partition *partition;
     struct failure failure;
-    assignment.leader = -1;
-    assignment.partition_epoch = 9;
+    assignment.leader = leader;
+    assignment.partition_epoch = epoch;
     assert_int_equal(partition_table_assign(f->broker.partitions, "_schemas", &topic->id, 0,
                                             &config, &assignment, &partition, &failure),
                      ERROR_NONE);
+}
+
+static void registry_cut_off(struct broker_fixture *f)
+{
+    registry_assign(f, -1, 9);
+}
+
+static void patient_start(struct broker_fixture *f, struct exchange *exchange, struct buffer *batch)
+{
+    produce_begin(f, exchange, "orders", batch);
+    exchange->request.requester.is_patient = true;
+    exchange_start_prepared(f, exchange);
+    buffer_unref(batch);
+}
+
+TEST(a_batch_with_a_known_id_does_not_pass_one_that_waits_for_the_registry)
+{
+    struct broker_fixture *f = *state;
+    struct exchange first, second;
+    stored(f, value(ORDER_1));
+    version_put(f, "orders-value", 2, "\\\"int\\\"", false);
+    registry_cut_off(f);
+    patient_start(f, &first, batch_of(ORDER_2));
+    patient_start(f, &second, batch_of(ORDER_1));
+    simulated_executor_run_for(f->executor, 20000);
+    assert_false(is_answered(&first) || is_answered(&second));
+
+    registry_assign(f, f->broker.node_id, 10);
+
+    assert_int_equal(produce_end(f, &first).offset, 2);
+    assert_int_equal(produce_end(f, &second).offset, 3);
+}
+
+TEST(that_wait_ends_with_the_connection_or_after_five_minutes)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    registry_cut_off(f);
+    patient_start(f, &exchange, batch_of(ORDER_2));
+    simulated_executor_run_for(f->executor, 20000);
+    request_cancel(&exchange.request);
+    assert_kafka_error(produce_end(f, &exchange).code, WRITE_CHECK_UNAVAILABLE);
+
+    patient_start(f, &exchange, batch_of(ORDER_2));
+    simulated_executor_run_for(f->executor, 290000);
+    assert_false(is_answered(&exchange));
+    assert_kafka_error(produce_end(f, &exchange).code, WRITE_CHECK_UNAVAILABLE);
 }
 
 TEST(without_the_registry_only_known_ids_pass)

@@ -21,6 +21,7 @@ void *client_call_begin(struct client_call *call, struct world *world, int16_t a
                                                  .listener_host = "localhost",
                                                  .listener_port = 9092,
                                                  .connection_id = 1,
+                                                 .is_patient = true,
                                                  .peer_node_id = PEER_CLIENT};
     call->request.body = client_call_allocate(call, 1, api->request.size);
     api->request.init(call->request.body);

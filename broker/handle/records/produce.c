@@ -12,10 +12,10 @@
 #include "handle/handlers.h"
 #include "handle/records/produce_answer.h"
 #include "handle/records/produce_effort.h"
-#include "handle/records/produce_enrolment.h"
+#include "handle/records/produce_state.h"
 #include "handle/records/produce_target.h"
-#include "handle/records/write_checks.h"
 #include "handle/security/access.h"
+#include "partition/back_pressure.h"
 #include "partition/mirrored.h"
 #include "record/build.h"
 #include "record/record_limit.h"
@@ -25,45 +25,6 @@ enum {
     /* Appended in one go: the monitor is held for all of them. */
     PARTS_IN_A_TURN = 50,
     TURN_PAUSE_MS = 1
-};
-
-/* One partition of the request. */
-struct produce_part {
-    struct produce *produce;
-    const struct produce_request_topic_produce_data *topic;
-    struct produce_response_partition_produce_response *answer;
-    struct slice records;
-    struct slice conditions;
-    struct partition *partition; /* Counted from admit to the answer; NULL after a refusal. */
-    struct batch_limits limits;
-    int8_t compression_codec; /* -1: the producer's stays. */
-    int32_t compression_level;
-    enum error error;
-    struct batch_refusal *refusal; /* Set with an error of the record checks. */
-    struct buffer *rewritten;      /* The batch when it had to be built anew. */
-    int32_t record_limit;
-    struct batch_facts facts;
-    bool is_unchecked; /* The topic checks schemas, and the batch has not passed yet. */
-    struct write_check check;
-    struct partition_append append;
-};
-
-struct produce {
-    struct request *request;
-    struct produce_part *parts;
-    uint32_t parts_count;
-    uint32_t parts_prepared;
-    uint32_t parts_started;
-    uint32_t pending;
-    struct produce *next; /* In broker->produces. */
-    struct timer turn_timer;
-    struct produce_enrolment enrolment;
-    struct enrolled_batch *enrolled; /* One a part; NULL: nobody was asked. */
-    uint32_t checks_running;
-    bool has_checks;      /* A topic of it checks schemas. */
-    bool is_turn_delayed; /* By the running checks, or by an early enrolment. */
-    bool transactional;   /* A batch of it is. */
-    bool failed;          /* A part failed: closes the connection with acks=0. */
 };
 
 static void refuse(struct produce_part *part, enum error error)
@@ -223,7 +184,7 @@ static enum error rewrite(struct produce_part *part, struct codec_context *conte
     return ERROR_NONE;
 }
 
-static void part_prepare(struct produce_part *part, struct codec_context *context)
+void produce_part_prepare(struct produce_part *part, struct codec_context *context)
 {
     struct arena *arena = &part->produce->request->arena;
     part->refusal = NULL;
@@ -260,7 +221,7 @@ bool produce_prepare_within(struct request *request, struct codec_context *conte
             continue;
         if (!produce_effort_begin(&effort, part->records, part->compression_codec))
             return false;
-        part_prepare(part, context);
+        produce_part_prepare(part, context);
         if (!produce_effort_end(&effort, context, &part->error))
             return false;
     }
@@ -334,20 +295,28 @@ static void part_start(struct produce_part *part)
         .conditions = part->conditions,
         .is_of_client = produce->request->requester.peer_node_id < 0,
         .retries_are_few = produce->request->requester.retries_are_few,
+        /* The check of conditions may wait for other writers, and needs the timeout. */
+        .is_patient = produce->request->requester.is_patient && part->conditions.size == 0,
         .acks = (int8_t)body->acks,
         .timeout_ms = body->timeout_ms < 0 ? 0 : body->timeout_ms,
         .done = append_done,
     };
     part->produce->pending++;
     partition_append(part->partition, &part->append);
+    if (part->append.is_patient && partition_is_congested(part->partition))
+        produce->request->is_congested = true;
 }
 
 /* ---- turns ---- */
 
 static void parts_start(struct produce *produce)
 {
-    for (uint32_t i = 0; i < PARTS_IN_A_TURN && produce->parts_started < produce->parts_count; i++)
+    for (uint32_t i = 0; i < PARTS_IN_A_TURN && produce->parts_started < produce->parts_count &&
+                         !produce_part_waits(&produce->parts[produce->parts_started]);
+         i++) {
+        produce->retry_pause_ms = 0;
         part_start(&produce->parts[produce->parts_started++]);
+    }
 }
 
 /* The first one of that connection that has turns to take; a producer's batches must not overtake
@@ -367,7 +336,10 @@ static void turn_due(struct timer *timer)
     uint64_t connection_id = produce->request->requester.connection_id;
     parts_start(produce);
     if (produce->parts_started < produce->parts_count) {
-        executor_timer_start(broker->executor, timer, TURN_PAUSE_MS);
+        if (produce_part_waits(&produce->parts[produce->parts_started]))
+            produce_retry(produce);
+        else
+            executor_timer_start(broker->executor, timer, TURN_PAUSE_MS);
         return;
     }
     struct produce **link = &broker->produces;
@@ -386,15 +358,13 @@ static void produce_cancel(struct request *request)
     enrolment_cancel(request->broker, &produce->enrolment.enrolment);
 }
 
-static void turns_begin(struct timer *timer);
-
 static void produce_enrolled(struct produce_enrolment *enrolment)
 {
     struct produce *produce = container_of(enrolment, struct produce, enrolment);
     if (!enrolment->is_early)
         turn_due(&produce->turn_timer);
     else if (produce->is_turn_delayed)
-        turns_begin(&produce->turn_timer);
+        produce_turns_begin(&produce->turn_timer);
 }
 
 /* Whether the first turn has to wait for the coordinator. */
@@ -440,7 +410,7 @@ static void logs_await(struct request *request)
         turn_due(&produce->turn_timer);
 }
 
-static void turns_begin(struct timer *timer)
+void produce_turns_begin(struct timer *timer)
 {
     struct produce *produce = container_of(timer, struct produce, turn_timer);
     produce->is_turn_delayed = produce->checks_running > 0 || produce->enrolment.is_running;
@@ -458,9 +428,9 @@ static void turns_take(struct produce *produce)
     while (*link != NULL)
         link = &(*link)->next;
     *link = produce;
-    produce->turn_timer = (struct timer){.fire = turns_begin};
+    produce->turn_timer = (struct timer){.fire = produce_turns_begin};
     if (first)
-        turns_begin(&produce->turn_timer);
+        produce_turns_begin(&produce->turn_timer);
     else if (produce->checks_running == 0)
         (void)produce_enrol(produce, true);
 }
@@ -488,7 +458,7 @@ static void part_checked(struct write_check *check, enum error error,
     if (!has_connection(produce))
         turns_take(produce);
     else if (produce->is_turn_delayed)
-        turns_begin(&produce->turn_timer);
+        produce_turns_begin(&produce->turn_timer);
 }
 
 static void checks_cancel(struct request *request)
@@ -496,6 +466,23 @@ static void checks_cancel(struct request *request)
     struct produce *produce = request->handler_state;
     for (uint32_t i = 0; i < produce->parts_count; i++)
         request->broker->write_checks->cancel(&produce->parts[i].check);
+}
+
+void produce_part_check(struct produce_part *part)
+{
+    struct produce *produce = part->produce;
+    struct write_checks *checks = produce->request->broker->write_checks;
+    if (!part->is_unchecked || part->error != ERROR_NONE)
+        return;
+    part->check = (struct write_check){.partition = part->partition,
+                                       .header = &part->facts.header,
+                                       .sibling_count = produce->parts_count - 1,
+                                       .done = part_checked};
+    part->error = checks->start(checks, &part->check);
+    if (part->error != ERROR_NONE)
+        return;
+    produce->checks_running++;
+    produce->request->cancel = checks_cancel;
 }
 
 /* Checks 24 to 27. They begin before the request's turn, so that requests wait side by side. */
@@ -506,17 +493,8 @@ static void checks_start(struct produce *produce)
         struct produce_part *part = &produce->parts[i];
         if (part->limits.inspector != NULL && checks->end(part->limits.inspector))
             part->is_unchecked = false;
-        if (!part->is_unchecked || part->error != ERROR_NONE)
-            continue;
-        part->check = (struct write_check){.partition = part->partition,
-                                           .header = &part->facts.header,
-                                           .sibling_count = produce->parts_count - 1,
-                                           .done = part_checked};
-        part->error = checks->start(checks, &part->check);
-        produce->checks_running += part->error == ERROR_NONE;
+        produce_part_check(part);
     }
-    if (produce->checks_running > 0)
-        produce->request->cancel = checks_cancel;
 }
 
 void handle_produce(struct request *request)
@@ -547,5 +525,8 @@ void handle_produce(struct request *request)
         return;
     }
     parts_start(produce);
-    produce_release(produce);
+    if (produce->parts_started < produce->parts_count)
+        turns_take(produce);
+    else
+        produce_release(produce);
 }
