@@ -22,6 +22,7 @@ reasons() { grep -c 'no controller, so nothing was changed' "$one/.errors"; }
 before=$(reasons) # An attempt above may have met an election.
 member_kill 2
 member_kill 3
+check_error 'a write fails before the node has noticed that' 'timed out' say_unended .users/ann/password secret
 check 'node 1 has no controller' wait_for 30 grep -qx -- -1 "$one/.cluster/controller"
 while read -r file value; do
     check_error "echo into $file fails" 'timed out' say "$file" "$value"
@@ -36,5 +37,5 @@ orders/.config/partitions 2
 orders/.config/replication.factor 1
 VALUES
 check_error 'even a full buffer fails' 'timed out' say_unended .users/ann/password "$(printf %1024s secret)"
-check_equal 'each with the reason' 15 $(($(reasons) - before))
+check_equal 'each with the reason' 16 $(($(reasons) - before))
 finish

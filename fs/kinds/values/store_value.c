@@ -4,8 +4,11 @@
 
 #include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
+#include "handle/proposal.h"
 
 enum { CONTROLLER_RETRY_MS = 50 };
+
+#define NO_CONTROLLER_REASON "the cluster has no controller, so nothing was changed: see .health"
 
 /* Without a controller the change would time out in close(2), where a shell does not see it. */
 static bool controller_await(struct node_op *op)
@@ -15,8 +18,7 @@ static bool controller_await(struct node_op *op)
         executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
     while (broker_controller_id(tree->broker) < 0) {
         if (executor_monotonic_ms(tree_executor(tree)) >= op->retry_until_ms) {
-            node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
-                         "the cluster has no controller, so nothing was changed: see .health");
+            node_op_fail(op, ERROR_REQUEST_TIMED_OUT, NO_CONTROLLER_REASON);
             return false;
         }
         if (!node_op_pause_await(op, CONTROLLER_RETRY_MS))
@@ -25,11 +27,36 @@ static bool controller_await(struct node_op *op)
     return true;
 }
 
+/* A controller notices the loss of its majority only after seconds. So a command that changes
+ * nothing goes through the quorum first: it undrains a node that does not exist. That is needless
+ * for the later pieces of a value, and for the door, whose clients get the result of the close. */
+static bool majority_await(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct catalog_command command = {.kind = CATALOG_NODE_DRAIN, .node_id = INT32_MAX};
+    struct catalog_outcome outcome;
+    if (!tree_can(tree)->knows_health || tree->guard.visitors != NULL ||
+        op->input.size > op->number || catalog_node_count(tree->broker->catalog) < 2 ||
+        catalog_node_find(tree->broker->catalog, command.node_id) != NULL)
+        return true;
+    int64_t left_ms = op->retry_until_ms - executor_monotonic_ms(tree_executor(tree));
+    (void)proposal_await(&op->procedure, tree->broker, &command,
+                         left_ms > CONTROLLER_RETRY_MS ? left_ms : CONTROLLER_RETRY_MS, &outcome);
+    if (op->op.complete || outcome.error == ERROR_BROKER_ID_NOT_REGISTERED)
+        return !op->op.complete;
+    if (error_is_retriable(outcome.error))
+        node_op_fail(op, ERROR_REQUEST_TIMED_OUT, NO_CONTROLLER_REASON);
+    else
+        node_op_done(op, outcome.error);
+    return false;
+}
+
 static void store_run(struct node_op *op)
 {
     const struct inode_class *class = op->op.inode->class;
     bool is_order = class->is_order != NULL && class->is_order(op->input);
-    if (!op->only_checks || !class->needs_controller || is_order || controller_await(op))
+    if (!op->only_checks || !class->needs_controller || is_order ||
+        (controller_await(op) && majority_await(op)))
         class->store_await(op);
 }
 
