@@ -354,6 +354,7 @@ struct kept_value {
     int64_t failed_at;
     pid_t last_thread;
     uint8_t is_sealed;
+    uint8_t awaits_newline; /* A write has carried out an order without one. */
 };
 
 struct kept_key_file {

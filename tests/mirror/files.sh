@@ -89,7 +89,7 @@ check_equal 'a sound mirror is healthy' ok "$(cat "$MOUNT/.health")"
 kcat -b "${site_address[old]}" -G billing -X auto.offset.reset=earliest -X auto.commit.interval.ms=100 -q busy > /dev/null &
 consumer=$!
 check 'a group reads on the source' wait_for 20 grep -qsx 3 old/mount/.groups/billing/busy/0
-{ printf switch && : 4> begun && echo ' busy'; } > "$m/.ctl" &
+{ printf switch 2> /dev/null; : 4> begun && echo ' busy'; } > "$m/.ctl" &
 writer=$!
 wait_for 20 test -e begun
 check 'the switch waits for it' wait_for 20 grep -q request_wait_answer /proc/$writer/wchan

@@ -35,6 +35,7 @@ void value_keep_from(struct tree *tree, const struct open_file *file, size_t unc
     value.failed_at = written->failed_at;
     value.last_thread = state_of(file)->last_thread;
     value.is_sealed = written->is_sealed;
+    value.awaits_newline = state_of(file)->awaits_newline;
     write_room_set_lasting(&state_of(file)->counted_bytes, written->text.capacity, text.size);
     if (tree->kept == NULL)
         return;
@@ -356,6 +357,7 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
     value->unplaced = was.unplaced;
     state_of(file)->kept = was;
     value->is_sealed = was.is_sealed;
+    state_of(file)->awaits_newline = was.awaits_newline;
     state_of(file)->last_thread = was.last_thread;
     bool has_failed = was.failed_size > 0 && was.failed_size <= value->text.size;
     if (has_failed)

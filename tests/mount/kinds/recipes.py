@@ -167,7 +167,7 @@ RECIPES: dict[str, list[Sample]] = {
                truth=shows_last("$P/.config/retention.ms", "90000000$N\n"), needs_leader=False),
         Writer(OFFSET, replace("+1\n"), prepare=GROUP, truth=counts(OFFSET), piece="write " + " " * 1024),
         Writer(OFFSET, ("truncate", "write +1", "fsync"), APPEND, GROUP, truth=counts(OFFSET)),
-        Writer(OFFSET, replace("+0", "1"), prepare=GROUP, truth=counts(OFFSET), may_be_lost_unseen=UNSEEN_CLOSE),
+        Writer(OFFSET, replace("+1", " "), prepare=GROUP, truth=counts(OFFSET), may_be_lost_unseen=UNSEEN_CLOSE),
         Writer(OFFSET, replace("$N\n") + replace("none\n") + replace("$N\n"), prepare=GROUP,
                truth=shows_last(OFFSET, "$N\n")),
         Writer(".acls", replace(RULE), needs_rules=True, truth=matches(".acls", RULES), needs_leader=False,
