@@ -147,6 +147,9 @@ for view in decoded json parsed; do
     check 'and the last reason is true' grep -q '^line 3: ts ' <(reason)
     for line in wrong '{"payload":"next"}'; do echo "$line"; done >> "$view/.$view/0" 2> /dev/null
     check_equal 'single lines go on' 3 "$(wc -l < "$view/0")"
+    seq -f '{"payload":"%017g"}' 256 | sed '3s/{/[/' > "$out/blocks"
+    for block in 0 1; do dd if="$out/blocks" bs=4096 skip=$block count=1 status=none; done >> "$view/.$view/0" 2> /dev/null
+    check_equal 'nor do blocks that end with a line leave a hole' 5 "$(wc -l < "$view/0")"
 done
 exec 3>> decoded/.decoded/0 4>> json/.json/0
 for file in 3 4; do cat <<< $'wrong\n{"payload":"lost"}' 1>&"$file" 2> /dev/null; done

@@ -338,7 +338,8 @@ static enum error rest_read(const struct lines_cut *cut)
 }
 
 /* Whether a writer that goes on after this write, whose first line is wrong, would leave a hole.
- * One that writes whole lines may skip the wrong one, but `.decoded` stores nothing behind it. */
+ * One that writes whole lines may skip the wrong one, but `.decoded` stores nothing behind it.
+ * A full buffer ends with a line only by chance, and stdio drops it. */
 static bool loses_lines(const struct append_op *op)
 {
     const struct record_format *format = op->op.inode->class->format;
@@ -346,8 +347,10 @@ static bool loses_lines(const struct append_op *op)
         return false;
     const uint8_t *end = op->bytes.data + op->bytes.size;
     const uint8_t *newline = memchr(op->bytes.data, '\n', op->bytes.size);
+    bool is_buffer =
+        appender_of(op->file)->was_full || op->bytes.size % WRITER_BUFFER_BYTES_MIN == 0;
     return newline != NULL && typed_trim(slice_from(newline, (size_t)(end - newline))).size > 0 &&
-           (end[-1] != '\n' || format_is_decoded(format));
+           (end[-1] != '\n' || is_buffer || format_is_decoded(format));
 }
 
 /* An object with a condition ends at its last brace, so that its write tells whether it has won. A
@@ -448,6 +451,9 @@ enum error append_build(struct append_op *op)
 {
     bool was_conditional = op->is_conditional || appender_of(op->file)->is_conditional;
     enum error error = lines_build(op);
+    if (error != ERROR_PENDING)
+        appender_of(op->file)->was_full = error == ERROR_NONE && op->accepted < op->bytes.size &&
+                                          op->bytes.size % WRITER_BUFFER_BYTES_MIN == 0;
     /* A batch may have been ended before the first line with a condition. */
     return error == ERROR_MESSAGE_TOO_LARGE && op->is_conditional && !was_conditional &&
                    op->line_count > 0

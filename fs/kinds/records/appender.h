@@ -42,6 +42,7 @@ struct appender {
     struct line_rest refused;
     struct written_buffer buffer;
     bool was_short;            /* The last write got a short count, so the next one has its rest. */
+    bool was_full;             /* It had the size of a full buffer, too. */
     bool is_stopped;           /* Lines were lost with a wrong one, so no later line is taken. */
     struct record_input input; /* Files with a format: the line under way. */
     struct line_encoder encoder; /* For `.decoded`. */
