@@ -18,6 +18,8 @@ client_library = build_target('client', files(
     'loads.c',
     'log_starts.c',
     'member.c',
+    'outage_probe.c',
+    'outages.c',
     'own_replica.c',
     'place.c',
     'produce.c',

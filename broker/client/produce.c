@@ -203,21 +203,26 @@ static enum error sync_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
-void client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
+void client_stat_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
 {
     struct text_stat_request *body = request->body;
-    struct text_stat_request_partition *synced = arena_new(&request->arena, sizeof *synced);
+    struct text_stat_request_partition *asked = arena_new(&request->arena, sizeof *asked);
     body->topics = arena_new(&request->arena, sizeof *body->topics);
-    text_stat_request_partition_init(synced);
-    synced->partition_index = partition;
+    text_stat_request_partition_init(asked);
+    asked->partition_index = partition;
     text_stat_request_topic_init(body->topics);
     body->topics->topic_id = topic_id;
-    body->topics->partitions = synced;
+    body->topics->partitions = asked;
     body->topics->partitions_count = 1;
     body->topics_count = 1;
-    body->sync = true;
     request->target = client_to_leader(topic_id, partition);
     request->channel = CALL_READ;
+}
+
+void client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
+{
+    client_stat_fill(request, topic_id, partition);
+    ((struct text_stat_request *)request->body)->sync = true;
     request->grace_ms = CLIENT_GRACE_MS;
     request->prepare = sync_prepare;
     request->error_of = sync_error;

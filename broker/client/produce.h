@@ -50,6 +50,9 @@ bool client_produce_is_refuted_for_now(const struct client_request *request);
 /* Appends what `error` means for a batch with conditions. False: it is not about them. */
 bool client_conditions_refusal(enum error error, int64_t refuting_offset, struct text *reason);
 
+/* Fills a TextStat request for one partition. */
+void client_stat_fill(struct client_request *request, struct uuid topic_id, int32_t partition);
+
 /* Fills a TextStat request that succeeds once all records that the partition has now are committed
  * and on stable storage. */
 void client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition);

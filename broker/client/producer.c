@@ -86,6 +86,7 @@ static void results_set(struct client_batch *batch, enum error error)
 {
     batch->error = error;
     batch->is_final = true;
+    client_write_leave(&batch->outage);
     if (error == ERROR_NONE)
         return;
     batch->queue->failed_count++;
@@ -109,6 +110,20 @@ static void batch_finish(struct client_batch *batch, enum error error)
 {
     results_set(batch, error);
     done_post(batch);
+}
+
+/* Of a batch with conditions and of a throttled one, only that batch is kept waiting. */
+static bool gives_up(const struct client_batch *batch, enum error error)
+{
+    return !has_conditions(batch) && error != ERROR_THROTTLING_QUOTA_EXCEEDED &&
+           client_write_gives_up(&batch->outage, error);
+}
+
+static void batch_time_out(struct client_batch *batch)
+{
+    if (!batch->outage.is_waiting)
+        (void)gives_up(batch, batch->error);
+    batch_finish(batch, batch->error);
 }
 
 static void batch_refuse(struct client_batch *batch, enum error error, const char *reason)
@@ -168,8 +183,10 @@ static void batch_stored(struct client_batch *batch)
     if (batch->stage != CLIENT_BATCH_NEW && batch->order > queue->stored_order)
         queue->stored_order = batch->order;
     queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
+    client_write_stored(&batch->outage);
     if (batch->halves != NULL && part_stored(batch))
         return;
+    client_write_leave(&batch->outage);
     batch->error = ERROR_NONE;
     (void)number_stage_set(batch, CLIENT_BATCH_STORED);
     struct partition *replica = batch->append.acks == -1 ? replica_of(queue) : NULL;
@@ -252,7 +269,7 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
     } else if (is_out_of_sequence(error)) {
         batch_out_of_sequence(batch);
     } else if (producer_may_retry(batch, error) && is_repeatable && !batch->is_withdrawn &&
-               now_of(queue) < batch->deadline_ms) {
+               !gives_up(batch, error) && now_of(queue) < batch->deadline_ms) {
         batch->error = error;
         batch_put_back(batch);
         back_off(queue);
@@ -356,9 +373,10 @@ static void queue_pump(struct producer_queue *queue)
             batch_refuse(batch, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER,
                          "the leader had forgotten the producer, and stored later records first");
         else if (now_of(queue) >= batch->deadline_ms)
-            batch_finish(batch, batch->error);
-        else if (error == ERROR_NONE &&
-                 (!may_follow(batch, route.leader_epoch) || lane_holds_back(batch)))
+            batch_time_out(batch);
+        else if (batch->outage.is_waiting ||
+                 (error == ERROR_NONE &&
+                  (!may_follow(batch, route.leader_epoch) || lane_holds_back(batch))))
             return;
         else if (error != ERROR_NONE || !batch_send(batch, &route))
             back_off(queue);
@@ -372,31 +390,12 @@ static void backoff_over(struct timer *timer)
     list_each_safe(struct client_batch, batch, &queue->waiting, link) {
         producer_throttle_allow(&queue->throttle, batch, &queue->in_flight, &queue->waiting);
         if (now_of(queue) >= batch->deadline_ms)
-            batch_finish(batch, batch->error);
+            batch_time_out(batch);
     }
     queue_pump(queue);
 }
 
 static void id_given(void *context, enum error error, const char *reason);
-
-/* NULL: out of memory. */
-static struct producer_partition *partition_get(struct client_producer *producer,
-                                                const struct client_batch *batch)
-{
-    struct producer_partition *partition;
-    const struct partition_key key = {batch->topic_id, batch->partition};
-    _Static_assert(sizeof key == sizeof key.topic_id + sizeof key.index, "hashed as bytes");
-    HASH_FIND(hh, producer->partitions, &key, sizeof key, partition);
-    if (partition != NULL)
-        return partition;
-    partition = memory_new(sizeof *partition);
-    partition->key = key;
-    HASH_ADD(hh, producer->partitions, key, sizeof key, partition);
-    if (partition->hh.tbl != NULL)
-        return partition;
-    memory_free(partition);
-    return NULL;
-}
 
 static struct producer_queue *queue_get(struct client_producer *producer,
                                         struct producer_partition *partition, uint32_t lane)
@@ -421,21 +420,6 @@ static struct producer_queue *queue_get(struct client_producer *producer,
     return queue;
 }
 
-static void partition_free(struct client_producer *producer, struct producer_partition *partition)
-{
-    ASSERT(partition->batch_count == 0);
-    HASH_DEL(producer->partitions, partition);
-    for (uint32_t lane = 0; lane < LANES; lane++) {
-        struct producer_queue *queue = partition->lanes[lane];
-        if (queue == NULL)
-            continue;
-        list_remove(&queue->link);
-        executor_timer_stop(executor_of(queue), &queue->timer);
-        memory_free(queue);
-    }
-    memory_free(partition);
-}
-
 static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
 {
     wake_queues(container_of(watcher, struct client_producer, watcher), &topic->id);
@@ -452,7 +436,7 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
         if (partition->batch_count == 0 &&
             (uuid_equals(id, &topic->id) ||
              catalog_topic_find_id(producer->broker->catalog, id) == NULL))
-            partition_free(producer, partition);
+            lanes_free(producer, partition);
     }
     wake_queues(producer, &topic->id);
 }
@@ -474,6 +458,7 @@ struct client_producer *client_producer_new(struct broker *broker)
     struct client_producer *producer = memory_new(sizeof *producer);
     producer->epochs[0] = producer_epochs_new(broker, id_given, producer);
     producer->broker = broker;
+    producer->outages = client_outages_new(broker);
     list_init(&producer->backing_off);
     producer->watcher.topic_changed = topic_changed;
     producer->watcher.topic_deleted = topic_deleted;
@@ -486,13 +471,19 @@ void client_producer_free(struct client_producer *producer)
     if (producer == NULL)
         return;
     while (producer->partitions != NULL)
-        partition_free(producer, producer->partitions);
+        lanes_free(producer, producer->partitions);
+    client_outages_free(producer->outages);
     catalog_unwatch(producer->broker->catalog, &producer->watcher);
     client_lane_give(producer->broker, &producer->connection);
     for (uint32_t lane = 0; lane < LANES; lane++)
         if (producer->epochs[lane] != NULL)
             producer_epochs_free(producer->epochs[lane]);
     memory_free(producer);
+}
+
+struct client_outages *client_producer_outages(const struct client_producer *producer)
+{
+    return producer->outages;
 }
 
 void client_producer_prepare(struct client_producer *producer)
@@ -519,9 +510,41 @@ static bool may_read(const struct client_batch *batch)
                               slice_of(topic->name));
 }
 
+static void batch_abandon(struct client_batch *batch, enum error error)
+{
+    if (!batch->is_in_flight) {
+        batch_finish(batch, error);
+        return;
+    }
+    batch->may_be_stored =
+        batch->may_be_stored || (!batch->is_refused_at_once && batch->check.job == NULL);
+    results_set(batch, error);
+    producer_attempt_cancel(batch);
+}
+
+static void outage_decided(struct client_write *write, enum error error)
+{
+    struct client_batch *batch = container_of(write, struct client_batch, outage);
+    if (error != ERROR_NONE)
+        batch_abandon(batch, error);
+    else if (list_empty(&batch->queue->link))
+        queue_pump(batch->queue);
+    else
+        queue_wake(batch->queue);
+}
+
+static void outage_enter(struct client_batch *batch)
+{
+    batch->outage.topic_id = batch->topic_id;
+    batch->outage.partition = batch->partition;
+    batch->outage.acks = batch->append.acks;
+    batch->outage.decided = outage_decided;
+    (void)client_write_enter(batch->queue->producer->outages, &batch->outage); /* It says itself. */
+}
+
 enum error client_producer_send(struct client_producer *producer, struct client_batch *batch)
 {
-    struct producer_partition *partition = partition_get(producer, batch);
+    struct producer_partition *partition = lanes_get(producer, batch);
     batch->may_be_stored = batch->stage != CLIENT_BATCH_NEW;
     if (partition == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -545,6 +568,8 @@ enum error client_producer_send(struct client_producer *producer, struct client_
                      "a write with a condition needs READ on the topic");
     else if (batch->stage != CLIENT_BATCH_NEW)
         producer_attempt_number(batch);
+    if (!batch->is_final)
+        outage_enter(batch);
     queue_pump(queue);
     return ERROR_NONE;
 }
@@ -565,12 +590,7 @@ void client_producer_cancel(struct client_batch *batch)
     if (batch->stage == CLIENT_BATCH_STORED) {
         own_replica_wait_end(&batch->own);
         batch_finish(batch, ERROR_NONE);
-    } else if (!batch->is_in_flight) {
-        batch_finish(batch, ERROR_INTERRUPTED);
     } else {
-        batch->may_be_stored =
-            batch->may_be_stored || (!batch->is_refused_at_once && batch->check.job == NULL);
-        results_set(batch, ERROR_INTERRUPTED);
-        producer_attempt_cancel(batch);
+        batch_abandon(batch, ERROR_INTERRUPTED);
     }
 }

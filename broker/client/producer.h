@@ -34,6 +34,7 @@
 #define BROKER_CLIENT_PRODUCER_H
 
 #include "base/text.h"
+#include "client/outages.h"
 #include "client/own_replica.h"
 #include "handle/records/write_checks.h"
 
@@ -69,6 +70,7 @@ struct client_batch {
     int64_t deadline_ms;            /* Monotonic. Throttles move it. */
     uint32_t writer;                /* Batches with the same number keep their order. */
     bool follows_all;               /* It also stays behind the earlier batches of other writers. */
+    struct client_write outage;     /* Only `kind` and `timeout_ms`. */
     /* To resume a batch of the previous program, set these to what `save` was given last. */
     enum client_batch_stage stage;
     struct client_sequence sequence;
@@ -114,6 +116,10 @@ struct client_producer *client_producer_new(struct broker *broker);
 
 /* No batch may be left. Accepts NULL. */
 void client_producer_free(struct client_producer *producer);
+
+/* What the producer knows of outages. A writer with a producer of its own enters its writes there.
+ */
+struct client_outages *client_producer_outages(const struct client_producer *producer);
 
 /* Requests a producer id ahead of the first batch. */
 void client_producer_prepare(struct client_producer *producer);

@@ -1,6 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the lane of a batch, so that writers share their commits and each keeps its order. */
+/* A partition's lanes, and the choice that lets writers share a commit and keep their order. */
 #include "client/producer_queue.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+
+struct producer_partition *lanes_get(struct client_producer *producer,
+                                     const struct client_batch *batch)
+{
+    struct producer_partition *partition;
+    const struct partition_key key = {batch->topic_id, batch->partition};
+    _Static_assert(sizeof key == sizeof key.topic_id + sizeof key.index, "hashed as bytes");
+    HASH_FIND(hh, producer->partitions, &key, sizeof key, partition);
+    if (partition != NULL)
+        return partition;
+    partition = memory_new(sizeof *partition);
+    partition->key = key;
+    HASH_ADD(hh, producer->partitions, key, sizeof key, partition);
+    if (partition->hh.tbl != NULL)
+        return partition;
+    memory_free(partition);
+    return NULL;
+}
+
+void lanes_free(struct client_producer *producer, struct producer_partition *partition)
+{
+    ASSERT(partition->batch_count == 0);
+    HASH_DEL(producer->partitions, partition);
+    for (uint32_t lane = 0; lane < LANES; lane++) {
+        struct producer_queue *queue = partition->lanes[lane];
+        if (queue == NULL)
+            continue;
+        list_remove(&queue->link);
+        executor_timer_stop(producer->broker->executor, &queue->timer);
+        memory_free(queue);
+    }
+    memory_free(partition);
+}
 
 static struct writer_slot *slot_of(struct producer_partition *partition,
                                    const struct client_batch *batch)

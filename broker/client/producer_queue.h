@@ -21,6 +21,7 @@ struct client_producer {
     /* A broker answers a client in order, so batches with conditions have their own connection. */
     struct client_lane connection;
     bool is_stopping;
+    struct client_outages *outages;
     struct producer_partition *partitions;
     struct list backing_off; /* Queues whose timer runs. */
     struct catalog_watcher watcher;
@@ -93,6 +94,11 @@ static inline struct partition *replica_of(const struct producer_queue *queue)
 }
 
 /* ---- producer_lanes.c ---- */
+
+/* Those of the batch's partition. NULL: out of memory. */
+struct producer_partition *lanes_get(struct client_producer *producer,
+                                     const struct client_batch *batch);
+void lanes_free(struct client_producer *producer, struct producer_partition *partition);
 
 uint32_t lane_choose(struct producer_partition *partition, const struct client_batch *batch);
 

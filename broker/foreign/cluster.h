@@ -255,6 +255,9 @@ void metadata_wait(struct foreign_cluster *cluster, struct foreign_refreshing *r
 /* These ask after a pause, and once. `topic` may be NULL: the brokers only. */
 void metadata_want(struct foreign_cluster *cluster, struct foreign_topic *topic);
 void metadata_want_all(struct foreign_cluster *cluster);
+
+/* Ends the pause before the next request. */
+void metadata_hurry(struct foreign_cluster *cluster);
 /* The `start` of its translation. */
 void metadata_translate(struct exchange *exchange);
 

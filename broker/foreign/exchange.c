@@ -5,6 +5,7 @@
 #include "foreign/cluster.h"
 #include "foreign/fetched.h"
 #include "foreign/old_apis.h"
+#include "wire/knock.h"
 
 enum {
     EXCHANGE_ARENA_BYTES_MAX = 256 << 20,
@@ -330,6 +331,12 @@ static void caller_start(struct caller *caller, struct call *call)
 {
     struct foreign_cluster *cluster = container_of(caller, struct foreign_cluster, caller);
     struct running *running = NULL;
+    if (call_is_knock(call)) {
+        metadata_hurry(cluster);
+        call->caller = cluster->options.link;
+        call_start(cluster->broker.executor, call);
+        return;
+    }
     enum error error = running_new(cluster, call, &running);
     call->implementation = running;
     if (error != ERROR_NONE) {

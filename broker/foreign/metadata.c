@@ -80,6 +80,12 @@ void metadata_want(struct foreign_cluster *cluster, struct foreign_topic *topic)
     schedule(cluster);
 }
 
+void metadata_hurry(struct foreign_cluster *cluster)
+{
+    if (timer_running(&cluster->metadata.timer))
+        executor_timer_start(cluster->broker.executor, &cluster->metadata.timer, 0);
+}
+
 void metadata_want_all(struct foreign_cluster *cluster)
 {
     cluster->metadata.wants_all = true;

@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "partition/admission.h"
 #include "partition/back_pressure.h"
 #include "partition/conditions.h"
 #include "partition/deletion.h"
@@ -143,6 +144,33 @@ static enum error check_state(struct partition *partition, const struct partitio
     if (append->acks == -1 && !partition_has_enough_replicas(partition))
         return ERROR_NOT_ENOUGH_REPLICAS;
     return partition_open(partition);
+}
+
+/* A node that is alone takes records until its disk refuses one, so only the free space tells. */
+static enum error room_error(const struct partition *partition)
+{
+    enum { ROOM_BYTES_MIN = 2 << 20, REFUSAL_MS = 1000 };
+    struct storage_space space;
+    const struct partition_table *table = partition->table;
+    if (storage_space(table->options.storage, &space) == ERROR_NONE &&
+        space.free_bytes < ROOM_BYTES_MIN)
+        return ERROR_DISK_FULL;
+    bool is_recent =
+        executor_monotonic_ms(table->options.executor) - partition->queue.begun_ms < REFUSAL_MS;
+    return is_recent && partition->queue.error == ERROR_DISK_QUOTA ? ERROR_DISK_QUOTA : ERROR_NONE;
+}
+
+enum error partition_admission(struct partition *partition, int8_t acks)
+{
+    const struct partition_append append = {.acks = acks};
+    enum error error = handover_admit(partition, check_state(partition, &append));
+    if (error == ERROR_NONE || error == ERROR_PENDING)
+        error = room_error(partition);
+    if (error != ERROR_NONE)
+        return answer_for(partition, error);
+    return partition->table->disk_stalled && partition->topic->config.durability == PARTITION_FSYNC
+               ? ERROR_REQUEST_TIMED_OUT
+               : ERROR_NONE;
 }
 
 /* True when the answer has to wait for the commit rule. */

@@ -322,6 +322,15 @@ void link_renew(struct link *link, bool is_wanted)
         link_dial(link);
 }
 
+void link_hurry(struct link *link)
+{
+    if (link == NULL)
+        return;
+    link->retry_at_ms = 0;
+    if (timer_running(&link->retry))
+        peers_timer_start(link->peers, &link->retry, 0);
+}
+
 /* Brokers close idle connections, so that is no fault. One that closes each new connection is not
  * dialled in a loop. */
 static void client_link_failed(struct link *link, const char *why)

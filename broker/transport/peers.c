@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/thread.h"
 #include "transport/state.h"
+#include "wire/knock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -120,10 +121,24 @@ void peers_call_end(struct peers *peers, struct call *call, enum error error)
 
 /* ---- taking ---- */
 
+static void knock_take(struct peers *peers, struct call *call)
+{
+    list_each(struct peer_node, node, &peers->nodes, link) {
+        link_hurry(node->links[CALL_CONTROL]);
+        link_hurry(node->links[CALL_PRODUCE]);
+        link_hurry(node->links[CALL_READ]);
+    }
+    peers_call_end(peers, call, ERROR_INTERRUPTED); /* It has no answer. */
+}
+
 static void call_take(struct peers *peers, struct call *call)
 {
     if (peers->closing) {
         peers_call_end(peers, call, ERROR_CLOSING);
+        return;
+    }
+    if (call_is_knock(call)) {
+        knock_take(peers, call);
         return;
     }
     struct peer_node *node = peer_node_find(peers, call->node_id, call->host, call->port);

@@ -239,6 +239,9 @@ void link_failed(struct link *link, const char *why);
  * and the others get a new connection at once, as does the link itself with `is_wanted`. */
 void link_renew(struct link *link, bool is_wanted);
 
+/* Ends the pause before its next dial. Accepts NULL. */
+void link_hurry(struct link *link);
+
 /* Logs in again on a client's connection, which has no request under way. Calls wait meanwhile. If
  * it fails, they get a new connection. */
 void link_log_in_again(struct link *link);

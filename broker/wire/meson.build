@@ -134,7 +134,7 @@ foreach index : range(0, wire_outputs.length(), 2)
     wire_headers += wire_generated[index]
 endforeach
 
-wire_library = build_target('wire', files('api.c', 'call.c', 'frame.c', 'old_offsets.c', 'reader.c', 'throttle.c',
-    'writer.c'), wire_generated, include_directories: root_include, dependencies: [base_dep], target_type: room_type)
+wire_library = build_target('wire', files('api.c', 'call.c', 'frame.c', 'knock.c', 'old_offsets.c', 'reader.c',
+    'throttle.c', 'writer.c'), wire_generated, include_directories: root_include, dependencies: [base_dep], target_type: room_type)
 wire_dep = declare_dependency(link_with: wire_library, sources: wire_headers,
     include_directories: root_include, dependencies: [base_dep])

@@ -3,6 +3,7 @@
 #include "cluster_fixture.h"
 
 #include "base/memory.h"
+#include "wire/knock.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -121,6 +122,10 @@ static void link_start(struct caller *caller, struct call *call)
 {
     struct cluster_fixture *f = container_of(caller, struct cluster_fixture, link);
     struct foreign_address address = {.port = call->port};
+    if (call_is_knock(call)) {
+        call_complete(f->options.executor, call, ERROR_INTERRUPTED);
+        return;
+    }
     long countdown = memory_fault_pause();
     struct travelling *travelling = memory_allocate(sizeof *travelling);
     memory_fault_resume(countdown);

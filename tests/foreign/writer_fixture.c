@@ -7,6 +7,7 @@
 #include "wire/api_describe_configs.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_init_producer_id.h"
+#include "wire/api_list_offsets.h"
 #include "wire/api_produce.h"
 #include "wire/api_txn_offset_commit.h"
 
@@ -127,6 +128,15 @@ static void config_serve(struct scene *s, struct call *call,
     result->configs[1].value = slice_of("LogAppendTime");
 }
 
+/* For the question whether the leader is there. */
+static void offsets_serve(struct call *call, const struct list_offsets_request *request,
+                          struct list_offsets_response *response)
+{
+    ONE(response->topics)->name = request->topics->name;
+    ONE(response->topics->partitions)->partition_index =
+        request->topics->partitions->partition_index;
+}
+
 static void init_serve(struct scene *s, const struct init_producer_id_request *request,
                        struct init_producer_id_response *response)
 {
@@ -184,6 +194,8 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
         config_serve(s, call, response);
     if (key == API_INIT_PRODUCER_ID)
         init_serve(s, request, response);
+    if (key == API_LIST_OFFSETS)
+        offsets_serve(call, request, response);
     if (key == API_END_TXN)
         end_serve(s, response);
     if (key == API_ADD_PARTITIONS_TO_TXN)

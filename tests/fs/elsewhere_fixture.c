@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "wire/api_text_read.h"
+#include "wire/knock.h"
 
 #include <cmocka.h>
 
@@ -113,6 +114,10 @@ static void passage_late(struct timer *timer)
 static void start(struct caller *caller, struct call *call)
 {
     struct elsewhere *e = container_of(caller, struct elsewhere, caller);
+    if (call_is_knock(call)) {
+        call_complete(executor_of(e), call, ERROR_INTERRUPTED);
+        return;
+    }
     struct passage *passage = calloc(1, sizeof *passage);
     assert_non_null(passage);
     assert_int_equal(call->node_id, 1);

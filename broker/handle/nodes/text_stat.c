@@ -6,6 +6,7 @@
 #include "handle/nodes/text_partition.h"
 #include "handle/security/rehearsal.h"
 #include "log/text_era.h"
+#include "partition/admission.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
 #include "partition/handover.h"
@@ -229,6 +230,10 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     if (error == ERROR_NONE && text_is_for_client(request) &&
         asked->places_count > CLIENT_PLACES_MAX)
         error = ERROR_INVALID_REQUEST;
+    if (error == ERROR_NONE && body->write_acks != 0) {
+        answer->error_code = error_to_kafka(partition_admission(partition, body->write_acks));
+        return true;
+    }
     if (error == ERROR_NONE)
         error = partition_check_leader(partition, -1);
     if (error == ERROR_NONE) {
