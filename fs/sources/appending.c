@@ -357,6 +357,7 @@ enum error appending_send(struct tree *tree, struct client_batch *batch)
         executor_timer_stop(tree_executor(tree), &appending->check_timer);
     if (!tree_can(tree)->checks_rights) /* The leader's refusal is final. */
         batch->is_allowed = NULL;
+    batch->outage.timeout_ms = tree->options.write_timeout_ms;
     return client_producer_send(appending->producer, batch);
 }
 
@@ -388,4 +389,5 @@ void appending_close(struct tree *tree)
     while (tree->appending->settings_queries != NULL)
         query_free(tree->appending->settings_queries);
     executor_timer_stop(tree_executor(tree), &tree->appending->check_timer);
+    client_outages_close(client_producer_outages(tree->appending->producer));
 }

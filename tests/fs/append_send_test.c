@@ -238,13 +238,13 @@ TEST(a_gap_in_the_numbers_is_closed)
     assign(&c, -1, 2);
     write_start(&c, &first, "lost\n");
     simulated_executor_run_for(c.f->executor, 3000);
-    write_start(&c, &second, "kept\n");
-    assert_int_equal(request_finish(first.request), ETIMEDOUT);
-    assert_int_equal(second.request->answers, 0);
-    assign(&c, 1, 1);
-    assert_int_equal(request_finish(second.request), 0);
+    write_start(&c, &second, "lost too\n");
+    simulated_executor_run_for(c.f->executor, 2010); /* The outage has lasted timeo. */
+    assert_int_equal(first.request->answers + second.request->answers, 2);
     assert_int_equal(write_end(&c, &first), ETIMEDOUT);
-    assert_int_equal(write_end(&c, &second), 0);
+    assert_int_equal(write_end(&c, &second), ETIMEDOUT);
+    assign(&c, 1, 1);
+    assert_int_equal(kernel_append(&c.kernel, "orders/0", "kept\n"), 0);
     assert_text(&c, "before\nkept\n");
     cluster_end(&c);
 }
@@ -376,7 +376,10 @@ TEST(a_record_that_may_be_stored_is_reported_so)
         if (strstr(paths[i], "blob") == NULL) {
             assert_int_equal(kernel_write(&c.kernel, node, &info, "k\tv\n", &count), ETIMEDOUT);
             expect_last_error(&c, "write\t", "the record may be stored");
+            assert_int_equal(kernel_write(&c.kernel, node, &info, "k\ttail", &count), ETIMEDOUT);
+            expect_last_error(&c, "write\t", "nothing is stored");
         }
+        simulated_executor_run_for(c.f->executor, 6000); /* Nothing shows the outage any more. */
         assert_int_equal(kernel_write(&c.kernel, node, &info, "k\ttail", &count), 0);
         assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
         expect_last_error(&c, "fsync\t", "the record may be stored");
@@ -420,10 +423,13 @@ TEST(fsync_waits_for_the_tail)
     cluster_start(&c, *state, false);
     assert_int_equal(kernel_path(&c.kernel, "orders/0", &node), 0);
     assert_int_equal(kernel_open(&c.kernel, node, O_WRONLY | O_APPEND, &info), 0);
-    assign(&c, -1, 2);
     assert_int_equal(kernel_write(&c.kernel, node, &info, "lost", &count), 0);
+    assign(&c, -1, 2);
     assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
+    assert_int_equal(kernel_write(&c.kernel, node, &info, "refused", &count), ETIMEDOUT);
+    assign(&c, 1, 1);
     assert_int_equal(kernel_write(&c.kernel, node, &info, "kept", &count), 0);
+    assign(&c, -1, 2);
     struct fuse_req *request = request_new(&c.kernel);
     c.kernel.ops.fsync(request, node, 0, &info);
     simulated_executor_run_for(c.f->executor, 1000);

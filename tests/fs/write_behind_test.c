@@ -203,6 +203,7 @@ TEST(a_failure_is_reported_by_every_later_call_and_leaves_no_gap)
     assert_int_equal(write_at_once(&writer, "behind\nunended"), 0);
     assert_int_equal(writer_flush(&writer), ETIMEDOUT);
     leader_set(f, 1, 2);
+    simulated_executor_run_for(f->executor, 1000); /* Until then a write asks the leader first. */
     assert_non_null(strstr(text_of(&kernel, ".errors"), "stopped after 2 stored records"));
     for (int life = 0; life < 2; life++) {
         assert_int_equal(kernel_fsync(&kernel, writer.node, &writer.info), ETIMEDOUT);

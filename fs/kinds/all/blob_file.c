@@ -5,6 +5,7 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
 #include "fs/sources/appending.h"
+#include "fs/sources/writable.h"
 #include "fs/tree/close_wait.h"
 #include "fs/tree/write_room.h"
 
@@ -43,6 +44,16 @@ static void piece_lose(struct appender *appender)
     appender->lines.refusing = ERROR_MEMORY_LIMIT;
 }
 
+static void record_lose(struct tree *tree, struct open_file *file, enum error error)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    lines_done(&appender->lines);
+    appender->lines.refusing = error;
+    appender_save(tree, file, 0, 0);
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
 static void blob_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                        const struct file_io *io)
 {
@@ -62,7 +73,10 @@ static void blob_write(struct tree *tree, struct fuse_req *request, struct open_
     appender_save(tree, file, error == ERROR_NONE ? op_asked() : 0, io->bytes.size);
     (void)pthread_mutex_unlock(&appender->writing);
     if (error == ERROR_NONE)
-        (void)reply_written(tree, request, io->bytes.size);
+        writable_answer(
+            tree, request, file,
+            &(struct writable_place){file->inode->topic_id, file->inode->index, record_lose},
+            (int64_t)io->bytes.size);
     else
         reply_refusal(tree, request, file->inode, "write", NULL, error,
                       has_room ? put_reason(error) : limit);

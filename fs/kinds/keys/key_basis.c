@@ -42,7 +42,7 @@ static void bytes_put(struct node_op *op, uint64_t at)
 {
     uint64_t size = op->file->text.size, end = at + op->input.size;
     if (key_file_edit(op, op->input, at, end > size ? end : size))
-        node_op_done(op, ERROR_NONE);
+        key_file_await_partition(op);
 }
 
 static void edit_checked(struct key_op *key)

@@ -8,6 +8,7 @@
 #include "fs/kinds/keys/key_draft.h"
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/values/small_file.h"
+#include "fs/sources/writable.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/close_wait.h"
 #include "fs/tree/write_room.h"
@@ -174,6 +175,13 @@ bool key_file_edit(struct node_op *op, struct slice bytes, uint64_t at, uint64_t
         return true;
     op_complete(&op->op, *refused, *refused == ERROR_OUT_OF_MEMORY ? NULL : reason);
     return false;
+}
+
+void key_file_await_partition(struct node_op *op)
+{
+    writable_complete(op, &(struct writable_place){op->op.inode->topic_id,
+                                                   key_file_of(op->file)->kept.partition,
+                                                   key_file_refuse});
 }
 
 static bool reply_edited(struct op *op)
@@ -434,7 +442,7 @@ static void release_expect(struct node_op *op)
     late_begin(op->op.tree, &op->file->late, op->file->inode, LATE_RELEASE_MS);
     key_file_of(op->file)->kept.is_left = true;
     state_save(op->op.tree, op->file);
-    node_op_done(op, ERROR_NONE);
+    key_file_await_partition(op);
 }
 
 /* Nobody hears of a condition that fails at the release. So a close that may be the last for its

@@ -31,6 +31,8 @@ static inline struct key_file *key_file_of(const struct open_file *file)
 bool key_file_edit(struct node_op *op, struct slice bytes, uint64_t at, uint64_t size);
 /* From now on the file stores nothing, and its calls get this error. */
 void key_file_refuse(struct tree *tree, struct open_file *file, enum error error);
+/* Completes a call that leaves the text to a close, once the key's partition takes writes. */
+void key_file_await_partition(struct node_op *op);
 /* Stores the text if it has changed, and completes the op. With O_SYNC in op->flags it syncs. */
 void key_file_store(struct node_op *op);
 /* Saves the state, the text and the headers for the next program, in one step. */

@@ -53,6 +53,8 @@ static void buffer_note(struct open_file *file, struct slice bytes)
                      has_lines(file->inode) && bytes.data[bytes.size - 1] != '\n';
     const uint8_t *end = is_buffer ? memchr(bytes.data, '\n', bytes.size) : NULL;
     size_t size = end == NULL ? 0 : (size_t)(end - bytes.data) + 1;
+    if (is_buffer && end == NULL && bytes.size % WRITER_BUFFER_BYTES_MIN == 0)
+        size = bytes.size; /* It lies within one long line. */
     appender->buffer = (struct written_buffer){.thread = atomic_load(&file->writer_thread)};
     if (size > 0)
         appender->buffer.first_line = (struct line_rest){size, crc32c(0, bytes.data, size)};
@@ -99,7 +101,7 @@ static void write_finish(struct append_op *op, const struct append_outcome *outc
     struct appender *appender = appender_of(op->file);
     enum error error = outcome->error;
     (void)pthread_mutex_lock(&appender->writing);
-    if (error != ERROR_NONE && op->batches != NULL) {
+    if (error != ERROR_NONE && (op->batches != NULL || op->begins_line)) {
         appender->restored_to = op->restored_from;
         if (outcome->prefix_bytes > 0)
             lines_drop_kept(&appender->lines);
@@ -194,8 +196,12 @@ static enum error write_build(struct append_op *op)
 {
     struct appender *appender = appender_of(op->file);
     enum error error = appender->hidden_error;
-    if (error == ERROR_NONE)
-        return appender->is_stopped ? stopped_refuse(op) : append_build(op);
+    if (error == ERROR_NONE) {
+        error = appender->is_stopped ? stopped_refuse(op) : append_build(op);
+        op->begins_line = error == ERROR_NONE && op->batches == NULL && has_lines(op->op.inode) &&
+                          lines_kept(&appender->lines).size > 0;
+        return error;
+    }
     appender->hidden_error = ERROR_NONE;
     (void)snprintf(op->reason, sizeof op->reason,
                    "the write before this one failed, and its records may be stored: read the "
@@ -270,10 +276,16 @@ static void write_buffer(struct append_op *op)
     write_behind_wait(appender_of(op->file)->behind, &op->room);
 }
 
+/* A buffered write waits for no outage, but fails in one that has lasted timeo: its file would die
+ * otherwise. */
 static void write_submit(struct append_op *op)
 {
-    if (op->file->is_buffered && op->batches != NULL)
-        write_buffer(op);
+    if (op->begins_line)
+        append_await_writable(op, append_line_partition(op),
+                              op->file->is_buffered ? CLIENT_WRITE_PLAIN : CLIENT_WRITE_LATER,
+                              op->needs_look ? append_conditions_look : append_send);
+    else if (op->file->is_buffered && op->batches != NULL)
+        append_await_writable(op, op->batches->sent.partition, CLIENT_WRITE_PLAIN, write_buffer);
     else if (op->is_conditional && op->batches != NULL)
         append_conditions_send(op);
     else if (op->needs_look)
@@ -296,6 +308,7 @@ static bool settings_hold(struct append_op *op)
     lines_restore(&appender->lines, &op->previous);
     (void)pthread_mutex_unlock(&appender->writing);
     append_batches_free(op);
+    op->begins_line = false;
     return false;
 }
 
@@ -419,7 +432,8 @@ static void write_run(struct append_op *op, pid_t thread)
         (void)pthread_mutex_lock(&appender->writing);
         appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
         error = write_build(op);
-        bool has_no_record = error == ERROR_NONE && op->batches == NULL && !op->needs_look;
+        bool has_no_record =
+            error == ERROR_NONE && op->batches == NULL && !op->needs_look && !op->begins_line;
         if (has_no_record)
             write_accept(op);
         (void)pthread_mutex_unlock(&appender->writing);

@@ -3,8 +3,8 @@
  * release stores the tail. But no program learns the result of a release. So the close builds the
  * tail's batch on trial, and fails if that batch would be refused.
  *
- *   buffered records --> settings --> the batch <--> schemas --> the topic's checks --> the leader
- */
+ *   buffered records --> settings --> the batch <--> schemas --> the topic's checks
+ *                                              the user's rights <-- the partition's state <--' */
 #include "fs/kinds/records/append_op.h"
 
 #include "base/memory.h"
@@ -15,20 +15,35 @@
 #include <stdio.h>
 
 enum { METADATA_VERSION = 12, RIGHTS_WAIT_MS = 2000 };
+enum { PLACED_LINE_BYTES_MAX = 16384 }; /* Each piece of a line costs a trial of the whole. */
 
 struct schema_trial {
     struct write_check check;
     struct append_op *op;
 };
 
+/* The writer is told that the tail is not stored, so the release must not store it after all. What
+ * another process still adds to it is refused too. */
+static void tail_lose(struct append_op *op, enum error error)
+{
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    lines_drop_kept(&appender->lines);
+    appender->lines.refusing = error;
+    appender_save_failure(op->op.tree, op->file, op->op.request, error);
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
 /* A failure that says nothing about the tail is not reported, since the release may still store it.
  */
 static void check_finish(struct append_op *op, const struct append_outcome *outcome)
 {
     enum error error = outcome->error;
-    if (error_is_retriable(error) || error == ERROR_INTERRUPTED || error == ERROR_CLOSING ||
-        error == ERROR_OUT_OF_MEMORY || (error == ERROR_MALFORMED && op->trial.may_be_mended))
+    if (error == ERROR_INTERRUPTED || error == ERROR_CLOSING || error == ERROR_OUT_OF_MEMORY ||
+        (error == ERROR_MALFORMED && op->trial.may_be_mended))
         error = ERROR_NONE;
+    else if (error_is_retriable(error) || op->writable.done != NULL)
+        tail_lose(op, error);
     op_complete(&op->op, error, error == ERROR_NONE ? NULL : outcome->reason);
 }
 
@@ -61,14 +76,9 @@ static void leader_answered(struct client_request *request)
 {
     struct append_op *op = request->context;
     enum error error = request->error;
-    bool is_silent = request->timed_out;
     client_request_done(request);
     memory_free(request);
-    if (!op->op.complete && is_silent && op->file->is_buffered)
-        op_complete(&op->op, ERROR_REQUEST_TIMED_OUT,
-                    "the partition's leader does not answer; the last line may be stored: read the "
-                    "topic before you write again");
-    else if (!op->op.complete)
+    if (!op->op.complete)
         check_end(op, error == ERROR_TOPIC_AUTHORIZATION_FAILED ? error : ERROR_NONE);
     op_unref(&op->op);
 }
@@ -79,15 +89,12 @@ static void leader_cancel(struct op *op)
     op_complete(op, ERROR_NONE, NULL);
 }
 
-/* Only a broker knows the rights of a client's user. And the writer of a buffered file relies on
- * its close to hear of an outage. */
-static void leader_ask(struct append_op *op)
+/* Only a broker knows the rights of a client's user. */
+static void rights_ask(struct append_op *op)
 {
     struct tree *tree = op->op.tree;
     const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
-    bool is_needed = op->file->is_buffered || !tree_can(tree)->checks_rights;
-    bool is_cancelled = timer_running(&op->grace);
-    if (!is_needed || is_cancelled || topic == NULL || op->batches == NULL) {
+    if (tree_can(tree)->checks_rights || topic == NULL) {
         check_end(op, ERROR_NONE);
         return;
     }
@@ -113,8 +120,16 @@ static void leader_ask(struct append_op *op)
     request->done = leader_answered;
     op->context = request;
     op->op.cancel = leader_cancel;
-    client_request_start(request,
-                         op->file->is_buffered ? tree->options.write_timeout_ms : RIGHTS_WAIT_MS);
+    client_request_start(request, RIGHTS_WAIT_MS);
+}
+
+static void leader_ask(struct append_op *op)
+{
+    bool is_cancelled = timer_running(&op->grace);
+    if (is_cancelled || op->batches == NULL)
+        check_end(op, ERROR_NONE);
+    else
+        append_await_writable(op, op->batches->sent.partition, CLIENT_WRITE_LATER, rights_ask);
 }
 
 /* ---- the topic's rules ---- */
@@ -186,6 +201,24 @@ static void tail_check(struct append_op *op)
         schemas_check(op, topic);
 }
 
+/* A key decides the partition, so a line that may be whole is built on trial. */
+int32_t append_line_partition(const struct append_op *write)
+{
+    struct appender *appender = appender_of(write->file);
+    if (write->route.partition_count <= 1 || write->bytes.size % WRITER_BUFFER_BYTES_MIN == 0)
+        return write->route.partition;
+    struct append_op *trial = append_op_new(write->op.tree, NULL, write->op.inode, "write");
+    trial->file = write->file;
+    trial->route = write->route;
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_built = lines_kept(&appender->lines).size <= PLACED_LINE_BYTES_MAX &&
+                    append_build_trial(trial) == ERROR_NONE && trial->batches != NULL;
+    (void)pthread_mutex_unlock(&appender->writing);
+    int32_t partition = is_built ? trial->batches->sent.partition : write->route.partition;
+    op_unref(&trial->op);
+    return partition;
+}
+
 /* ---- the request ---- */
 
 static void settings_known(struct settings_wait *wait)
@@ -213,6 +246,8 @@ static void wait_cancel(struct op *op)
 void append_check(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   struct close_check check)
 {
+    if (appender_repeats_failure(tree, fuse, file, "close"))
+        return;
     struct append_op *op = append_op_new(tree, fuse, file->inode, "close");
     op->op.caller = file->caller;
     op->op.reply = op_reply_status;

@@ -13,6 +13,7 @@
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/stable_wait.h"
 #include "fs/sources/appending.h"
+#include "fs/sources/writable.h"
 #include "fs/tree/op.h"
 #include "record/write_condition.h"
 
@@ -69,15 +70,17 @@ struct append_op {
     struct settings_wait settings_wait;
     int64_t deadline_ms; /* Monotonic. 0: timeo begins when the batches are sent. */
     struct schema_fetch fetch;
-    void (*build_again)(struct append_op *op);
-    struct work work; /* Builds a write again, */
-    bool is_building; /* while this is set. */
+    void (*then)(struct append_op *op); /* Follows `fetch` or `writable`. */
+    struct work work;                   /* Builds a write again, */
+    bool is_building;                   /* while this is set. */
     enum error build_error;
-    struct write_round *round; /* These two are for buffered files: the round that it sends; */
-    struct behind_waiter room; /* the wait of a write. */
-    struct stable_wait stable; /* For a durable write. */
-    struct close_check trial;  /* For append_check. */
-    bool is_conditional;       /* These three: see append_conditions.c. */
+    struct write_round *round;     /* These two are for buffered files: the round that it sends; */
+    struct behind_waiter room;     /* the wait of a write. */
+    struct stable_wait stable;     /* For a durable write. */
+    struct close_check trial;      /* For append_check. */
+    struct writable_wait writable; /* These two are for a call that is answered before a send. */
+    bool begins_line;    /* The write has made no batch, and has added to the line begun. */
+    bool is_conditional; /* These three: see append_conditions.c. */
     struct line_conditions conditions;
     struct line_proof proof;
     bool needs_look; /* It only begins a line of `N@OFFSET`: see append_conditions_look.c. */
@@ -128,6 +131,11 @@ void append_conditions_cancel(struct append_op *op);
 /* For a write with `needs_look`. It ends in op->finish. Inside the monitor, after op_enter. */
 void append_conditions_look(struct append_op *op);
 
+/* ---- append_check.c; inside the monitor ---- */
+
+/* Where the line that the write has begun will be stored, as far as that can be told yet. */
+int32_t append_line_partition(const struct append_op *write);
+
 /* ---- append_tail.c ---- */
 
 /* Saves the op's one batch and its conditions as KEPT_TAIL, which the next program sends by itself.
@@ -152,6 +160,11 @@ void append_cancel(struct op *op);
 /* After a build has returned PENDING. Calls `build_again` when the schemas are there, or ends in
  * op->finish. Inside the monitor, after op_enter. */
 void append_await_schemas(struct append_op *op, void (*build_again)(struct append_op *op));
+
+/* Waits until the partition takes writes, and calls `then`, perhaps from inside. A failure ends in
+ * op->finish. Inside the monitor, after op_enter. */
+void append_await_writable(struct append_op *op, int32_t partition, enum client_write_kind kind,
+                           void (*then)(struct append_op *op));
 
 /* Both end in op->finish, perhaps from inside. Inside the monitor, after op_enter. Conditions need
  * READ and acks=all. Their other errors are those of partition_append.conditions. */

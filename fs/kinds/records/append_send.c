@@ -282,6 +282,8 @@ void append_send(struct append_op *op)
         sent->deadline_ms = deadline_ms;
         sent->writer = op->file == NULL ? 0 : (uint32_t)op->file->opener;
         sent->follows_all = late_line_precedes(&op->op, &op->topic_id, sent->partition);
+        sent->outage.kind =
+            op->round != NULL || op->op.is_late ? CLIENT_WRITE_PATIENT : CLIENT_WRITE_PLAIN;
         sent->save = tree->kept != NULL ? batch_save : NULL;
         sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
@@ -313,7 +315,8 @@ static void abandon(struct append_op *op)
 static void grace_over(struct timer *timer)
 {
     struct append_op *op = container_of(timer, struct append_op, grace);
-    if (op->is_building || op->fetch.job != NULL || op->proof.state != NULL)
+    if (op->is_building || op->fetch.job != NULL || op->proof.state != NULL ||
+        op->writable.write.is_waiting)
         op->op.cancel(&op->op);
     else
         abandon(op);
@@ -331,6 +334,11 @@ void append_cancel(struct op *op)
         append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
     } else if (append->proof.state != NULL) {
         append_conditions_cancel(append);
+    } else if (append->writable.write.is_waiting) {
+        writable_wait_stop(&append->writable);
+        (void)snprintf(append->reason, sizeof append->reason,
+                       "the wait until the partition takes writes was ended; nothing is stored");
+        append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
     } else if (append->settings_wait.is_waiting) {
         topic_settings_wait_stop(&append->settings_wait);
         (void)snprintf(append->reason, sizeof append->reason,
@@ -350,7 +358,7 @@ static void schemas_fetched(struct schema_fetch *fetch, enum error error, const 
 {
     struct append_op *op = container_of(fetch, struct append_op, fetch);
     if (error == ERROR_NONE) {
-        op->build_again(op);
+        op->then(op);
         return;
     }
     (void)snprintf(op->reason, sizeof op->reason, "%s; nothing is stored",
@@ -361,9 +369,31 @@ static void schemas_fetched(struct schema_fetch *fetch, enum error error, const 
 void append_await_schemas(struct append_op *op, void (*build_again)(struct append_op *op))
 {
     write_room_set_moving(&op->counted_bytes, op->copy.capacity);
-    op->build_again = build_again;
+    op->then = build_again;
     op->fetch.done = schemas_fetched;
     schema_fetch_for_writer(&op->fetch, op->op.tree, op->file);
+}
+
+static void writable_decided(struct writable_wait *wait, enum error error)
+{
+    struct append_op *op = container_of(wait, struct append_op, writable);
+    struct append_outcome outcome = {.error = error};
+    if (error == ERROR_NONE) {
+        op->then(op);
+        return;
+    }
+    executor_timer_stop(tree_executor(op->op.tree), &op->grace);
+    (void)writable_reason(op->op.tree, op->op.inode, wait->write.partition, error, outcome.reason);
+    op->finish(op, &outcome);
+}
+
+void append_await_writable(struct append_op *op, int32_t partition, enum client_write_kind kind,
+                           void (*then)(struct append_op *op))
+{
+    op->then = then;
+    op->writable.done = writable_decided;
+    if (!writable_wait(op->op.tree, &op->writable, &op->topic_id, partition, kind))
+        then(op);
 }
 
 /* ---- memory ---- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the topics that the lines of a write name. The catalog of a foreign cluster may lack a new
  * topic or partition: the write is then cut again after a refresh. */
+#include "base/typed_text.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/keys/line_proof.h"
 #include "fs/kinds/transactions/tx_state.h"
@@ -96,6 +97,7 @@ void write_op_cut(struct write_op *write, struct slice bytes)
     struct slice line = lines_kept(&tx->lines);
     if (tree->kept != NULL && line.size > 0 && line.size <= TX_KEPT_LINE_BYTES_MAX)
         text_add_bytes(&write->result.line, line.data, line.size);
+    write->leaves_commit = slice_equals_text(typed_trim(typed_without_mark(line)), "commit");
     write->result.is_line_lost = write->result.line.size != line.size;
     write_room_set_lasting(&tx->counted_bytes, tx->lines.kept_capacity + tx->input.room_size, 0);
     (void)pthread_mutex_unlock(&tx->cutting);

@@ -127,7 +127,7 @@ static void tx_flush(struct tree *tree, struct fuse_req *request, struct open_fi
     memcpy(reason, tx->broken_reason, sizeof reason);
     monitor_leave(tree->monitor);
     if (error == ERROR_NONE)
-        (void)reply_error(tree, request, ERROR_NONE);
+        tx_outage_answer_close(tx, request, file);
     else
         reply_refusal(tree, request, file->inode, "close", NULL, error, reason);
 }

@@ -8,6 +8,7 @@
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/records/line_prover.h"
 #include "fs/kinds/transactions/steps.h"
+#include "fs/sources/writable.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
 #include "handle/ask/backend.h"
@@ -48,8 +49,10 @@ struct tx {
     bool is_cutting_again; /* The first write's steps are not to be looked at. */
     bool is_paused;        /* The first step waits for the last line of a closed file. */
     struct timer pause;
-    struct line_proof proof; /* Of the first step. */
-    uint64_t commit_count;   /* Empty transactions are not counted. */
+    struct line_proof proof;       /* Of the first step. */
+    struct writable_wait writable; /* Of the first write. */
+    enum error outage;             /* It has ended the call under way. */
+    uint64_t commit_count;         /* Empty transactions are not counted. */
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
     bool has_late_line;      /* The last line is carried out after the last close(2). */
@@ -74,6 +77,7 @@ struct write_op {
     struct tx_result result;
     bool is_repeated;   /* The previous program carried it out: its result is tx->last. */
     bool follows_piece; /* It may belong to the same write(2) as the write before it. */
+    bool leaves_commit; /* It ends with `commit` and no newline, and nobody was asked yet. */
     struct text copy;   /* These three are for cutting it again. */
     struct foreign_refresh refresh;
     struct work work;
@@ -126,6 +130,17 @@ void write_op_cut_cancel(struct write_op *write);
  * comes later. Another error has its reason in tx->proof. */
 enum error tx_prove(struct tx *tx, struct step *step,
                     void (*done)(struct line_proof *proof, enum error error));
+
+/* ---- outage.c ---- */
+
+/* Before the first step is sent, or with NULL before a write without further steps succeeds. True:
+ * write_op_continue follows, and the steps may have an error then. */
+bool tx_outage_holds(struct write_op *write, const struct step *step);
+void tx_outage_cancel(struct tx *tx);
+/* After a call of the producer. Returns the call's true error. */
+enum error tx_outage_leave(struct tx *tx, enum error error);
+/* For a close(2) that leaves `commit` to the release. Outside the monitor. */
+void tx_outage_answer_close(struct tx *tx, struct fuse_req *request, struct open_file *file);
 
 /* ---- handover.c ---- */
 

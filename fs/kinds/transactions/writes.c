@@ -48,6 +48,7 @@ static void write_end(struct tx *tx, enum error error, const char *reason)
 {
     struct write_op *write = first_write(tx);
     list_remove(&write->link);
+    writable_wait_stop(&tx->writable);
     if (!write->op.complete)
         op_complete(&write->op, error, reason);
     op_unref(&write->op);
@@ -272,6 +273,7 @@ static void batches_settle(struct tx *tx, enum error error)
 static void step_done(struct client_transaction *producer, enum error error)
 {
     struct tx *tx = container_of(producer, struct tx, producer);
+    error = tx_outage_leave(tx, error);
     if (error == ERROR_NONE && producer->call == TRANSACTION_COMMIT)
         tx->commit_count++;
     batches_settle(tx, error);
@@ -436,7 +438,8 @@ static void first_step_start(struct tx *tx)
         return;
     }
     if (list_empty(&steps->list)) {
-        succeed(tx);
+        if (!tx_outage_holds(write, NULL))
+            succeed(tx);
         return;
     }
     struct step *step = container_of(steps->list.next, struct step, link);
@@ -462,13 +465,14 @@ static void first_step_start(struct tx *tx)
         step_end(tx); /* Nothing was in it. */
     else if (step->kind == STEP_ABORT)
         client_transaction_abort(producer, timeout_ms);
-    else
+    else if (!tx_outage_holds(write, step))
         step_send(tx, step, timeout_ms);
 }
 
 static bool is_waiting(const struct tx *tx)
 {
-    return tx->producer.is_busy || tx->is_cutting_again || tx->is_paused || tx->proof.state != NULL;
+    return tx->producer.is_busy || tx->is_cutting_again || tx->is_paused ||
+           tx->proof.state != NULL || tx->writable.write.is_waiting;
 }
 
 static void go_on(struct tx *tx)
@@ -507,6 +511,8 @@ static void write_cancel(struct op *op)
         write_op_cut_cancel(write_op_of(op));
     else if (is_first && tx->proof.state != NULL)
         line_prover.cancel(&tx->proof);
+    else if (is_first && tx->writable.write.is_waiting)
+        tx_outage_cancel(tx);
     else if (is_first && tx->is_paused)
         pause_over(&tx->pause);
     else if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&

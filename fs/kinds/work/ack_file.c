@@ -8,6 +8,7 @@
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/work/ack_relay.h"
 #include "fs/kinds/work/line_end.h"
+#include "fs/sources/writable.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/principals.h"
 
@@ -33,7 +34,9 @@ struct ack_op {
     struct acks acks;
     struct ack_relay relay;
     struct line_end *end; /* In the file; valid while the lines are applied. */
-    bool is_repeated;     /* The program before has applied its lines. */
+    struct open_file *file;
+    struct writable_wait writable;
+    bool is_repeated; /* The program before has applied its lines. */
 };
 
 struct ack_file {
@@ -161,6 +164,7 @@ static void ack_end(struct acks *acks)
 static void ack_cancel(struct op *op)
 {
     struct ack_op *ack = container_of(op, struct ack_op, op);
+    writable_wait_stop(&ack->writable);
     acks_cancel(&ack->acks);
     ack_relay_cancel(&ack->relay);
     op_complete(op, ERROR_INTERRUPTED, NULL);
@@ -204,6 +208,34 @@ static void last_line_apply(struct ack_op *ack, const struct kept_ack_line *line
                        "the last line may be cut off and does not count: end it with a newline");
 }
 
+/* A mirror takes no records, but its readers can acknowledge. */
+static void writable_decided(struct writable_wait *wait, enum error error)
+{
+    char reason[REASON_BYTES];
+    struct ack_op *ack = container_of(wait, struct ack_op, writable);
+    struct kept_ack *state = state_of(ack->file);
+    if (error != ERROR_NONE && error != ERROR_MIRRORED) {
+        state->line = (struct kept_ack_line){0};
+        kept_put(ack->op.tree->kept, KEPT_ACK, ack->file->kernel_number, state, sizeof *state);
+        if (acks_fail(&ack->acks, error))
+            (void)snprintf(ack->acks.reason, sizeof ack->acks.reason,
+                           "the last line does not count: %.220s",
+                           writable_reason(ack->op.tree, ack->op.inode, -1, error, reason));
+    }
+    acks_release(&ack->acks);
+}
+
+/* A line that only the release will apply waits for an outage now. No client can ask a coordinator
+ * whether it would store, so the topic's leader answers for it. */
+static void hold_end(struct ack_op *ack, struct open_file *file)
+{
+    ack->file = file;
+    ack->writable.done = writable_decided;
+    if (ack->call == ACK_END || state_of(file)->line.size == 0 || ack->acks.error != ERROR_NONE ||
+        !writable_wait(ack->op.tree, &ack->writable, &ack->acks.topic_id, -1, CLIENT_WRITE_LATER))
+        acks_release(&ack->acks);
+}
+
 /* Without a request it is the release. */
 static void ack_run(struct tree *tree, struct fuse_req *request, struct open_file *file,
                     enum ack_call call, struct slice bytes)
@@ -237,7 +269,7 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
     else
         last_line_apply(ack, &state_of(file)->line);
     ack_relay_send(&ack->relay);
-    acks_release(&ack->acks);
+    hold_end(ack, file);
     monitor_leave(tree->monitor);
     op_settle(&ack->op);
 }
