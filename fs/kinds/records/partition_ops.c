@@ -239,16 +239,17 @@ static void file_write(struct tree *tree, struct fuse_req *request, struct open_
 {
     uint64_t end;
     const struct appender *appender = appender_of(file);
+    bool is_at_end = io->appends || rewrite_is_at_told_end(tree, file, io->position);
     if (partition_file_of(file)->rewrites)
         reply_refusal(tree, request, file->inode, "write", NULL, ERROR_NOT_PERMITTED,
                       "append only: the partition cannot be truncated, so this write would repeat "
                       "its records; write with >>");
-    else if (io->appends || rewrite_is_at_told_end(tree, file, io->position))
-        append_write(tree, request, file, io);
-    else if (appender->is_conditional && io->position < atomic_load(&appender->written_to))
+    else if (!is_at_end && appender->is_conditional &&
+             io->position < atomic_load(&appender->written_to))
         reply_refusal(tree, request, file->inode, "write", NULL, ERROR_NOT_PERMITTED,
                       REWRITE_REASON);
-    else if (!appender->is_conditional && rewrite_falls_below(tree, file, io->position, &end))
+    else if (!is_at_end && !appender->is_conditional &&
+             rewrite_falls_below(tree, file, io->position, &end))
         rewrite_write(tree, request, file, io->bytes, io->position, end);
     else
         append_write(tree, request, file, io);
