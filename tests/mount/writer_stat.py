@@ -7,22 +7,23 @@ import pathlib
 import struct
 import subprocess
 import sys
+import typing
 
 VIEWS = {"0": b"%s\n", ".kv/0": b"k\t%s\n", ".json/0": b'{"payload":"%s"}\n', ".parsed/0": b'{"payload":"%s"}\n',
          ".decoded/0": b'{"payload":"%s"}\n', ".bin/0": struct.pack(">I", 4) + b"%s", ".buffered/0": b"%s\n"}
 
 
-def records():
+def records() -> int:
     return len((topic / "0").read_bytes().splitlines())
 
 
-def other():
+def other() -> None:
     file = os.open(topic / "0", os.O_WRONLY | os.O_APPEND)  # open() would ask for the size.
     os.write(file, b"tick\n")
     os.close(file)
 
 
-def refused(call, *arguments):
+def refused(call: typing.Callable[..., object], *arguments: object) -> None:
     try:
         call(*arguments)
     except PermissionError:
@@ -30,7 +31,7 @@ def refused(call, *arguments):
     sys.exit(f"{call.__name__}{arguments} has succeeded")
 
 
-def told_sizes():
+def told_sizes() -> None:
     for name, form in VIEWS.items():
         before = records()
         files = [os.open(topic / name, os.O_WRONLY | os.O_CREAT) for _ in range(2)]
@@ -46,7 +47,7 @@ def told_sizes():
         assert records() == before + 12, name
 
 
-def many_sizes():
+def many_sizes() -> None:
     file = os.open(topic / "0", os.O_WRONLY)
     sizes = []
     for _ in range(30):
@@ -57,7 +58,7 @@ def many_sizes():
     assert records() == 60
 
 
-def other_positions():
+def other_positions() -> None:
     other()
     file = os.open(topic / "0", os.O_WRONLY)
     other()
@@ -72,7 +73,7 @@ def other_positions():
     refused(os.pwrite, file, b"HEAD\n", size)
 
 
-def restart():
+def restart() -> None:
     file = os.open(topic / "0", os.O_WRONLY)
     other()
     size = os.fstat(file).st_size
@@ -82,7 +83,7 @@ def restart():
     assert os.pwrite(file, b"tick\n", size) == 5 and records() == 3
 
 
-def block_sizes():
+def block_sizes() -> None:
     mount = topic.parent
     for name in *VIEWS, ".all", ".json/all", ".buffered/all", mount / ".tx":
         for _ in range(3):  # The kernel keeps the attributes of a look-up for a clock tick.
@@ -94,14 +95,14 @@ def block_sizes():
     assert (topic / "0").read_text() == f"4096 {1 << 20}\n"
 
 
-def saved(path, text):
+def saved(path: pathlib.Path, text: bytes) -> int:
     file = os.open(path, os.O_WRONLY | os.O_CREAT)
     os.ftruncate(file, 0)
     assert os.write(file, text) == len(text)
     return file
 
 
-def truncation():
+def truncation() -> None:
     for end, name in enumerate(name for name in VIEWS if "buffered" not in name):
         file = saved(topic / f"{name}@{2 * end}", VIEWS[name] % b"tick")
         refused(os.ftruncate, file, 0)
