@@ -204,15 +204,28 @@ static enum error kv_read(struct slice line, struct record_input *input)
     return ERROR_NONE;
 }
 
-/* Nothing can mend a second tab. */
+/* Nothing can mend a second tab, or a backslash that begins no escape. */
 static bool kv_is_decided(struct slice start)
 {
-    int tabs = 0;
-    for (size_t i = 0; i < start.size && tabs < 2; i++) {
-        tabs += start.data[i] == '\t';
-        i += start.data[i] == '\\';
+    struct kv_reader reader = {start.data, start.data + start.size, NULL};
+    const uint8_t *field = start.data;
+    while (reader.at < reader.end) {
+        const uint8_t *byte = reader.at++;
+        if (*byte == '\t' && field != start.data)
+            return true;
+        if (*byte == '\t')
+            field = reader.at;
+        size_t left = (size_t)(reader.end - reader.at);
+        if (*byte != '\\' || left == 0 || (left == 1 && *reader.at == 'x'))
+            continue;
+        bool is_null = byte == field && *reader.at == 'N' &&
+                       (left == 1 || reader.at[1] == '\t' || reader.at[1] == '\r');
+        uint8_t escaped;
+        reader.out = &escaped;
+        if (!escape_read(&reader) && !is_null)
+            return true;
     }
-    return tabs == 2;
+    return false;
 }
 
 const struct record_format kv_format = {
