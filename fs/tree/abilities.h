@@ -36,7 +36,7 @@ struct abilities {
     /* Administration. */
     bool checks_rights; /* The access rules are known here. Otherwise only a refusal tells. */
     bool knows_health;  /* It sees the quorum and the disks. Otherwise it can only probe brokers. */
-    bool knows_coordinators;         /* A commit is waited for without a limit. */
+    bool knows_coordinators;         /* It knows which partition stores a group's offsets. */
     bool keeps_empty_groups;         /* A commit without offsets is known to make a group. */
     const struct client_name *names; /* Ended by a NULL name. */
     uint32_t queue_topics_min;       /* The user has to see so many topics to make a share group. */

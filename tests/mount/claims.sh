@@ -50,6 +50,9 @@ check 'lines as editors save them, and whole lines of claim' wait_for 10 offset_
 wait_for 20 has_lines got 107
 check_error 'a record that was not given is refused' 'Stale file handle' ack '0:107\n'
 check 'with a reason' last_error 'no reader of claim on this mount holds 0:107'
+check_error 'also without a newline' 'Stale file handle' ack 0:107
+check_error 'and as a whole line of claim' 'Stale file handle' ack '0:107\tjob'
+check_error 'and with a wrong word' 'Invalid argument' ack 'akc 0:7'
 for line in 7 '0:7 0:8' 0:-7 0:7x ack '\t0:7' 4294967296:7 "0:7$(printf '%60s' 8)"; do
     check_error "so is '$line'" 'Invalid argument' ack "$line\n"
 done

@@ -77,7 +77,7 @@ static const char *line_problem(struct slice head, struct slice text)
            "or whole lines of claim or claim.json";
 }
 
-static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
+static void line_apply(struct ack_op *ack, const struct kept_ack_line *line, bool only_checks)
 {
     struct record_id id;
     struct verdict verdict;
@@ -100,8 +100,8 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
             (void)snprintf(ack->acks.reason, sizeof ack->acks.reason, "%s", BAD_DELAY_REASON);
         return;
     }
-    if (ack->call == ACK_CHECK ? acks_check(&ack->acks, id, verdict)
-                               : acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
+    if (only_checks ? acks_check(&ack->acks, id, verdict)
+                    : acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
         return;
     if (!slice_is_null(ack->acks.user))
         ack_relay_add(&ack->relay, id, verdict);
@@ -138,7 +138,7 @@ static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct s
 {
     for (size_t i = 0; i < bytes.size; i++) {
         if (bytes.data[i] == '\n') {
-            line_apply(ack, line);
+            line_apply(ack, line, false);
             *line = (struct kept_ack_line){0};
         } else if (line->is_skipping) {
             line_end_add(ack->end, bytes.data[i]);
@@ -151,6 +151,31 @@ static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct s
         }
     }
     line->may_be_cut = line->size > 0 && !line->is_skipping && bytes.size % BUFFER_UNIT_BYTES == 0;
+}
+
+static bool ends_in_id(struct slice text)
+{
+    size_t at = text.size;
+    while (at > 0 && text.data[at - 1] >= '0' && text.data[at - 1] <= '9')
+        at--;
+    return at < text.size && at > 0 && text.data[at - 1] == ':';
+}
+
+/* Shells ignore the result of close(2), so the write refuses an unended line that no further byte
+ * can mend. The door has no such close. */
+static void unended_check(struct ack_op *ack, const struct kept_ack_line *line)
+{
+    struct record_id id;
+    struct verdict verdict;
+    struct slice text = typed_trim(typed_without_mark(slice_from(line->head, line->size)));
+    if (!slice_is_null(ack->acks.user) || ack->is_repeated || !ends_in_id(text))
+        return;
+    if (!line->is_skipping && ack_line_parse(text, &verdict, &id) &&
+        acks_hold_longer_id(&ack->acks, id))
+        return;
+    struct kept_ack_line head = *line;
+    head.is_skipping = false; /* What follows the id is not complete yet. */
+    line_apply(ack, &head, true);
 }
 
 /* ---- operations ---- */
@@ -194,6 +219,7 @@ static void write_apply(struct ack_op *ack, struct open_file *file, struct slice
     state->request = ack->op.request;
     state->line = state->before;
     lines_apply(ack, &state->line, bytes);
+    unended_check(ack, &state->line);
     if (ack->acks.error != ERROR_NONE) /* The writer takes the whole write for failed. */
         state->line = (struct kept_ack_line){0};
     kept_put(ack->op.tree->kept, KEPT_ACK, file->kernel_number, state, sizeof *state);
@@ -202,7 +228,7 @@ static void write_apply(struct ack_op *ack, struct open_file *file, struct slice
 static void last_line_apply(struct ack_op *ack, const struct kept_ack_line *line)
 {
     if (!line->may_be_cut)
-        line_apply(ack, line);
+        line_apply(ack, line, ack->call == ACK_CHECK);
     else if (acks_fail(&ack->acks, ERROR_INVALID_REQUEST))
         (void)snprintf(ack->acks.reason, sizeof ack->acks.reason,
                        "the last line may be cut off and does not count: end it with a newline");

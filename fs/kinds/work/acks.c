@@ -52,10 +52,7 @@ static void wait_over(struct commit_wait *commit, enum error error)
 {
     struct ack_wait *wait = container_of(commit, struct ack_wait, commit);
     struct acks *acks = wait->acks;
-    const char *reason = commit->delivery != NULL ? worker_queue_explain(error) : NULL;
-    if (commit->delivery == NULL && error == ERROR_STALE)
-        reason = "the reader of claim lost the partition before the group's offset was stored: the "
-                 "record may be given again";
+    const char *reason = worker_commit_explain(commit, error);
     if (error != ERROR_NONE && acks_fail(acks, error) && reason != NULL)
         (void)snprintf(acks->reason, sizeof acks->reason, "%s", reason);
     list_remove(&wait->link);
@@ -188,6 +185,16 @@ bool acks_check(struct acks *acks, struct record_id id, struct verdict verdict)
     if (worker != NULL)
         (void)verdict_fits(acks, worker, verdict);
     return worker != NULL;
+}
+
+bool acks_hold_longer_id(const struct acks *acks, struct record_id id)
+{
+    list_each(struct open_file, file, &acks->tree->open_files, link) {
+        const struct worker *worker = acks_reader(acks, file);
+        if (worker != NULL && worker_holds_longer_id(worker, id))
+            return true;
+    }
+    return false;
 }
 
 bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict)

@@ -37,6 +37,9 @@ bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict);
 /* As acks_apply, but it settles nothing. */
 bool acks_check(struct acks *acks, struct record_id id, struct verdict verdict);
 
+/* Whether more digits would make the id that of a record which a reader holds. */
+bool acks_hold_longer_id(const struct acks *acks, struct record_id id);
+
 /* Whether this is the first failure. The caller then sets the reason. */
 bool acks_fail(struct acks *acks, enum error error);
 

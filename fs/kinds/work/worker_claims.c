@@ -71,6 +71,26 @@ enum claim_state worker_claim_state(const struct worker *worker, struct record_i
                                                                                : CLAIM_UNKNOWN;
 }
 
+static bool id_begins_with(struct record_id id, struct record_id start)
+{
+    while (id.offset >= 10 && id.offset / 10 > start.offset)
+        id.offset /= 10;
+    return id.partition == start.partition && id.offset >= 10 && id.offset / 10 == start.offset;
+}
+
+bool worker_holds_longer_id(const struct worker *worker, struct record_id id)
+{
+    for (uint32_t i = 0; i < worker->claim_count; i++) {
+        if (id_begins_with(worker->claims[i], id))
+            return true;
+    }
+    list_each(const struct client_delivery, held, &worker->shared.held, link) {
+        if (id_begins_with((struct record_id){held->partition, held->offset}, id))
+            return true;
+    }
+    return false;
+}
+
 const struct assigned *worker_acknowledge(struct worker *worker, struct record_id id)
 {
     struct assigned *partition = worker_partition_find(worker, id.partition);

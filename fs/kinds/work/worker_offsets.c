@@ -60,7 +60,7 @@ void worker_await_commit(struct worker *worker, struct commit_wait *wait)
 {
     struct tree *tree = worker->tree;
     wait->until_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    if (!tree_can(tree)->knows_coordinators && !timer_running(&worker->waits_timer)) {
+    if (!timer_running(&worker->waits_timer)) {
         worker->waits_timer.fire = waits_expire;
         executor_timer_start(tree_executor(tree), &worker->waits_timer,
                              tree->options.write_timeout_ms);
@@ -68,6 +68,19 @@ void worker_await_commit(struct worker *worker, struct commit_wait *wait)
     list_push(&worker->commit_waits, &wait->link);
     if (wait->delivery == NULL) /* One write can add a wait for a delivery with each line. */
         worker_waits_check(worker, NULL);
+}
+
+const char *worker_commit_explain(const struct commit_wait *wait, enum error error)
+{
+    if (error == ERROR_REQUEST_TIMED_OUT)
+        return "the cluster has not confirmed the acknowledgement within timeo: see .health. It "
+               "may be stored all the same, while the reader keeps its file open";
+    if (wait->delivery != NULL)
+        return worker_queue_explain(error);
+    if (error == ERROR_STALE)
+        return "the reader lost the partition before the group's offset was stored: the record "
+               "may be given again";
+    return NULL;
 }
 
 /* ---- both requests ---- */

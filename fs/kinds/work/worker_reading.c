@@ -230,7 +230,7 @@ bool worker_poll(struct worker *worker, struct open_file *file, bool waits)
 static void ack_committed(struct commit_wait *wait, enum error error)
 {
     op_complete(&container_of(wait, struct worker_op, wait)->op, error,
-                wait->delivery != NULL ? worker_queue_explain(error) : NULL);
+                worker_commit_explain(wait, error));
 }
 
 /* A line that was written to the file. It is about the record read last. */

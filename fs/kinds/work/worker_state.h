@@ -86,7 +86,7 @@ struct worker {
     struct list reads;           /* struct worker_op, in their order. */
     struct list acks;            /* struct worker_op: they wait for current.fetching. */
     struct list commit_waits;    /* struct commit_wait, oldest first. */
-    struct timer waits_timer;    /* From afar they end after timeo. */
+    struct timer waits_timer;    /* They end after timeo. */
     struct open_file *polled;    /* NULL: poll(2) was never called. */
     enum error error;            /* Final, unless it is a refusal: see worker_retry. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
@@ -164,6 +164,9 @@ void worker_offsets_go_on(struct worker *worker);
 /* `wait->done` may come from inside. */
 void worker_await_commit(struct worker *worker, struct commit_wait *wait);
 
+/* Explains the error with which a wait has ended. NULL: its own text does. */
+const char *worker_commit_explain(const struct commit_wait *wait, enum error error);
+
 /* Ends the waits that are over. `lost`, which may be NULL, is another member's now. */
 void worker_waits_check(struct worker *worker, const struct assigned *lost);
 
@@ -186,6 +189,9 @@ void claim_line_write(const struct record_place *place, const struct record *rec
 void worker_claim_add(struct worker *worker, struct record_id id);
 void worker_claims_drop(struct worker *worker, int32_t partition);
 enum claim_state worker_claim_state(const struct worker *worker, struct record_id id);
+
+/* Whether it holds a record whose id is this one with more digits. */
+bool worker_holds_longer_id(const struct worker *worker, struct record_id id);
 
 /* For a record that is not CLAIM_UNKNOWN. Returns its partition, whose commit is under way. */
 const struct assigned *worker_acknowledge(struct worker *worker, struct record_id id);
