@@ -84,8 +84,7 @@ def restart() -> None:
 
 
 def block_sizes() -> None:
-    mount = topic.parent
-    for name in *VIEWS, ".all", ".json/all", ".buffered/all", mount / ".tx":
+    for name in *VIEWS, ".all", ".json/all", ".buffered/all", "../.tx":
         for _ in range(3):  # The kernel keeps the attributes of a look-up for a clock tick.
             with open(topic / name, "ab") as file:
                 assert os.fstat(file.fileno()).st_blksize == 4096, name
