@@ -9,9 +9,10 @@ needs python3
 
 mkdir "$TEST_DIR/data"
 mount -t tmpfs -o size=48m data "$TEST_DIR/data" || skip_all 'no tmpfs can be mounted here'
-start_node
+start_node offsets.topic.num.partitions=1
 mkdir "$MOUNT/orders" "$MOUNT/fill"
 append_line "$MOUNT/orders/0" before
+mkdir "$MOUNT/.groups/billing" && echo 0 > "$MOUNT/.groups/billing/orders/0"
 
 # The beginnings of lines are accepted while there is room. Half a megabyte fits nowhere afterwards.
 mkfifo "$TEST_DIR/go"
@@ -65,6 +66,15 @@ for name in 0 .all .kv/all .blob/0 .keys/key; do
     check_error "a shell hears it from $name, which stores only at the close" 'No space left on device' unended $name
 done
 check_equal 'nothing of it is there' before "$(cat "$MOUNT/orders/0")"
+# The last block of the offsets' log has room for some commits.
+commit_until_refused() {
+    local offset=$MOUNT/.groups/billing/orders/0 number
+    for number in {1..2000}; do
+        printf $((number % 2)) > "$offset" || return
+        [ "$(cat "$offset")" = $((number % 2)) ] || return 0
+    done
+}
+check_error 'and from an offset' 'No space left on device' commit_until_refused
 
 check 'a topic can be deleted' rmdir "$MOUNT/fill"
 is_made() { mkdir "$MOUNT/next" 2> /dev/null; }

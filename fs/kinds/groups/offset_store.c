@@ -9,9 +9,13 @@
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/time_check.h"
+#include "fs/sources/writable.h"
 #include "handle/cluster/clock_state.h"
+#include "handle/groups/group_moves.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_delete.h"
+
+#define OFFSETS_TOPIC "__consumer_offsets"
 
 enum { OFFSET_COMMIT_VERSION = 9, OFFSET_DELETE_VERSION = 0 };
 
@@ -66,7 +70,52 @@ static bool commit_send_await(struct node_op *op, const struct file_offsets *off
     return group_send_await(op);
 }
 
-/* A commit would be refused without the rights, and while the group has members. */
+struct offsets_log_wait {
+    struct writable_wait wait;
+    struct node_op *op;
+};
+
+static void offsets_log_decided(struct writable_wait *wait, enum error error)
+{
+    struct node_op *op = container_of(wait, struct offsets_log_wait, wait)->op;
+    if (error == ERROR_NONE)
+        node_op_done(op, ERROR_NONE);
+    else
+        node_op_fail(op, error,
+                     "the group's partition of " OFFSETS_TOPIC " takes no writes (%s), "
+                     "so nothing was committed: see .health",
+                     error_text(error));
+}
+
+static void offsets_log_stop(void *state)
+{
+    writable_wait_stop(&((struct offsets_log_wait *)state)->wait);
+}
+
+/* Completes the op once the partition that stores the group's offsets takes writes. A client of
+ * another cluster does not know that partition. */
+static void offsets_log_check(struct node_op *op)
+{
+    static const struct op_state_class class = {sizeof(struct offsets_log_wait), offsets_log_stop,
+                                                NULL};
+    struct tree *tree = op->op.tree;
+    const struct catalog_topic *topic =
+        catalog_topic_find(tree->broker->catalog, slice_of(OFFSETS_TOPIC));
+    if (topic == NULL || !tree_can(tree)->knows_coordinators) {
+        node_op_done(op, ERROR_NONE);
+        return;
+    }
+    struct offsets_log_wait *log = node_op_state(op, &class);
+    if (log == NULL)
+        return;
+    *log = (struct offsets_log_wait){.wait = {.done = offsets_log_decided}, .op = op};
+    int32_t index = group_partition_of(group_id_of(op->op.inode), topic->partition_count,
+                                       group_rule_of(tree->broker));
+    if (!writable_wait(tree, &log->wait, &topic->id, index, CLIENT_WRITE_LATER))
+        node_op_done(op, ERROR_NONE);
+}
+
+/* A commit would be refused without the rights, while the group has members, and on a full disk. */
 static void commit_check_await(struct node_op *op, const struct file_offsets *offsets)
 {
     if (!tree_can(op->op.tree)->checks_rights) {
@@ -83,8 +132,10 @@ static void commit_check_await(struct node_op *op, const struct file_offsets *of
     enum error error = op->request.error;
     if (error == ERROR_NONE && client_group_description(&op->request)->members_count > 0)
         group_refuse_members(op);
+    else if (error == ERROR_NONE || error == ERROR_GROUP_ID_NOT_FOUND)
+        offsets_log_check(op);
     else
-        node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
+        node_op_done(op, error);
 }
 
 static void commit_await(struct node_op *op, const struct file_offsets *offsets)
