@@ -73,8 +73,10 @@ ROWS = {
     "**ack** | its whole lines": [ACK],
     "a setting, an offset, a password | the old value; if it had written a whole line, the old or the new value": [
         Case(SETTING, b"777777777", "777777777", "", SETTING, item=rb"7{9}"), Case(OFFSET, b"2", "2", "0", OFFSET, GROUP, rb"\d+")],
-    "a schema, access rules | nothing, unless a whole line completed the schema": [
-        Case(".schemas/$P/new", b'"long"', "long", "int", ".schemas/$P/latest", ('put .schemas/$P/new "int"\n',), rb"int|long")],
+    "a schema, access rules | nothing, unless a write completed the schema's JSON": [
+        Case(".schemas/$P/new", b'"long"', "long", "long", ".schemas/$P/latest", ('put .schemas/$P/new "int"\n',), rb"int|long"),
+        Case(".schemas/$P/new", b"message A { optional bool second = 1; }", "second", "first", ".schemas/$P/latest",
+             ("put .schemas/$P/new message A { optional bool first = 1; }\n",), rb"first|second")],
 }
 RULES = Case(".acls", b"TOPIC LITERAL guarded ALLOW READ * User:u\n", "guarded", "", ".acls", item=rb"guarded")
 REMOTE_ROWS = ["**topicfs files** | records and transactions as above, but no setting or other value",
