@@ -14,13 +14,13 @@ topic, seen = Path(mount, name), Path(other, name)
 WRONG = {".config/retention.ms": b"soon".ljust(1024), ".kv/all": b"no tab"}
 
 
-def begin(path, text):
+def begin(path: str, text: bytes) -> int:
     file = os.open(topic / path, os.O_WRONLY | os.O_CREAT | (os.O_TRUNC if path.startswith(".keys") else 0))
     os.write(file, text)
     return file
 
 
-def fails(file):
+def fails(file: int) -> bool:
     try:
         os.close(file)
     except OSError:
@@ -28,11 +28,11 @@ def fails(file):
     return False
 
 
-def records():
+def records() -> list[bytes]:
     return (seen / "0").read_bytes().split()
 
 
-def overlapping():
+def overlapping() -> None:
     for path, text in WRONG.items():
         assert all([fails(file) for file in [begin(path, text) for _ in range(4)]]), path
     for path in ".blob/0", ".keys/k":
@@ -46,10 +46,10 @@ def overlapping():
     assert all([fails(file) for file in files]), "a close has hidden that the topic is gone"
 
 
-def threads():
+def threads() -> None:
     together = Barrier(8, timeout=60)
 
-    def save(number):
+    def save(number: int) -> None:
         file = begin(".config/retention.ms", WRONG[".config/retention.ms"])
         together.wait()
         assert fails(file)
@@ -64,7 +64,7 @@ def threads():
     assert len(records()) == 32
 
 
-def children():
+def children() -> None:
     """A child that is being started has a copy, and closes it while its parent's close is under way."""
     for _ in range(10):
         for path, text in WRONG.items():
@@ -78,7 +78,7 @@ def children():
             os.waitpid(child, 0)
 
 
-def many_closes_and_a_child():
+def many_closes_and_a_child() -> None:
     """More closes wait for the child than the mount has threads, and the child's closes need one."""
     files = [begin(".config/retention.ms", WRONG[".config/retention.ms"]) for _ in range(64)]
     parents = [f"/proc/{os.getpid()}/fd/{file}" for file in files]
@@ -91,7 +91,7 @@ def many_closes_and_a_child():
     os.waitpid(child, 0)
 
 
-def handed_on():
+def handed_on() -> None:
     """One thread gives the file to a child, and another closes it."""
     file = begin(".blob/0", b"begun,")
     with ThreadPoolExecutor(1) as starter:
@@ -101,7 +101,7 @@ def handed_on():
     assert records() == [b"begun,ended"]
 
 
-def same_inode():
+def same_inode() -> None:
     """Opens that overlap for long may get one inode, as those through /proc do."""
     first = begin(".blob/0", b"first")
     with ThreadPoolExecutor(1) as opener:
