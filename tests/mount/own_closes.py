@@ -95,7 +95,7 @@ def handed_on() -> None:
     """One thread gives the file to a child, and another closes it."""
     file = begin(".blob/0", b"begun,")
     with ThreadPoolExecutor(1) as starter:
-        child = starter.submit(subprocess.Popen, ["cat"], stdin=subprocess.PIPE, stdout=file).result()
+        child = starter.submit(lambda: subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=file)).result()
         os.close(file)
         child.communicate(b"ended")
     assert records() == [b"begun,ended"]
