@@ -41,22 +41,23 @@ check_held() {
 # check_users FILE: the file is empty.
 check_users() {
     local file=$1 name=${1#"$TEST_DIR"/} watcher follower
+    rm -f "$TEST_DIR"/{event,watching,followed}
     exec 5>> "$file"
     echo first >&5
     exec 5>&- 5>> "$file"
     check_equal "$name: one writer after another keeps the name" "$file" "$(link_of $$ 5)"
-    inotifywait -e modify --format %e "$file" > "$TEST_DIR/event" 2> "$TEST_DIR/watching" 5>&- &
+    inotifywait -m -e modify --format %e "$file" > "$TEST_DIR/event" 2> "$TEST_DIR/watching" 5>&- &
     watcher=$!
-    wait_for 10 grep -q established "$TEST_DIR/watching"
+    wait_for 10 grep -qs established "$TEST_DIR/watching"
     exec 6>> "$file"
     echo second >&6
     check "$name: a watch gets IN_MODIFY for a further writer" wait_for 10 grep -q MODIFY "$TEST_DIR/event"
-    wait $watcher
+    kill $watcher
     check_equal "$name: all have one inode number" 1 "$(stat -L -c %i "$file" /proc/$$/fd/5 /proc/$$/fd/6 | uniq | wc -l)"
     check "$name: /dev/stdout opens" eval '{ echo third >> /dev/stdout; } >&6'
     tail -F -s 0.1 -n +1 "$file" > "$TEST_DIR/followed" 2>&1 5>&- 6>&- &
     follower=$!
-    wait_for 10 grep -q third "$TEST_DIR/followed"
+    wait_for 10 grep -qs third "$TEST_DIR/followed"
     for n in $(seq 20); do echo "line $n" >> "$file"; done
     wait_for 10 grep -q 'line 20' "$TEST_DIR/followed"
     check_same "$name: tail -F prints each line once" "$file" "$TEST_DIR/followed"

@@ -138,6 +138,7 @@ RECIPES: dict[str, list[Sample]] = {
     "queue": [
         Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), GROUP, truth=counts(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
+        Writer(".groups/$P/$P/next", ("truncate",), ("open both",), GROUP, truth=lambda *_: (0, 0), needs_leader=False),
         worker("next"), worker("next.json", polls=True), worker("take", AT_MOST_ONCE),
         Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), QUEUE, truth=counts_in_queue(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
@@ -147,7 +148,7 @@ RECIPES: dict[str, list[Sample]] = {
     "ack": [
         Writer(".groups/$P/$P/ack", ("claim", "write $I\n", "fsync"), (CLAIM, *APPEND), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
-        Writer(".groups/$P/$P/ack", ("claim", *replace("$I")), (CLAIM,), GROUP, truth=counts(OFFSET),
+        Writer(".groups/$P/$P/ack", ("claim", "open replace", "truncate", "write $I", "close"), (CLAIM,), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
         Writer(".groups/$P/$P/ack", ("claim", "write ack $I\n"), (CLAIM, *APPEND), QUEUE, truth=counts_in_queue(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
@@ -155,7 +156,7 @@ RECIPES: dict[str, list[Sample]] = {
     "transaction": [
         Writer(".tx", ('write {"topic":"$P","payload":"<$N>"}\n', COMMIT), APPEND, piece="write {",
                after_failure=("write abort\n",), may_fail=TRANSACTION),
-        Writer(".tx", ("open replace", 'write {"topic":"$P","payload":"<$N>"}\ncommit', "fsync", "close"),
+        Writer(".tx", ("open replace", "truncate", 'write {"topic":"$P","payload":"<$N>"}\ncommit', "fsync", "close"),
                may_fail=TRANSACTION),
         Writer(".tx", ("poll", "line", COMMIT), ("open both", 'write {"group":"$P","topic":"$P"}\n'), GROUP,
                truth=counts(OFFSET), needs_leader=False, after_failure=("write abort\n",), may_fail=TRANSACTION,
