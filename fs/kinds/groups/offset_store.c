@@ -101,7 +101,7 @@ static void offsets_log_check(struct node_op *op)
     struct tree *tree = op->op.tree;
     const struct catalog_topic *topic =
         catalog_topic_find(tree->broker->catalog, slice_of(OFFSETS_TOPIC));
-    if (topic == NULL || !tree_can(tree)->knows_coordinators) {
+    if (topic == NULL || !tree_can(tree)->knows_health) {
         node_op_done(op, ERROR_NONE);
         return;
     }
