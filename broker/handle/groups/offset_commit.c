@@ -3,7 +3,9 @@
 #include "group/group.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
+#include "partition/admission.h"
 #include "wire/api_offset_commit.h"
+#include "wire/trial_commit.h"
 
 struct commit_state {
     struct group_commit commit;
@@ -122,6 +124,25 @@ static bool lay_out(struct commit_state *state)
     return true;
 }
 
+/* False: it is no trial, or a real commit could be stored. */
+static bool trial_refuse(struct commit_state *state)
+{
+    struct broker *broker = state->request->broker;
+    const struct group_commit *commit = &state->commit;
+    if (!slice_equals_text(commit->member_id, TRIAL_COMMIT_MEMBER) ||
+        group_coordinator_check(broker->groups, commit->group_id) != ERROR_NONE)
+        return false;
+    struct partition *partition =
+        partition_table_find(broker->partitions, slice_of("__consumer_offsets"),
+                             group_coordinator_partition(broker->groups, commit->group_id));
+    if (partition != NULL && partition_admission(partition, -1) == ERROR_NONE)
+        return false;
+    for (uint32_t i = 0; i < commit->offset_count; i++)
+        if (*state->answers[i] == 0)
+            *state->answers[i] = error_to_kafka(ERROR_COORDINATOR_NOT_AVAILABLE);
+    return true;
+}
+
 void handle_offset_commit(struct request *request)
 {
     const struct offset_commit_request *body = request->body;
@@ -140,7 +161,8 @@ void handle_offset_commit(struct request *request)
         return;
     }
     /* It makes the group, and no topic has had its rules looked up. */
-    if (state->commit.offset_count == 0 && !access_allowed(request, ACL_GROUP, body->group_id))
+    if ((state->commit.offset_count == 0 && !access_allowed(request, ACL_GROUP, body->group_id)) ||
+        trial_refuse(state))
         request_complete(request);
     else
         group_commit_start(request->broker->groups, &state->commit);

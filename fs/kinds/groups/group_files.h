@@ -35,6 +35,10 @@ void group_trouble_add(const struct client_request *request, struct text *reason
  * controller. */
 bool group_send_await(struct node_op *op);
 
+/* Completes the op once the partition that stores the group takes writes. A client of another
+ * cluster does not know that partition: see wire/trial_commit.h. */
+void offsets_log_check(struct node_op *op);
+
 /* Fails the op because no coordinator has answered in time. */
 void group_timed_out(struct node_op *op, const char *why);
 

@@ -150,7 +150,7 @@ static void type_store_await(struct node_op *op)
     if (!change_check_await(op, id, &starts) || !queue_configure_await(op, id))
         return;
     if (op->only_checks) {
-        node_op_done(op, ERROR_NONE);
+        offsets_log_check(op);
         return;
     }
     if (!group_delete_await(op, id))

@@ -14,6 +14,7 @@
 #include "handle/groups/group_moves.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_delete.h"
+#include "wire/trial_commit.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
 
@@ -40,8 +41,8 @@ static enum error commit_error(struct client_request *request)
     return error;
 }
 
-/* With op->only_checks it only has the rights checked. A coordinator checks them first, and then
- * refuses the commit of a member that it does not know. */
+/* With op->only_checks it is a trial. A coordinator checks the rights first, and then refuses the
+ * commit of a member that it does not know. */
 static bool commit_send_await(struct node_op *op, const struct file_offsets *offsets)
 {
     struct offset_commit_request *body =
@@ -62,7 +63,7 @@ static bool commit_send_await(struct node_op *op, const struct file_offsets *off
     body->topics = &topic;
     body->topics_count = 1;
     if (op->only_checks) {
-        body->member_id = slice_of("topicfs-mount-checks-its-rights");
+        body->member_id = slice_of(TRIAL_COMMIT_MEMBER);
         body->generation_id_or_member_epoch = INT32_MAX;
     }
     op->request.target = client_to_group(body->group_id);
@@ -83,7 +84,7 @@ static void offsets_log_decided(struct writable_wait *wait, enum error error)
     else
         node_op_fail(op, error,
                      "the group's partition of " OFFSETS_TOPIC " takes no writes (%s), "
-                     "so nothing was committed: see .health",
+                     "so nothing was changed: see .health",
                      error_text(error));
 }
 
@@ -92,16 +93,14 @@ static void offsets_log_stop(void *state)
     writable_wait_stop(&((struct offsets_log_wait *)state)->wait);
 }
 
-/* Completes the op once the partition that stores the group's offsets takes writes. A client of
- * another cluster does not know that partition. */
-static void offsets_log_check(struct node_op *op)
+void offsets_log_check(struct node_op *op)
 {
     static const struct op_state_class class = {sizeof(struct offsets_log_wait), offsets_log_stop,
                                                 NULL};
     struct tree *tree = op->op.tree;
     const struct catalog_topic *topic =
         catalog_topic_find(tree->broker->catalog, slice_of(OFFSETS_TOPIC));
-    if (topic == NULL || !tree_can(tree)->knows_health) {
+    if (topic == NULL || !tree_can(tree)->knows_coordinators) {
         node_op_done(op, ERROR_NONE);
         return;
     }
@@ -301,8 +300,10 @@ static void offsets_forget_await(struct node_op *op, const struct file_offsets *
     }
     if (op->only_checks) {
         const group_description *group = group_describe_await(op);
-        if (group != NULL && group->members_count == 0 && tree_can(op->op.tree)->checks_rights)
-            node_op_done(op, ERROR_NONE);
+        if (group != NULL && group->members_count == 0 && tree_can(op->op.tree)->checks_rights) {
+            offsets_log_check(op);
+            return;
+        }
         if (op->op.complete)
             return;
         /* Only the coordinator knows whether a member subscribes to the topic, or rights that are
