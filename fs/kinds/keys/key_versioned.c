@@ -85,10 +85,12 @@ static void line_refuse(struct node_op *op, const char *reason)
 static void store_if_whole(struct node_op *op)
 {
     op->flags = key_file_of(op->file)->is_durable ? O_SYNC : 0;
-    if (!is_of_door(op) && line_is_over(op))
-        key_file_store(op);
-    else
+    if (is_of_door(op))
         node_op_done(op, ERROR_NONE);
+    else if (line_is_over(op))
+        key_file_store(op);
+    else /* The close may store it, and a shell would miss that result. */
+        key_file_await_partition(op);
 }
 
 static void piece_add(struct node_op *op, struct slice bytes)
