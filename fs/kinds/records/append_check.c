@@ -30,6 +30,7 @@ static void tail_lose(struct append_op *op, enum error error)
     (void)pthread_mutex_lock(&appender->writing);
     lines_drop_kept(&appender->lines);
     appender->lines.refusing = error;
+    appender->tail_error = error; /* The close may be a child's, so the next fsync(2) tells too. */
     appender_save_failure(op->op.tree, op->file, op->op.request, error);
     (void)pthread_mutex_unlock(&appender->writing);
 }
