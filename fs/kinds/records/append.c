@@ -397,7 +397,10 @@ static bool settings_wait(struct append_op *op, pid_t thread)
     (void)pthread_mutex_lock(&appender->writing);
     appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
     struct slice begun = lines_kept(&appender->lines);
-    bool needs_settings = begun.size + op->bytes.size > SETTINGS_SMALL_WRITE_BYTES ||
+    /* No broker sees an unended line or a blob before the close, whose result shells ignore. */
+    bool is_left = inode_is_blob(op->op.inode) ||
+                   (has_lines(op->op.inode) && !slice_ends_with(op->bytes, "\n"));
+    bool needs_settings = is_left || begun.size + op->bytes.size > SETTINGS_SMALL_WRITE_BYTES ||
                           may_give_time(op, begun) || may_give_time(op, op->bytes);
     (void)pthread_mutex_unlock(&appender->writing);
     op->settings_wait.done = settings_awaited;

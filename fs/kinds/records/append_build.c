@@ -106,6 +106,24 @@ static enum error line_prepare(const struct mount_options *options, struct open_
     return error;
 }
 
+/* The topic's rules that need no schema. */
+static enum error record_check(struct appender *appender, const struct record *record,
+                               int64_t now_ms)
+{
+    if (appender->settings.compacted && slice_is_null(record->key)) {
+        (void)record_input_refuse(&appender->input,
+                                  "the topic is compacted: its records need a key");
+        return ERROR_INVALID_RECORD;
+    }
+    if (!timestamp_is_allowed(&appender->settings, record->timestamp, now_ms)) {
+        (void)record_input_refuse(&appender->input,
+                                  "ts is further from now than message.timestamp.before."
+                                  "max.ms or message.timestamp.after.max.ms allows");
+        return ERROR_INVALID_TIMESTAMP;
+    }
+    return ERROR_NONE;
+}
+
 /* The record lies in the line or in the appender's `input`, which also gets a refusal's reason. */
 static enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
                                  struct record *ret_record)
@@ -129,16 +147,7 @@ static enum error line_to_record(struct open_file *file, struct slice line, int6
         if (!input->has_timestamp)
             ret_record->timestamp = now_ms;
     }
-    if (appender_of(file)->settings.compacted && slice_is_null(ret_record->key)) {
-        (void)record_input_refuse(input, "the topic is compacted: its records need a key");
-        return ERROR_INVALID_RECORD;
-    }
-    if (!timestamp_is_allowed(&appender_of(file)->settings, ret_record->timestamp, now_ms)) {
-        (void)record_input_refuse(input, "ts is further from now than message.timestamp.before."
-                                         "max.ms or message.timestamp.after.max.ms allows");
-        return ERROR_INVALID_TIMESTAMP;
-    }
-    return ERROR_NONE;
+    return record_check(appender_of(file), ret_record, now_ms);
 }
 
 /* For `.raw`. A batch without records is stored only while offsets are kept: else it is NULL. */
@@ -353,16 +362,28 @@ static bool loses_lines(const struct append_op *op)
            (end[-1] != '\n' || is_buffer || format_is_decoded(format));
 }
 
-/* An object with a condition ends at its last brace, so that its write tells whether it has won. A
- * newline that follows makes an empty line, which is no record. Any other object stays unended, but
- * its schema is fetched now. After close(2) a restart meanwhile would lose the line. */
+static bool is_object_refused(const struct append_op *op, struct record_input *input)
+{
+    struct appender *appender = appender_of(op->file);
+    struct record record = input->record;
+    if (!input->has_timestamp)
+        record.timestamp = op->split.now_ms;
+    return json_timestamp_check(input, op->settings.retention_ms, op->split.now_ms) != ERROR_NONE ||
+           record_check(appender, &record, op->split.now_ms) != ERROR_NONE;
+}
+
+/* An object with a condition ends at its last brace, so that its write tells whether it has won. So
+ * does one that the topic refuses. A newline that follows makes an empty line, which is no record.
+ * Any other object stays unended, but its schema is fetched now. After close(2) a restart meanwhile
+ * would lose the line. */
 static enum error rest_judge(struct append_op *op, struct lines_cut *cut, struct slice *ret_line)
 {
     enum error error = rest_read(cut);
     if (error == ERROR_NOT_FOUND || error == ERROR_OUT_OF_MEMORY || error == ERROR_PENDING)
         return error;
-    return op->is_conditional || cut->input->condition.is_named ? lines_cut_rest(cut, ret_line)
-                                                                : ERROR_NOT_FOUND;
+    bool is_ended = op->is_conditional || cut->input->condition.is_named ||
+                    (error == ERROR_NONE && is_object_refused(op, cut->input));
+    return is_ended ? lines_cut_rest(cut, ret_line) : ERROR_NOT_FOUND;
 }
 
 /* As lines_cut_next, but the end of a write may also end a line. */

@@ -99,6 +99,7 @@ FILES = [
     File("if-version", "partition", "$P/.json/0", '{"key":"k","payload":"$V","if_version":"none"}', RECORDS,
          Refusal(prepare=HAS_KEY), KEYED, sizes=("short", "1k"), needs_newline=True, has_losers=True),
     File("all", "all", "$P/.all", "$V", RECORDS, TOO_LARGE, partitions=2),
+    File("json-all", "all", "$P/.json/all", '{"payload":"$V"}', RECORDS, NO_KEY),
     File("kv-all", "all", "$P/.kv/all", KV, RECORDS, Refusal("$V", is_beginning=True), KEYED),
     File("buffered-all", "all", "$P/.buffered/.json/all", JSON, RECORDS, CUT_JSON, KEYED, how="sync"),
     File("blob", "blob", "$P/.blob/0", "$V", RECORDS, TOO_LARGE, how="replace", sizes=("short", "4k", "large"),
