@@ -107,7 +107,7 @@ def run_state(state: State, cells: list[Cell]) -> None:
     topics = make_places(cells)
     used = [mount for mount in cluster.MOUNTS if not state.is_fault or any(cell.mount is mount for cell in cells)]
     for mount in used:
-        mount.open_errors()
+        mount.forget_errors()
     if state.is_fault:
         for_each([cell for cell in cells if cell.holds or cell.is_early], AT_WORK, Cell.start)
         cluster.ask_shell(f"enter_{state.name}")
@@ -120,7 +120,7 @@ def run_state(state: State, cells: list[Cell]) -> None:
         mount.read_errors()
     judge_at_end(cells)
     for mount in used:
-        mount.close_errors()
+        mount.read_errors()
     cluster.delete_topics(topics)
 
 

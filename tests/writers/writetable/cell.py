@@ -92,7 +92,8 @@ class Run:
         for path, write in self.writes.items():
             write.has_succeeded = f"done {path}" in lines if len(self.writes) > 1 else self.process.returncode == 0
             os.unlink(path)
-        self.mount.read_errors()
+        if self.cell.state.name not in ("sound", "beside") or self.cell.file.has_losers:
+            self.mount.read_errors()
 
 
 @dataclass(eq=False)

@@ -58,28 +58,25 @@ class Mount:
     def __init__(self, name: str) -> None:
         self.path = DIRECTORY / name
         self.lock = threading.Lock()
-        self.errors = -1
+        self.seen = b""
         self.reasons: dict[str, list[str]] = collections.defaultdict(list)
         self.doubts: collections.Counter[str] = collections.Counter()
 
-    def open_errors(self) -> None:
-        """The file keeps only its latest lines, so it is read after each cell."""
-        self.errors = os.open(self.path / ".errors", os.O_RDONLY)
+    def forget_errors(self) -> None:
         self.read_errors()
         self.reasons.clear()
         self.doubts.clear()
 
     def read_errors(self) -> None:
+        """The file drops its older half when it is full, so it is read after each cell, behind the text seen last."""
         with self.lock:
-            text = b"".join(iter(lambda: os.read(self.errors, 1 << 20), b"")).decode()
-            for fields in (line.split("\t") for line in text.splitlines()):
+            text = (self.path / ".errors").read_bytes()
+            new = text.rpartition(self.seen)[2] if self.seen else text
+            self.seen = text[-4096:]
+            for fields in (line.split("\t") for line in new.decode().splitlines()):
                 if len(fields) == 5:
                     self.reasons[fields[2]].append(f"{fields[1]}: {fields[3]}: {fields[4]}")
                     self.doubts[fields[2]] += bool(self.DOUBT.search(fields[4]))
-
-    def close_errors(self) -> None:
-        self.read_errors()
-        os.close(self.errors)
 
     def take_doubt(self, path: str) -> bool:
         """One line covers one failed write, also where many cells share a path."""

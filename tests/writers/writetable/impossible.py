@@ -6,7 +6,9 @@ from .stored import LOST
 
 
 def excuse(cell: Cell) -> str:
-    """The row of the README's table that covers the cell's problem, if any. The close must have failed."""
+    """The row of the README's table that covers the cell's problem, if any. The ignored call must have failed."""
+    if cell.problem == LOST and cell.writer.name == "dotnet" and cell.file.how == "sync":
+        return "fsync" * any(reason.startswith("fsync: ") for reason in cell.mount.reasons[cell.path])
     closes = [reason for reason in cell.mount.reasons[cell.path] if reason.startswith("close: ")]
     if cell.problem != LOST or not cell.writer.ignores_close or cell.file.how == "sync" or not closes:
         return ""
