@@ -149,8 +149,10 @@ size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_si
     if (seems_whole || value_is_line(value) ||
         (new_size > 0 && typed_has_nul(slice_from(text.data + text.size - new_size, new_size))))
         return kind != VALUE_SCHEMA || value_schema_is_due(value) ? text.size : 0;
-    if (kind == VALUE_SCHEMA || text.size == 0)
+    if (text.size == 0)
         return 0;
+    if (kind == VALUE_SCHEMA) /* The end of its JSON shows even in a full buffer. */
+        return value_schema_is_due(value) && value->outline.has_ended ? text.size : 0;
     const uint8_t *newline = memrchr(text.data, '\n', text.size);
     size_t ended = newline == NULL ? 0 : (size_t)(newline + 1 - text.data);
     struct slice rest = slice_from(text.data + ended, text.size - ended);
