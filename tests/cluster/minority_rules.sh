@@ -21,15 +21,18 @@ lacks_rule() {
 }
 
 # Leaves the controller alone, and has it store the removal. Sets last, others and writer.
-# It leads for half a second longer. On a busy machine the write can come too late, and then all nodes start anew.
+# It leads for half a second longer. On a busy machine the close can come too late, and then all nodes start anew.
 stage_removal() {
     local number
     last=$(settled controller)
     others=($((last % 3 + 1)) $(((last + 1) % 3 + 1)))
-    for number in "${others[@]}"; do member_kill "$number"; done
-    # A function closes the file itself. A process that leaves this to its exit cannot be killed while it waits there.
-    append_line "$(mount_of "$last")/.acls" "remove $rule" &
+    # Without a majority the write would fail already, so only the close comes after its loss.
+    # The shell closes the file itself. A process that leaves this to its exit cannot be killed while it waits there.
+    (exec 5>> "$(mount_of "$last")/.acls"; echo "remove $rule" >&5; : > "$TEST_DIR/turn"; : < "$TEST_DIR/go"; exec 5>&-) &
     writer=$!
+    : < "$TEST_DIR/turn"
+    for number in "${others[@]}"; do member_kill "$number"; done
+    : > "$TEST_DIR/go"
     wait_for 2 has_stored_removal && return
     kill -KILL "$writer"
     wait "$writer" 2> /dev/null
@@ -38,6 +41,7 @@ stage_removal() {
     return 1
 }
 
+mkfifo "$TEST_DIR/turn" "$TEST_DIR/go"
 cluster_open 3
 cluster_start authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 for ending in member_stop member_kill; do
