@@ -202,11 +202,11 @@ static const struct client_backend backend = {
     .fetch_grace_ms = 3600000,
 };
 
-/* Some services name no controller. The mount would take that for a cluster without a quorum. */
+/* Some services never name a controller. The mount would take that for the lack of a quorum. */
 static int32_t controller_id(const struct broker *broker)
 {
     struct foreign_cluster *cluster = cluster_of(broker);
-    return cluster->controller_id >= 0 ? cluster->controller_id : any_broker(cluster);
+    return cluster->names_controller ? cluster->controller_id : any_broker(cluster);
 }
 
 /* ---- the start ---- */

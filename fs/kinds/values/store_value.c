@@ -3,6 +3,7 @@
 #include "fs/kinds/values/store_value.h"
 
 #include "fs/kinds/values/small_file.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "handle/proposal.h"
 
@@ -16,7 +17,9 @@ static bool controller_await(struct node_op *op)
     struct tree *tree = op->op.tree;
     op->retry_until_ms =
         executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    while (broker_controller_id(tree->broker) < 0) {
+    while (node_op_refresh_await(op, FOREIGN_BROKERS, SLICE_EMPTY, CONTROLLER_RETRY_MS)) {
+        if (broker_controller_id(tree->broker) >= 0)
+            return true;
         if (executor_monotonic_ms(tree_executor(tree)) >= op->retry_until_ms) {
             node_op_fail(op, ERROR_REQUEST_TIMED_OUT, NO_CONTROLLER_REASON);
             return false;
@@ -24,7 +27,7 @@ static bool controller_await(struct node_op *op)
         if (!node_op_pause_await(op, CONTROLLER_RETRY_MS))
             return false;
     }
-    return true;
+    return false;
 }
 
 /* A controller notices the loss of its majority only after seconds. So a command that changes
@@ -68,7 +71,11 @@ static void foresee_run(struct node_op *op)
 
 void store_foresee(struct node_op *op)
 {
-    if (op->op.inode->class->needs_controller && broker_controller_id(op->op.tree->broker) < 0)
+    struct broker *broker = op->op.tree->broker;
+    bool has_controller =
+        client_is_fresh(broker, FOREIGN_BROKERS, SLICE_EMPTY, CONTROLLER_RETRY_MS) &&
+        broker_controller_id(broker) >= 0;
+    if (op->op.inode->class->needs_controller && !has_controller)
         node_op_spawn(op, foresee_run);
     else
         node_op_done(op, ERROR_NONE);
