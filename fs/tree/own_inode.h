@@ -10,10 +10,11 @@
  * the inode's size and cached pages, and would cut or mix the texts.
  *
  * A look-up does not say whether an open(2) follows. It reserves the inode for its thread for a
- * moment, so that two programs that open at the same time get two inodes. A name that one program
- * uses at a time keeps its one inode, with its inotify watches and its path in /proc/PID/fd.
+ * moment, so that two programs that open at the same time get two inodes. If the open of a writer
+ * comes later than that, it is sent back (sent_back.h). A name that one program uses at a time
+ * keeps its one inode, with its inotify watches and its path in /proc/PID/fd.
  *
- * Partition files have many readers and watchers, so they follow the rule of sent_back.h instead.
+ * Partition files have many readers and watchers, so they follow the rule of sent_back.h alone.
  *
  * All of this is used inside the monitor. */
 #ifndef FS_OWN_INODE_H

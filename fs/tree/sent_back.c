@@ -5,6 +5,7 @@
 #include "base/table.h"
 #include "fs/process/writer.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
 
 enum {
@@ -92,7 +93,8 @@ static bool name_is_needed(struct tree *tree, const struct inode *inode)
 bool sent_back_refuses(struct node_op *op, struct inode *inode)
 {
     struct tree *tree = op->op.tree;
-    if (!op->may_go_back || !sent_back_serves(inode) || !marks_have_room(tree))
+    if (!op->may_go_back || !(sent_back_serves(inode) || own_inode_has_writer(inode)) ||
+        !marks_have_room(tree))
         return false;
     bool is_further =
         (op->flags & O_ACCMODE) != O_RDONLY && inode->writers > 0 && !name_is_needed(tree, inode);

@@ -243,6 +243,7 @@ class Exerciser:
             _, descriptor = found
             at, size = self.range()
             self.say(f"sendfile of {size} bytes at {at} from {descriptor}")
+            os.fstat(descriptor)  # As a web server does: sendfile(2) ends at the size that the kernel was told.
             self.scratch.seek(0)
             sent = 0
             while sent < size and (count := os.sendfile(self.scratch.fileno(), descriptor, at + sent, size - sent)):

@@ -98,7 +98,7 @@ signals_between_nodes USR2
 # A killed writer closes its file as it exits. That does not wait for a node, and no node stores its piece.
 mkdir "$MOUNT/pieces"
 for name in .blob/0 .config/retention.ms; do
-    { printf 8640 && echo begun >&3 && exec sleep 600; } 3> "$TEST_DIR/piece.out" > "$MOUNT/pieces/$name" &
+    { printf 7d && echo begun >&3 && exec sleep 600; } 3> "$TEST_DIR/piece.out" > "$MOUNT/pieces/$name" &
     callers[piece]=$!
     disown
     wait_for 10 grep -qs begun "$TEST_DIR/piece.out"

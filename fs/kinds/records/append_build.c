@@ -448,7 +448,8 @@ static enum error lines_build(struct append_op *op)
     } else if (error == ERROR_NONE && line_is_refused(ended) && cut.taken == 0) {
         line_refused(op, ended);
         lines_cut_refuse(&cut, ended);
-        build.appender->is_stopped = ended == ERROR_MALFORMED && loses_lines(op);
+        build.appender->is_stopped =
+            (ended == ERROR_MALFORMED || ended == ERROR_INVALID_RECORD) && loses_lines(op);
         error = ended;
     } else if (error == ERROR_PENDING || ended == ERROR_PENDING) {
         error = schemas_want(op, &cut);

@@ -148,15 +148,17 @@ RECIPES: dict[str, list[Sample]] = {
     "ack": [
         Writer(".groups/$P/$P/ack", ("claim", "write $I\n", "fsync"), (CLAIM, *APPEND), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
-        Writer(".groups/$P/$P/ack", ("claim", "open replace", "truncate", "write $I", "close"), (CLAIM,), GROUP, truth=counts(OFFSET),
+        Writer(".groups/$P/$P/ack", ("claim", *replace("$I")), (CLAIM,), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
+        Writer(".groups/$P/$P/ack", ("truncate",), APPEND, GROUP, truth=lambda *_: (0, 0), needs_leader=False),
         Writer(".groups/$P/$P/ack", ("claim", "write ack $I\n"), (CLAIM, *APPEND), QUEUE, truth=counts_in_queue(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
     ],
     "transaction": [
         Writer(".tx", ('write {"topic":"$P","payload":"<$N>"}\n', COMMIT), APPEND, piece="write {",
                after_failure=("write abort\n",), may_fail=TRANSACTION),
-        Writer(".tx", ("open replace", "truncate", 'write {"topic":"$P","payload":"<$N>"}\ncommit', "fsync", "close"),
+        Writer(".tx", ("truncate",), APPEND, truth=lambda *_: (0, 0), needs_leader=False),
+        Writer(".tx", ("open replace", 'write {"topic":"$P","payload":"<$N>"}\ncommit', "fsync", "close"),
                may_fail=TRANSACTION),
         Writer(".tx", ("poll", "line", COMMIT), ("open both", 'write {"group":"$P","topic":"$P"}\n'), GROUP,
                truth=counts(OFFSET), needs_leader=False, after_failure=("write abort\n",), may_fail=TRANSACTION,
@@ -210,8 +212,8 @@ RECIPES: dict[str, list[Sample]] = {
     ],
 }
 
-# List here the kinds, directories and paths that the last release lacks, because the test of the upgrade begins with it.
-UNRELEASED: set[str] = set()
+# List here the kinds, directories, paths and steps of a kind that the last release lacks, because the test of the upgrade begins with it.
+UNRELEASED: set[str] = {"queue truncate", "ack truncate", "transaction truncate"}
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
@@ -238,4 +240,5 @@ def every_sample() -> list[tuple[str, Sample]]:
 def all_samples(node: Node) -> list[tuple[str, Sample]]:
     return [(kind, sample) for kind, sample in every_sample()
             if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)
-            and not (node.way == "upgrade" and UNRELEASED & {kind, sample.path, *sample.path.split("/")})]
+            and not (node.way == "upgrade" and UNRELEASED & {kind, sample.path, *sample.path.split("/"),
+                                                            *(f"{kind} {step}" for step in sample.steps)})]

@@ -118,7 +118,7 @@ class Sample:
 class Writer(Sample):
     truth: Truth = holds("$P/0")
     needs_leader: bool = True  # An item is not done while the leader of `$P/0` is stopped.
-    piece: str = ""  # A write that a second open file takes without any leader.
+    piece: str = ""  # A write for a second open file, which stores nothing by itself.
     before_stop: Steps = ()  # After these an orderly stop of the node completes the first item.
     after_failure: Steps = ()
     items_per_restart: int = 1000

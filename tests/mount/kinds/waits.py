@@ -187,9 +187,8 @@ def test_waits_for_leader(node: Node, rng: random.Random) -> None:
         send_harmless_signals(waiters + victims if node.way != "container" else [])
         let_call(others + seconds)
         check_results("files with a running leader do not wait for those with a stopped one", others, False)
-        check(f"a second open file does not wait for the first ({len(seconds)} files)", wait_for(10, lambda: [
-            f"{second.name}: {second.error() or 'it waits'}"
-            for second in seconds if not second.is_done() or second.error()]))
+        # No signal would end a wait for the inode's lock.
+        check(f"a second open file does not wait for the first ({len(seconds)} files)", kill(seconds))
         check("the writers did wait", [
             waiter.name for waiter in waiters if isinstance(waiter.sample, Writer) and waiter.sample.needs_leader
             and waiter.at <= 1 and waiter.is_done() and waiter.error() is None
