@@ -224,7 +224,8 @@ static void probe_ended(void *context, enum error error)
             look_within(outage, 0);
         return;
     }
-    if (outage->error != ERROR_NONE || error != ERROR_NONE)
+    /* A leader with a full disk has batches retried while another replica might take over. */
+    if (outage->error != ERROR_NONE || (error != ERROR_NONE && error != ERROR_DISK_FULL))
         outage_end(outage);
     if (outage->hidden != ERROR_NONE)
         return;

@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to a group's coordinator on behalf of an op. */
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/process/inspector.h"
 #include "fs/tree/own_inode.h"
 #include "handle/ask/backend.h"
 
-enum { ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
+enum {
+    ATTEMPT_MIN_MS = 50,
+    CUT_OFF_WAIT_MS = 2000,
+    QUEUED_MS = 100,      /* A look-up that comes so soon after another has waited behind it, */
+    QUEUED_WAIT_MS = 100, /* and gets only this much more. */
+};
 
 /* It lasts for all requests of the op, and their callbacks use it. */
 struct coordinator_wait {
@@ -41,12 +47,28 @@ int64_t group_read_wait_ms(const struct tree *tree)
     return tree_answer_wait_ms(tree, CUT_OFF_WAIT_MS);
 }
 
+static bool is_look_up(const struct node_op *op)
+{
+    return op->op.verb == NULL && op->op.name != NULL && op->op.fuse != NULL;
+}
+
+/* The kernel sends the look-ups of one directory in turn, and an outage is waited for once. One
+ * look-up gets its whole time again after each timeo, in case the coordinator is only far away. */
+static bool has_waited_in_queue(const struct node_op *op, int64_t now_ms)
+{
+    const struct tree *tree = op->op.tree;
+    return is_look_up(op) && now_ms < tree->kinds->group_queue_until_ms &&
+           now_ms - tree->kinds->group_waited_ms < tree->options.write_timeout_ms;
+}
+
 int64_t group_time_left_ms(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
     int64_t timeo_ms = tree->options.write_timeout_ms;
-    if (op->retry_until_ms == 0)
+    if (op->retry_until_ms == 0 && has_waited_in_queue(op, now_ms))
+        op->retry_until_ms = now_ms + QUEUED_WAIT_MS;
+    else if (op->retry_until_ms == 0)
         op->retry_until_ms =
             now_ms + (only_reads(op) ? tree_answer_wait_ms(tree, timeo_ms) : timeo_ms);
     return op->retry_until_ms - now_ms;
@@ -103,6 +125,12 @@ void group_trouble_add(const struct client_request *request, struct text *reason
 static void request_timed_out(struct node_op *op)
 {
     struct text why = {0};
+    struct tree *tree = op->op.tree;
+    int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
+    if (is_look_up(op))
+        tree->kinds->group_queue_until_ms = now_ms + QUEUED_MS;
+    if (is_look_up(op) && now_ms - op->op.started_ns / 1000000 > tree->options.write_timeout_ms / 2)
+        tree->kinds->group_waited_ms = now_ms;
     group_trouble_add(&op->request, &why);
     group_timed_out(op, why.failed ? error_text(op->request.error) : why.bytes);
     text_done(&why);

@@ -25,6 +25,8 @@ struct kinds_state {
     struct list made_groups;     /* See fs/kinds/groups/group_made.c. */
     char restored_name[256];     /* These two: see restored_entry_lookup. */
     int64_t restored_until_ms;
+    int64_t group_queue_until_ms; /* These two: see has_waited_in_queue. Monotonic. */
+    int64_t group_waited_ms;
     struct list key_indexes; /* These two are private to fs/kinds/keys/. */
     struct list key_drafts;
     bool reads_metrics;      /* See fs/kinds/status/metrics.c. */
