@@ -7,7 +7,7 @@
 #include "client/produce.h"
 #include "handle/ask/backend.h"
 #include "handle/broker.h"
-#include "partition/admission.h"
+#include "handle/records/admission.h"
 #include "wire/api_text_stat.h"
 #include "wire/knock.h"
 
@@ -43,7 +43,7 @@ enum error outage_probe_here(struct broker *broker, struct client_target leader,
     struct partition *replica =
         partition_table_find_id(broker->partitions, &leader.topic_id, leader.partition);
     return replica == NULL ? ERROR_LEADER_NOT_AVAILABLE
-                           : obstacle_of(partition_admission(replica, acks));
+                           : obstacle_of(broker_admission(broker, replica, acks));
 }
 
 static void probe_end(struct outage_probe *probe, enum error error)

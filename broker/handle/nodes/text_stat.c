@@ -4,9 +4,9 @@
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "handle/records/admission.h"
 #include "handle/security/rehearsal.h"
 #include "log/text_era.h"
-#include "partition/admission.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
 #include "partition/handover.h"
@@ -231,7 +231,8 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
         asked->places_count > CLIENT_PLACES_MAX)
         error = ERROR_INVALID_REQUEST;
     if (error == ERROR_NONE && body->write_acks != 0) {
-        answer->error_code = error_to_kafka(partition_admission(partition, body->write_acks));
+        answer->error_code =
+            error_to_kafka(broker_admission(request->broker, partition, body->write_acks));
         return true;
     }
     if (error == ERROR_NONE)
