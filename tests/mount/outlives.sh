@@ -20,11 +20,11 @@ mkfifo go
 python3 -u - "$MOUNT/orders/.config/retention.ms" "$MOUNT/orders/.blob/0" go > slow << 'PYTHON' &
 import sys
 value, blob = (open(path, "wb", buffering=0) for path in sys.argv[1:3])
-value.write(b"36")
+value.write(b"360000000")
 blob.write(b"a blob ")
 print("begun")
 open(sys.argv[3]).close()
-value.write(b"0000000")
+value.write(b"0")
 blob.write(b"of two lives")
 PYTHON
 slow=$!
@@ -81,7 +81,7 @@ check_equal 'with every line' $'first\nsecond' "$(sort followed.all)"
 : > go
 wait "$slow"
 check_equal 'who writes in pieces goes on' 0 $?
-check_equal 'a setting that was half written is whole' 360000000 "$(cat "$MOUNT/orders/.config/retention.ms")"
+check_equal 'a setting that was half written is whole' 3600000000 "$(cat "$MOUNT/orders/.config/retention.ms")"
 check_equal 'so is a blob' 'a blob of two lives' "$(tail -n 1 "$MOUNT/orders/0")"
 read -r next <&9
 check_equal 'a worker gets the next job' 'job 1 job 2' "$job $next"

@@ -34,11 +34,11 @@ seq 3 >> "$MOUNT/orders/0"
 mkfifo -m 666 "$TEST_DIR/go"
 as_user /usr/bin/python3 -uc 'import subprocess, sys
 with open(sys.argv[1], "wb", buffering=0) as file:
-    file.write(b"6048")
+    file.write(b"604800000")
     print("begun")
     open(sys.argv[2]).close()
     subprocess.run("/bin/true", stdout=file)
-    file.write(b"00000")' "$setting" "$TEST_DIR/go" > "$TEST_DIR/writer.out" &
+    file.write(b"0")' "$setting" "$TEST_DIR/go" > "$TEST_DIR/writer.out" &
 writer=$!
 wait_for 10 grep -q begun "$TEST_DIR/writer.out"
 kill -USR2 "$NODE_PID"
@@ -48,7 +48,8 @@ use_service_rights
 start_node
 : > "$TEST_DIR/go"
 check 'a writer goes on after the hand-over' wait "$writer"
-check_equal 'and its value is whole' 604800000 "$(cat "$setting")"
+check_equal 'and its value is whole' 6048000000 "$(cat "$setting")"
+echo 7d > "$setting"
 
 inspector=$(companion inspect)
 check_equal 'the node has no capability' 0000000000000000 "$(status_of "$NODE_PID" CapPrm)"

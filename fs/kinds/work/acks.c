@@ -52,9 +52,10 @@ static void wait_over(struct commit_wait *commit, enum error error)
 {
     struct ack_wait *wait = container_of(commit, struct ack_wait, commit);
     struct acks *acks = wait->acks;
-    const char *reason = worker_commit_explain(commit, error);
+    char text[REASON_BYTES];
+    const char *reason = worker_commit_explain(acks->tree, commit, error, text);
     if (error != ERROR_NONE && acks_fail(acks, error) && reason != NULL)
-        (void)snprintf(acks->reason, sizeof acks->reason, "%s", reason);
+        (void)snprintf(acks->reason, sizeof acks->reason, "%.255s", reason);
     list_remove(&wait->link);
     memory_free(wait);
     acks_release(acks);

@@ -6,6 +6,8 @@
 #include "handle/broker.h"
 #include "wire/api_offset_commit.h"
 
+#include <stdio.h>
+
 enum { OFFSET_COMMIT_VERSION = 9 };
 
 static struct worker *worker_of(struct client_request *request)
@@ -70,11 +72,18 @@ void worker_await_commit(struct worker *worker, struct commit_wait *wait)
         worker_waits_check(worker, NULL);
 }
 
-const char *worker_commit_explain(const struct commit_wait *wait, enum error error)
+const char *worker_commit_explain(struct tree *tree, const struct commit_wait *wait,
+                                  enum error error, char out[REASON_BYTES])
 {
-    if (error == ERROR_REQUEST_TIMED_OUT)
-        return "the cluster has not confirmed the acknowledgement within timeo: see .health. It "
-               "may be stored all the same, while the reader keeps its file open";
+    char found[REASON_BYTES];
+    if (error == ERROR_REQUEST_TIMED_OUT) {
+        const char *cause = tree->explain(tree, tree->root, error, found);
+        (void)snprintf(out, REASON_BYTES,
+                       "the acknowledgement is not confirmed within timeo, but may be stored while "
+                       "the reader keeps its file open: %.800s",
+                       cause != NULL ? cause : "see .health");
+        return out;
+    }
     if (wait->delivery != NULL)
         return worker_queue_explain(error);
     if (error == ERROR_STALE)

@@ -229,8 +229,9 @@ bool worker_poll(struct worker *worker, struct open_file *file, bool waits)
 
 static void ack_committed(struct commit_wait *wait, enum error error)
 {
-    op_complete(&container_of(wait, struct worker_op, wait)->op, error,
-                worker_commit_explain(wait, error));
+    char reason[REASON_BYTES];
+    struct op *op = &container_of(wait, struct worker_op, wait)->op;
+    op_complete(op, error, worker_commit_explain(op->tree, wait, error, reason));
 }
 
 /* A line that was written to the file. It is about the record read last. */

@@ -165,7 +165,8 @@ void worker_offsets_go_on(struct worker *worker);
 void worker_await_commit(struct worker *worker, struct commit_wait *wait);
 
 /* Explains the error with which a wait has ended. NULL: its own text does. */
-const char *worker_commit_explain(const struct commit_wait *wait, enum error error);
+const char *worker_commit_explain(struct tree *tree, const struct commit_wait *wait,
+                                  enum error error, char out[REASON_BYTES]);
 
 /* Ends the waits that are over. `lost`, which may be NULL, is another member's now. */
 void worker_waits_check(struct worker *worker, const struct assigned *lost);
