@@ -72,7 +72,7 @@ mkdir "$MOUNT/held" "$MOUNT/used"
 echo 6 > "$MOUNT/held/.config/partitions"
 echo 4 > "$MOUNT/used/.config/partitions"
 held=("$MOUNT"/held/{0,.json/1} "$TEST_DIR"/far/held/{2,.json/3} "$TEST_DIR"/compat/held/{4,.json/5})
-for file in "${held[@]}"; do wait_for 10 eval 'echo "{\"payload\":\"before\"}" >> "$file"'; done
+for file in "${held[@]}"; do wait_for 10 append_line "$file" '{"payload":"before"}'; done
 check_held "${held[@]}"
 check_users "$MOUNT/used/0"
 check_users "$TEST_DIR/far/used/1"
@@ -100,7 +100,7 @@ printf '6.9\n%s\n' "$(uname -r)" | sort -CV || { stop_node && skip_all 'a kernel
 have_gone_on() { [ "$(find "$TEST_DIR/progress" -type f | wc -l)" -ge 12 ]; }
 mkdir "$MOUNT/restarts" "$TEST_DIR/progress"
 python3 "$source_root/tests/mount/writer_threads.py" "$MOUNT/restarts/0" "$TEST_DIR" > "$TEST_DIR/written" &
-writers=$!
+threads=$!
 for signal in KILL USR2 KILL KILL USR2 KILL KILL KILL; do
     wait_for 20 have_gone_on || break
     kill -$signal "$NODE_PID"
@@ -109,7 +109,7 @@ for signal in KILL USR2 KILL KILL USR2 KILL KILL KILL; do
     rm -f "$TEST_DIR"/progress/*
 done
 : > "$TEST_DIR/stop"
-check 'no open or write fails across restarts' wait $writers
+check 'no open or write fails across restarts' wait $threads
 sort -s -k 1,1 "$MOUNT/restarts/0" > "$TEST_DIR/stored"
 check_same "each writer's lines are whole, in order and stored once" "$TEST_DIR/written" "$TEST_DIR/stored"
 check_not 'an open that is sent back has no line in .errors' grep 'open.*\(restarts\|used\|held\)/' "$MOUNT/.errors"

@@ -60,7 +60,7 @@ check_equal 'the releases of a run are named' "release 922f401" "$(tests/run.sh 
 
 with_kubelet=$(grep -lx use_cluster tests/kubernetes/*.sh | sed 's|^tests/||; s|\.sh$||' | paste -s -d '|')
 only_in_all=$(awk '!/^#/ && $2 ~ /(^|,)all(,|$)/ { sub(/^\+/, "", $1); print $1 }' tests/plan.txt | paste -s -d '|')
-comm -23 "$all" <(sort "$TEST_DIR/light" "$quick") | grep -vE '^(package/|sick/slice|network/slice|life/fixed|clients/logs_slice)' > "$TEST_DIR/heavy"
+comm -23 "$all" <(sort "$TEST_DIR/light" "$quick") | grep -vE '^(package/|sick/slice|network/slice|life/fixed|clients/logs_slice|writers/slice)' > "$TEST_DIR/heavy"
 grep -vE "^($only_in_all|$with_kubelet)([/@]|$)" "$TEST_DIR/heavy" > "$TEST_DIR/take_turns"
 count=$(wc -l < "$TEST_DIR/take_turns")
 turn() {
