@@ -101,7 +101,7 @@ static bool deletion_check_await(struct node_op *op, int32_t index, int64_t offs
     stats->must_be_exact = true;
     if (!leader_stats_await(op, op->op.tree->options.write_timeout_ms))
         return false;
-    if (stats->each[0].error != ERROR_NONE)
+    if (stats->each[0].answer == NULL)
         node_op_fail(op, stats->each[0].error, "partition %d: %s", index,
                      error_text(stats->each[0].error));
     else if (offset > stats->each[0].answer->high_watermark)
